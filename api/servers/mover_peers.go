@@ -41,6 +41,9 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 			return d
 		}
 	}
+	if d := w.delayByPool(t); d != nil {
+		return d
+	}
 	if t.peerOnly && len(w.sharingRuns(t)) == 0 {
 		return &delay{reason: "no run is recovering the instance", permanent: !w.unattended()} // a retry may come
 	}
@@ -99,15 +102,30 @@ func (w *stepWorker) delayByCluster(t *trackedServer, v *fsm.Volume) *delay {
 	case failingOver && step != fsm.StepStop:
 		return &delay{reason: "the failover of the instance's other cluster " + cluster + " has not ended"}
 	case leavesToo && !failingOver && step != fsm.StepStart && w.activeSite(cluster) != peerRoute.to:
-		// The other cluster should fail over too. Wait as long as its request may still arrive.
-		last, _ := w.state.LastRun(cluster)
-		alreadyTried := last.RequestedIn > w.run.RequestedIn
-		policy, _ := w.state.AutoPolicyOf(cluster)
-		awaitsRelease := w.unattended() && slices.Contains(policy.Pending, cluster)
-		requestOverdue := !awaitsRelease && time.Since(w.began) > peerRequestTimeout
-		return &delay{reason: w.otherClusterBlocker(&t.server, v).Message, permanent: alreadyTried || requestOverdue}
+		return &delay{reason: w.otherClusterBlocker(&t.server, v).Message, permanent: !w.mayStillBeRequested(cluster)}
 	}
 	return nil
+}
+
+// mayStillBeRequested reports whether the request may still arrive for a cluster that should fail over too.
+func (w *stepWorker) mayStillBeRequested(cluster string) bool {
+	last, _ := w.state.LastRun(cluster)
+	alreadyTried := last.RequestedIn > w.run.RequestedIn
+	policy, _ := w.state.AutoPolicyOf(cluster)
+	awaitsRelease := w.unattended() && slices.Contains(policy.Pending, cluster)
+	return !alreadyTried && (awaitsRelease || time.Since(w.began) <= peerRequestTimeout)
+}
+
+// delayByPool keeps a server from its old disks until the cluster that can quarantine them has switched.
+func (w *stepWorker) delayByPool(t *trackedServer) *delay {
+	cluster := t.poolCluster
+	if w.task.Kind != fsm.StepMove || w.routes[cluster] == nil || w.hasSwitched(cluster) {
+		return nil
+	}
+	return &delay{
+		reason:    "cluster " + cluster + " must fail over too, because it quarantines the instance's old disks at " + w.routes[cluster].to,
+		permanent: !w.isFailingOver(cluster) && !w.mayStillBeRequested(cluster),
+	}
 }
 
 // peerHasPrecedence reports whether a peer run must first finish moving a server. Of two moves, the

@@ -1,9 +1,11 @@
 package servers_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/api/servers/novatest"
@@ -161,4 +163,53 @@ func TestOldDisksAreAssumedOnceTheHistoryHasDroppedTheEvacuation(t *testing.T) {
 		}
 		s.wantForecast(servers.Question{Target: "default"}, map[string]string{"swap": "blocked old_disks"})
 	})
+}
+
+// poolGate quarantines a server's old disks at the active site of the cluster that it is asked about.
+type poolGate struct {
+	sites *twoSites
+	pools *sitePools
+}
+
+func (g poolGate) PrepareDisks(_ context.Context, move servers.DiskMove) error {
+	state := g.sites.log.Applied()
+	cl, _ := state.Cluster(move.Cluster)
+	isActive := func(zone string) bool { return zone == state.Zone(cl.Name, cl.ActiveBackendID) }
+	g.sites.Edit(move.Server, func(*novatest.Guest) {
+		g.pools.old[move.Server] = slices.DeleteFunc(g.pools.old[move.Server], isActive)
+	})
+	return nil
+}
+
+func TestG25_OldDisksNeverReturnWhileAnotherClusterWithNovasPoolHasYetToSwitch(t *testing.T) {
+	for name, tc := range map[string]struct {
+		id, stalled string
+		withPool    []string
+	}{
+		"only the other cluster has the pool": {"swap", second, []string{secondMember}},
+		"both have the pool":                  {"swap-second", cluster, []string{member, secondMember}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atTwoSites(t, func(_ *testing.T, s *twoSites) {
+				for _, host := range tc.withPool {
+					s.log.do(fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Disks: true, Zones: bySite("az1", "az2")}})
+				}
+				s.add(tc.id)
+				s.gate = poolGate{s, s.withSitePools(servers.DisksInSitePool, tc.id)}
+				s.lose()
+				s.failOver("site-b", fsm.Forced)
+				s.Revive("a1")
+
+				s.stalled = tc.stalled
+				s.request(cluster, "default", fsm.Planned, second)
+				s.request(second, "default", fsm.Planned, cluster)
+				s.play(func(passed time.Duration) {
+					if passed == 2*time.Minute {
+						s.stalled = ""
+					}
+				})
+				s.want(tc.id, "followed active az1/ [evacuate os-stop shelve unshelve]")
+			})
+		})
+	}
 }

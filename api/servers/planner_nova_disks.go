@@ -88,18 +88,28 @@ func (p *planner) novaDiskBlockers(c *candidate) []Note {
 
 // poolCluster returns the cluster whose driver has Nova's pool at the server's destination, or "". The [DiskGate]
 // then quarantines any old disks. That is safe because the server is shelved or consents to blank disks, so Nova
-// must find none.
+// must find none. A driver reaches the pool only once its cluster has switched, so a cluster that has yet to do
+// that is the last choice, see [stepWorker.delayByPool].
 func (p *planner) poolCluster(c *candidate) string {
 	if !c.changesPool {
 		return ""
 	}
-	for _, cluster := range slices.Sorted(maps.Keys(p.routes)) {
+	withPool := slices.DeleteFunc(slices.Sorted(maps.Keys(p.routes)), func(cluster string) bool {
 		abilities, _ := p.state.Abilities(cluster)
-		if abilities.Disks && p.routes[cluster].targetHosts.intersects(c.route.targetHosts) {
-			return cluster
-		}
+		return !abilities.Disks || !p.routes[cluster].targetHosts.intersects(c.route.targetHosts)
+	})
+	if i := slices.IndexFunc(withPool, p.hasSwitched); i >= 0 {
+		return withPool[i]
+	}
+	if len(withPool) > 0 && p.mayHaveOldDisks(c) {
+		return withPool[0]
 	}
 	return ""
+}
+
+// hasSwitched reports whether a cluster of the question is active at its target.
+func (p *planner) hasSwitched(cluster string) bool {
+	return p.activeSite(cluster) == p.routes[cluster].to
 }
 
 // oldDisksLoss announces that quarantine.

@@ -29,6 +29,7 @@ type twoSites struct {
 	runs    int
 
 	compute         servers.Compute // what Lockstep talks to; a test may wrap it
+	gate            servers.DiskGate
 	afterCrash      func()
 	oldDisksRemoved bool // the next requests say so
 }
@@ -52,6 +53,7 @@ func atTwoSitesOf(t *testing.T, format uint8, test func(*testing.T, *twoSites)) 
 		c.do(fsm.RegisterService{Host: secondMember, Node: "n1", Cluster: second, Targets: []string{"site-b"}},
 			fsm.MemberSwitched{Host: secondMember, Epoch: 1, ActiveBackendID: "default"}, fsm.AnnounceSteps{Host: secondMember, Offer: fsm.Offer{Nova: true}})
 		s.compute = s
+		s.gate = openGate{}
 		s.configure(fsm.Abilities{Zones: bySite("az1", "az2")})
 		test(t, s)
 	})
@@ -196,7 +198,7 @@ func (s *twoSites) lead() {
 func (s *twoSites) work(task fsm.StepTask) {
 	ctx, crash := context.WithCancel(s.log.t.Context())
 	defer crash()
-	err := (&servers.Mover{Compute: s.compute, Log: s.log, Disks: openGate{}}).Do(context.WithValue(ctx, crashKey{}, crash), task)
+	err := (&servers.Mover{Compute: s.compute, Log: s.log, Disks: s.gate}).Do(context.WithValue(ctx, crashKey{}, crash), task)
 	s.log.do(fsm.EndStep{Task: task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprint(err)})
 }
 
