@@ -81,6 +81,18 @@ func TestAServerThatMustBeShelvedOverItsQuotaKeepsRunning(t *testing.T) {
 	})
 }
 
+func TestALimitOfLockstepsOwnProjectHasItsOwnRemedy(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.withCurrentNova().own.MemoryMB.Limit = 2
+		s.Disks = servers.DisksInSitePool
+		s.add("swap-large")
+		blockers := s.look(servers.Question{}).Servers[0].Obstacles
+		if len(blockers) != 1 || !strings.HasSuffix(blockers[0].Message, ": raise the quota of the project in auth.keystone") {
+			t.Errorf("got %+v", blockers)
+		}
+	})
+}
+
 func TestASoftDeletedServerNeitherMovesNorBlocks(t *testing.T) {
 	for _, mode := range []fsm.Mode{fsm.Planned, fsm.Forced} {
 		atTwoSites(t, func(_ *testing.T, s *twoSites) {

@@ -22,7 +22,10 @@ const (
 	codeQuota = "quota"
 
 	// QuotaRemedy is the next step if Nova refuses an unshelve over a quota.
-	QuotaRemedy = "raise the quota of the instance's project, or give the account of auth.keystone a project without instances"
+	QuotaRemedy = projectQuotaRemedy + "; with unified limits, " + ownQuotaRemedy
+
+	projectQuotaRemedy = "raise the quota of the instance's project, or give the account of auth.keystone a project without instances"
+	ownQuotaRemedy     = "raise the quota of the project in auth.keystone"
 )
 
 // QuotaReader is a [Compute] that may refuse an unshelve over a quota.
@@ -41,7 +44,7 @@ type Allowance struct{ Used, Limit int64 }
 // quotaRisk says whether Nova may refuse to unshelve a server. The zero value means that it will not.
 type quotaRisk struct {
 	isUnknown bool
-	excess    string // which limit the unshelve exceeds
+	excess    string // which limit the unshelve exceeds, and the remedy
 }
 
 // checkQuotas finds the servers that should not be shelved, and assesses them again.
@@ -97,20 +100,20 @@ func readQuotas(ctx context.Context, reader QuotaReader, candidates []*candidate
 	return quotas
 }
 
-// unshelveExcess describes the first limit that an unshelve exceeds, or returns "".
+// unshelveExcess describes the first limit that an unshelve exceeds, with the remedy, or returns "".
 func unshelveExcess(s *Server, own, project Quota) string {
 	for _, check := range []struct {
-		unit, owner       string
-		need, used, limit int64
+		unit, owner, remedy string
+		need, used, limit   int64
 	}{
-		{"vCPU", "the instance's", s.Flavor.CPUs, own.CPUs.Used, project.CPUs.Limit},
-		{"MiB", "the instance's", s.Flavor.MemoryMB, own.MemoryMB.Used, project.MemoryMB.Limit},
-		{"vCPU", "that", s.Flavor.CPUs, own.CPUs.Used, own.CPUs.Limit},
-		{"MiB", "that", s.Flavor.MemoryMB, own.MemoryMB.Used, own.MemoryMB.Limit},
+		{"vCPU", "the instance's", projectQuotaRemedy, s.Flavor.CPUs, own.CPUs.Used, project.CPUs.Limit},
+		{"MiB", "the instance's", projectQuotaRemedy, s.Flavor.MemoryMB, own.MemoryMB.Used, project.MemoryMB.Limit},
+		{"vCPU", "that", ownQuotaRemedy, s.Flavor.CPUs, own.CPUs.Used, own.CPUs.Limit},
+		{"MiB", "that", ownQuotaRemedy, s.Flavor.MemoryMB, own.MemoryMB.Used, own.MemoryMB.Limit},
 	} {
 		if check.limit >= 0 && check.used+check.need > check.limit {
-			return fmt.Sprintf("its %d %s and the %d of Lockstep's own project exceed the limit of %d of %s project",
-				check.need, check.unit, check.used, check.limit, check.owner)
+			return fmt.Sprintf("its %d %s and the %d of Lockstep's own project exceed the limit of %d of %s project: %s",
+				check.need, check.unit, check.used, check.limit, check.owner, check.remedy)
 		}
 	}
 	return ""
@@ -126,7 +129,7 @@ func (p *planner) noteQuota(c *candidate) {
 	if excess == "" {
 		return
 	}
-	risk := "Nova may refuse to unshelve it, because " + excess + ": " + QuotaRemedy
+	risk := "Nova may refuse to unshelve it, because " + excess
 	beforePlannedSwitch := p.Target != "" && !p.Forced
 	switch {
 	case c.method == Shelve && beforePlannedSwitch:
