@@ -129,6 +129,26 @@ func TestG25_AConsentToBlankDisksAppliesToOneRun(t *testing.T) {
 	})
 }
 
+func TestG25_AConsentIsSpentAlthoughTheServerIsUnreachable(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("local")
+		s.consent("local", "accept-blank")
+		nova := s.withCurrentNova()
+		neutron := s.addNeutron()
+		neutron.inactive = []string{"local"}
+		s.compute = struct {
+			*withNeutron
+			servers.PropertyRemover
+		}{neutron, nova}
+
+		s.loseSiteAndRecover()
+		s.wantUnreachable("local", "has not activated its port")
+		if got, _ := s.Server(t.Context(), "local"); len(got.Metadata) > 0 {
+			t.Errorf("the server still has %v", got.Metadata)
+		}
+	})
+}
+
 func TestAConsentThatNovaKeepsIsNamed(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.withCurrentNova().removeErr = servers.ErrUnavailable

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,10 +91,8 @@ func (w *stepWorker) work(ctx context.Context) error {
 		if err := w.moveAll(ctx); err != nil {
 			return err
 		}
-		if err := w.verifyReachability(ctx); err != nil {
-			return err
-		}
-		return w.removeSpentConsents(ctx)
+		err := w.verifyReachability(ctx)
+		return cmp.Or(err, w.removeSpentConsents(ctx))
 	}
 
 	// A blocked server ends a planned failover before any guest is stopped.
