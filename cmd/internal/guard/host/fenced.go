@@ -62,9 +62,10 @@ func (g *Guard) retire(ctx context.Context, fence lease.Version) error {
 	return g.recordRetirement(fence)
 }
 
-// reinstate runs on_readmit until it has succeeded once. It starts only a nova-compute that on_fence has stopped.
+// reinstate runs on_readmit until it has succeeded once. It starts only a nova-compute that on_fence may have
+// stopped. A stop takes effect although it has timed out.
 func (g *Guard) reinstate(ctx context.Context) error {
-	if g.retirement.done == (lease.Version{}) {
+	if g.retirement.done == (lease.Version{}) && g.retirement.stop.err == nil {
 		return nil
 	}
 	if err := g.attempt(ctx, &g.retirement.start, g.machine.Hypervisor.Reinstate); err != nil {

@@ -52,6 +52,19 @@ func TestAReadmittedGuardStartsOnlyTheComputeThatItHasStopped(t *testing.T) {
 	s.wantComputeControl(1, 1)
 }
 
+// A stop that outlasts its timeout, as that of a container does, still ends nova-compute.
+func TestAGuardStartsComputeAlthoughOnFenceHasFailed(t *testing.T) {
+	s := newScene(t, lease.Enforce)
+	s.retireFailures = 100
+	s.setMode(lease.Fenced)
+	s.wantProblem("on_fence has failed")
+
+	s.order.StartsCompute = true
+	s.setMode(lease.Fenced)
+	s.run(30)
+	s.wantComputeControl(0, 1)
+}
+
 func TestOnReadmitIsDerivedOnlyFromAPlainStop(t *testing.T) {
 	for onFence, want := range map[string]string{
 		"systemctl stop --no-block nova-compute": "systemctl start --no-block nova-compute",
