@@ -27,6 +27,10 @@ type returningSite struct {
 	changes []string
 
 	queuedOn string // the host whose queue has a request for the instance "moved"
+	broken   string // a path that fails
+
+	// lostCluster, if set, is another cluster, and the only one that has had the site loss.
+	lostCluster string
 
 	// before may change the site before each request.
 	before func(request string)
@@ -73,7 +77,7 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	isInService := func(h client.ComputeHost) bool { return h.Up }
 	if !slices.ContainsFunc(s.hosts, isInService) {
-		instances[0].Obstacles = []client.ServerNote{{Code: "no_host"}}
+		instances[0].Obstacles = []client.ServerNote{{Code: "no_host", Message: "no host is up"}}
 	}
 	answer := map[string]any{
 		"/v1/clusters":     jsonObject{"clusters": []client.Cluster{s.cluster}},
@@ -95,6 +99,16 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if r.Method == http.MethodGet && r.URL.Path == "/v1/failovers" {
 		answer = jsonObject{"failovers": []client.Failover{failback, siteLoss}}
+	}
+	if s.lostCluster != "" && r.URL.Path == "/v1/clusters" {
+		answer = jsonObject{"clusters": []client.Cluster{s.cluster, {Name: s.lostCluster, Nova: true}}}
+	}
+	if s.lostCluster != "" && r.URL.Path == "/v1/failovers" && r.URL.Query().Get("cluster") == s.cluster.Name {
+		answer = jsonObject{"failovers": []client.Failover{failback}}
+	}
+	if r.URL.Path == s.broken {
+		w.WriteHeader(http.StatusForbidden)
+		answer = refusalBody(http.StatusForbidden, "forbidden", "not for you")
 	}
 	if r.Method != http.MethodGet {
 		s.changes = append(s.changes, strings.TrimPrefix(r.URL.Path, "/v1/"))

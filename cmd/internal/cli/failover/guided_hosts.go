@@ -66,16 +66,28 @@ func (g *guidedFailback) restoreHosts(clusters []client.Cluster) error {
 	r := hostReturn{
 		guidedFailback: g, covered: clusters, client: c, began: time.Now(), progress: map[string]*hostProgress{}, said: map[string]bool{},
 	}
-	r.queuedOn = hostsWithHarmfulQueues(ctx, c, clusters)
+	if r.queuedOn, err = hostsWithHarmfulQueues(ctx, c); err != nil {
+		return fmt.Errorf("look for requests that wait for the hosts: %w", err)
+	}
 	return r.run(ctx)
 }
 
 // hostsWithHarmfulQueues returns the hosts on which only an operator may start nova-compute. A fence keeps a
-// queued request from starting a guest, but not from changing Nova's records.
-func hostsWithHarmfulQueues(ctx context.Context, c *client.Client, clusters []client.Cluster) map[string]bool {
+// queued request from starting a guest, but not from changing Nova's records. A host has one queue for the
+// instances of all clusters, whichever the command covers.
+func hostsWithHarmfulQueues(ctx context.Context, c *client.Client) (map[string]bool, error) {
+	clusters, err := c.AllClusters(ctx, client.Linearizable)
+	if err != nil {
+		return nil, err
+	}
+
 	hosts := map[string]bool{}
 	for _, cl := range clusters {
-		for _, run := range lastDeparture(ctx, c, cl.Name).Runs {
+		departure, err := lastDeparture(ctx, c, cl.Name)
+		if err != nil {
+			return nil, err
+		}
+		for _, run := range departure.Runs {
 			for _, s := range run.Servers {
 				if s.QueuedOn != "" {
 					hosts[s.QueuedOn] = true
@@ -83,7 +95,7 @@ func hostsWithHarmfulQueues(ctx context.Context, c *client.Client, clusters []cl
 			}
 		}
 	}
-	return hosts
+	return hosts, nil
 }
 
 // confirmReturn asks before any host changes.

@@ -38,7 +38,8 @@ func (g *guidedFailback) remindOfStoppedInstances() {
 // unrecoveredInstances returns the IDs of the running instances that the last failover from the primary site has left there.
 func unrecoveredInstances(ctx context.Context, c *client.Client, cluster string) map[string]bool {
 	stayed := map[string]bool{}
-	for _, run := range lastDeparture(ctx, c, cluster).Runs {
+	departure, _ := lastDeparture(ctx, c, cluster)
+	for _, run := range departure.Runs {
 		for _, s := range run.Servers {
 			if slices.Contains([]string{client.ServerFollowed, client.ServerCurrent}, s.State) {
 				delete(stayed, s.ID)
@@ -51,15 +52,14 @@ func unrecoveredInstances(ctx context.Context, c *client.Client, cluster string)
 }
 
 // lastDeparture returns the last failover that has taken a cluster from its primary site, or a zero one.
-func lastDeparture(ctx context.Context, c *client.Client, cluster string) (whole client.Failover) {
+func lastDeparture(ctx context.Context, c *client.Client, cluster string) (client.Failover, error) {
 	for f, err := range c.Failovers(ctx, cluster) {
 		if err != nil {
-			break
+			return client.Failover{}, err
 		}
 		if f.Group == "" && f.From == primary && f.Target != primary && !f.SwitchedAt.IsZero() {
-			whole, _ = c.Failover(ctx, f.ID) // a list omits the runs
-			break
+			return c.Failover(ctx, f.ID) // a list omits the runs
 		}
 	}
-	return whole
+	return client.Failover{}, nil
 }
