@@ -63,16 +63,31 @@ func (c *ShelvedImageCopier) Run(ctx context.Context) error {
 	return nil
 }
 
-// needsImageCopies reports whether any cluster has a second site, and no run may be shelving servers for a moment.
+// needsImageCopies reports whether any cluster has a second site, no site is lost, and no run may be shelving
+// servers for a moment.
 func needsImageCopies(state *fsm.State) bool {
 	hasTarget := false
 	for cl := range state.Clusters() {
 		if run, _ := state.OpenRun(cl.Name); run.State == fsm.RunRunning && run.Drill == nil {
 			return false
 		}
+		if hasLostSite(state, cl.Name) {
+			return false
+		}
 		hasTarget = hasTarget || len(state.Targets(cl.Name)) > 0
 	}
 	return hasTarget
+}
+
+// hasLostSite reports whether a cluster's former primary is unreachable. Glance would wait 5 minutes for a store
+// in Ceph there, in a call that blocks its whole worker.
+func hasLostSite(state *fsm.State, cluster string) bool {
+	for old := range state.OldSites(cluster) {
+		if old.State == fsm.OldSiteUnreachable {
+			return true
+		}
+	}
+	return false
 }
 
 // CopyImages begins the copies that are due, the oldest image first. It does not wait for them.

@@ -1,6 +1,7 @@
 package openstack_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // storesCloud is a Glance with the stores a and b, which lists one image on each page, and a Nova whose
@@ -111,6 +113,49 @@ func TestImagesOfShelvedInstancesAreCopiedAFewAtATime(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		wantImports("after Glance has dropped a copy", "[refused[b] 2[b]]")
 	})
+}
+
+// stateAfterFailover returns a cluster whose forced failover has left its primary site in some state.
+func stateAfterFailover(t *testing.T, left fsm.OldSiteState) *fsm.State {
+	t.Helper()
+	const host = "n1@files"
+	state := fsm.NewState()
+	do := func(cmds ...fsm.Command) {
+		for _, cmd := range cmds {
+			if err := state.Apply(fsm.Meta{Index: state.Index() + 1, Term: 1}, cmd); err != nil {
+				t.Fatalf("%T: %v", cmd, err)
+			}
+		}
+	}
+	do(fsm.FinalizeFormat{Format: fsm.Format},
+		fsm.RegisterService{Host: host, Node: "n1", Cluster: "prod@files", Targets: []string{"site-b"}},
+		fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: "default"},
+		fsm.RequestFailover{ID: "f", Cluster: "prod@files", Target: "site-b", Mode: fsm.Forced},
+		fsm.MemberDrained{Failover: "f", Host: host},
+		fsm.Assign{Failover: "f", Executor: host, Term: 1},
+		fsm.Claim{Failover: "f", Attempt: 1, Host: host})
+	do(fsm.FailoverCompleted{Failover: "f", Attempt: 1, ClaimIndex: state.Index(), OldSite: left})
+	return state
+}
+
+func TestNoImageIsCopiedWhileASiteIsLost(t *testing.T) {
+	t.Parallel()
+	for left, want := range map[fsm.OldSiteState]string{fsm.OldSiteUnreachable: "[]", fsm.OldSiteClosed: "[1[b]]"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &storesCloud{}
+			c.addShelved("1")
+			state := stateAfterFailover(t, left)
+			copier := &openstack.ShelvedImageCopier{
+				Nova: c.nova(), Leads: func() bool { return true }, State: func() *fsm.State { return state }, Logger: hclog.NewNullLogger(),
+			}
+
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+			defer cancel()
+			if err := copier.Run(ctx); err != nil || fmt.Sprint(c.imports) != want {
+				t.Errorf("the former primary is %s: got %s, %v; want %s", left, c.imports, err, want)
+			}
+		})
+	}
 }
 
 func TestAStoreThatGlanceLacksIsNamed(t *testing.T) {
