@@ -35,10 +35,25 @@ func CheckRelease(ctx context.Context, nova Compute, state *fsm.State, a fsm.Att
 		isDetachedByRun := s.State == Stopped && awaitsDetachment(state, &a)
 		return s.isBeingDeleted() || isDetachedByRun || (isReplaced && s.mayReplaceAttachments())
 	})
-	if isReplaced && !errors.Is(err, ErrStrayRequest) {
+	isStray := errors.Is(err, ErrStrayRequest)
+	switch {
+	case isStray && wasLastAskedToDelete(ctx, nova, strings.ToLower(a.Instance)):
+		return nil
+	case isReplaced && !isStray:
 		return nil // the volume stays taken, so no move needs to fail for want of an answer
 	}
 	return err
+}
+
+// wasLastAskedToDelete finds a deletion that no task shows. A host finishes a reboot before it deletes the server,
+// and the end of the reboot clears the deletion's task. Nova would ignore a refusal, and leave the volume attached.
+func wasLastAskedToDelete(ctx context.Context, nova Compute, server string) bool {
+	lister, ok := nova.(ActionLister)
+	if !ok {
+		return false
+	}
+	actions, _ := lister.Actions(ctx, server) // after an error, the refusal is the safe choice
+	return len(actions) > 0 && actions[0].Name == string(Delete)
 }
 
 // CheckReplacement returns [ErrStrayRequest] if a compute host must not give a server a second attachment to

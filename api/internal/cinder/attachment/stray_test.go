@@ -18,15 +18,20 @@ import (
 type novaOfOne struct {
 	servers.Compute
 
-	server servers.Server
-	uses   map[string]string
-	err    error
+	server  servers.Server
+	uses    map[string]string
+	actions []servers.ActionRecord
+	err     error
 }
 
 func (n *novaOfOne) Server(context.Context, string) (servers.Server, error) { return n.server, n.err }
 
 func (n *novaOfOne) Attachments(context.Context, string) (map[string]string, error) {
 	return n.uses, n.err
+}
+
+func (n *novaOfOne) Actions(context.Context, string) ([]servers.ActionRecord, error) {
+	return n.actions, n.err
 }
 
 // newRecovered returns a volume that a server has attached after a failover, and Nova's client.
@@ -61,6 +66,7 @@ func TestAHostThatAnInstanceHasLeftFreesNoVolume(t *testing.T) {
 	active := servers.Server{State: servers.Active}
 	for name, tt := range map[string]struct {
 		server                            servers.Server
+		actions                           []servers.ActionRecord
 		mode                              fsm.Mode
 		detaches, replaces, unused, fails bool
 		want                              int
@@ -71,10 +77,12 @@ func TestAHostThatAnInstanceHasLeftFreesNoVolume(t *testing.T) {
 		"late in the evacuation":       {server: servers.Server{State: servers.Active, Task: "rebuild_spawning"}, want: 409},
 		"a replacement without a task": {server: active, replaces: true, want: 409},
 		"a replacement during a start": {server: servers.Server{State: servers.Stopped, Task: "powering-on"}, replaces: true, want: 409},
+		"after a failed deletion":      {server: active, actions: []servers.ActionRecord{{Name: "evacuate"}, {Name: "delete"}}, want: 409},
 		"Nova is down":                 {fails: true, want: 503},
 
 		"a detach":                   {server: active, detaches: true, want: 200},
 		"a deletion":                 {server: servers.Server{State: servers.Active, Task: "deleting"}, want: 200},
+		"a deletion during a reboot": {server: active, actions: []servers.ActionRecord{{Name: "delete"}, {Name: "reboot"}}, want: 200},
 		"a deleted instance":         {server: servers.Server{State: servers.Deleted}, want: 200},
 		"a failed build":             {server: servers.Server{State: "building"}, want: 200},
 		"a move":                     {server: servers.Server{State: servers.Active, Task: "shelving"}, replaces: true, want: 200},
@@ -85,7 +93,7 @@ func TestAHostThatAnInstanceHasLeftFreesNoVolume(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			nova := &novaOfOne{server: tt.server}
+			nova := &novaOfOne{server: tt.server, actions: tt.actions}
 			u, host := newRecovered(t, nova, cmp.Or(tt.mode, fsm.Forced))
 			if tt.fails {
 				nova.err = errors.New("no answer")
