@@ -13,7 +13,7 @@ import (
 // Each move first reserves the server's volumes again, which only the statuses in-use and reserved allow. This file
 // gets a volume out of the others:
 //
-//	detaching              back to in-use; the mover detaches it after the move
+//	detaching              back to in-use; the mover detaches it after the move, unless it was being swapped
 //	attaching              to in-use, see [stepWorker.abandonedBeforeFailover]; the move replaces the attachment
 //	extending, retyping,   a member repeats the operation at the new site, and the server waits for that
 //	uploading, downloading
@@ -70,7 +70,13 @@ func (w *stepWorker) noteRequests(t *trackedServer) {
 	if !t.intent.replacesAttachments() {
 		return
 	}
+
 	own, shared := w.unfinishedDetachments(&t.server)
+	if len(own) > 0 && w.isSwappingVolume(&t.server) {
+		t.addTasks(taskSwapping)
+		return
+	}
+
 	detach := slices.Compact(slices.Sorted(slices.Values(slices.Concat(strings.Fields(t.Detach), own))))
 	if len(own) > 0 && w.canDetachLater(&candidate{differences: differences{detach: detach}}) {
 		t.Detach = strings.Join(detach, " ")

@@ -36,9 +36,14 @@ func (w *stepWorker) differsFromLog(t *trackedServer) bool {
 
 // noteForeignVolume names a volume that a recovered server may be missing.
 func (w *stepWorker) noteForeignVolume(t *trackedServer) {
-	if note := w.foreignVolumeNote(&t.server, t.RunServer); note != "" {
-		t.finish(fsm.ServerFollowed, note)
+	note := w.foreignVolumeNote(&t.server, t.RunServer)
+	if note == "" {
+		return
 	}
+	if t.Problem != "" {
+		note = t.Problem + "; " + note
+	}
+	t.finish(fsm.ServerFollowed, note)
 }
 
 func (w *stepWorker) foreignVolumeNote(s *Server, record fsm.RunServer) string {

@@ -138,3 +138,12 @@ func (p *planner) unfinishedDetachments(s *Server) (own, shared []string) {
 	}
 	return own, shared
 }
+
+// isSwappingVolume reports whether a server's detaching volume may be the source of a swap, and so still has the data.
+// Nova lists the destination only after the copy.
+func (p *planner) isSwappingVolume(s *Server) bool {
+	return slices.ContainsFunc(p.attachmentsByServer[s.ID], func(listed fsm.Attachment) bool {
+		a, exists := p.state.Attachment(listed.ID)
+		return exists && !isAttached(a) && a.ProjectID == s.Project && !slices.Contains(s.Volumes, a.VolumeID)
+	})
+}

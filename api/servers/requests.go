@@ -32,9 +32,10 @@ const (
 )
 
 const (
-	// These two are no tasks of Nova's, but are recorded like them.
+	// These three are no tasks of Nova's, but are recorded like them.
 	taskAttaching = "attach_volume" // a volume is reserved for the server, but not connected
 	taskDetaching = "detach_volume" // the run has called a detach off, and cannot repeat it
+	taskSwapping  = "swap_volume"   // the host has not finished copying a volume to its replacement
 
 	taskMigrating   = "migrating" // live
 	taskOffloading  = "shelving_offloading"
@@ -85,6 +86,7 @@ func interruptedRequests() []interruptedRequest {
 
 		{"volume attachment", taskAttaching, endsAsItWas, "", forgetsVolume}, // the evacuation connects the volume
 		{"volume detach", taskDetaching, endsAsItWas, "openstack server remove volume SERVER VOLUME", ""},
+		{"volume swap", taskSwapping, endsAsItWas, "nova volume-update SERVER OLD NEW", ""},
 	}
 }
 

@@ -161,6 +161,21 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 	}
 }
 
+func TestAnInterruptedSwapKeepsTheVolumeWithTheData(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("one")
+		s.addSpareVolumes("one", "old", "new")
+		s.changeVolumes("one", servers.Attach, "old")
+		s.log.do(fsm.MoveAttaching{VolumeID: "old", Step: fsm.StepBeginDetaching},
+			fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "copy", VolumeID: "new", Instance: "one"}},
+			fsm.UpdateAttachment{ID: "copy", HostName: "a1"})
+		s.recoverFromLoss(nil)
+
+		s.want("one", "followed active az2/ [evacuate]")
+		s.wantProblem("one", "nova volume-update one", "volume attachment delete copy", "server add volume one new")
+	})
+}
+
 func TestALiveMigrationToASurvivingHostBlocksTheEvacuation(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("one")
