@@ -142,7 +142,7 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 			return noAction, err
 		}
 	}
-	if isReady, err := w.checkVolumeStatuses(t, action); !isReady {
+	if err := w.checkVolumeOperations(t, action); err != nil {
 		return noAction, err
 	}
 	markBefore := t.Mark

@@ -17,7 +17,7 @@ import (
 //	attaching              to in-use, see [stepWorker.abandonedBeforeFailover]; the move replaces the attachment
 //	extending, retyping,   a member repeats the operation at the new site, and the server waits for that
 //	uploading, downloading
-//	error_extending, ...   the server is blocked
+//	error_extending, ...   the server is blocked, see [planner.volumeStatusBlockers]
 
 // DeletionFinisher is a [Compute] that can repeat an owner's deletion of a server.
 type DeletionFinisher interface {
@@ -42,26 +42,18 @@ func (w *stepWorker) readLateRequests(ctx context.Context) error {
 	return w.pollNova(ctx)
 }
 
-// checkVolumeStatuses reports whether an action may be sent, as far as operations on the server's volumes are
-// concerned. Nova would accept the action, and leave the server in ERROR.
-func (w *stepWorker) checkVolumeStatuses(t *trackedServer, action Action) (bool, error) {
+// checkVolumeOperations returns an error while an operation on one of the server's volumes must delay an action.
+// Nova would accept the action, and leave the server in ERROR.
+func (w *stepWorker) checkVolumeOperations(t *trackedServer, action Action) error {
 	if !action.replacesAttachments() {
-		return true, nil
+		return nil
 	}
-	busy := []fsm.VolumeStatus{fsm.StatusExtending, fsm.StatusRetyping, fsm.StatusUploading, fsm.StatusDownloading}
 	for _, id := range t.server.Volumes {
-		v, _ := w.state.Volume(id)
-		isBusy := slices.Contains(busy, v.Status)
-		switch {
-		case isBusy && !v.Nominal:
-			return false, fmt.Errorf("volume %s is %s, and takes no attachment until that has ended", id, v.Status)
-		case isBusy, v.Status == fsm.StatusMaintenance, v.Status == fsm.StatusErrorExtending, v.Status == fsm.StatusError:
-			t.finish(fsm.ServerBlocked, fmt.Sprintf("volume %s has the status %s, and takes no attachment: check it with "+
-				"`lockstep volume show %[1]s`, run `openstack volume set --state in-use %[1]s`, and retry", id, v.Status))
-			return false, nil
+		if v, _ := w.state.Volume(id); showsOperation(&v) && !v.Nominal {
+			return fmt.Errorf("volume %s is %s, and takes no attachment until that has ended", id, v.Status)
 		}
 	}
-	return true, nil
+	return nil
 }
 
 // noteRequests records what the owner has asked for, before the intended action makes Nova forget it.

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -121,6 +122,27 @@ func (p *planner) liveMigrationBlockers(s *Server) []Note {
 		}
 	}
 	return nil
+}
+
+// volumeStatusBlockers names a volume that takes no attachment until an operator resets its status. A volume that
+// is in error because of a failover has a blocker of its own, or returns with this one.
+func (p *planner) volumeStatusBlockers(s *Server) []Note {
+	lasting := []fsm.VolumeStatus{fsm.StatusMaintenance, fsm.StatusErrorExtending, fsm.StatusError}
+	for _, id := range s.Volumes {
+		v, _ := p.state.Volume(id)
+		_, isLeftBehind := p.state.LostAt(id)
+		isStuck := slices.Contains(lasting, v.Status) || (showsOperation(&v) && v.Nominal)
+		if isStuck && !isLeftBehind && v.Blocked == 0 {
+			return []Note{{"state", fmt.Sprintf("volume %s has the status %s, and takes no attachment: check it with "+
+				"`lockstep volume show %[1]s`, run `openstack volume set --state in-use %[1]s`, and retry", id, v.Status)}}
+		}
+	}
+	return nil
+}
+
+// showsOperation reports whether the status of an attached volume is that of an operation.
+func showsOperation(v *fsm.Volume) bool {
+	return slices.Contains([]fsm.VolumeStatus{fsm.StatusExtending, fsm.StatusRetyping, fsm.StatusUploading, fsm.StatusDownloading}, v.Status)
 }
 
 // unfinishedDetachments returns the volumes that a server's owner has asked to detach before its move. The status

@@ -102,6 +102,7 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		c.Obstacles = slices.Concat(
 			c.diskBlockers, p.serverBlockers(c), p.hostBlockers(c), p.keyBlockers[s.ID], p.novaDiskBlockers(c), p.replicaBlockers(c),
 			p.bystanderBlockers(c),
+			p.volumeStatusBlockers(s),
 			p.unrepairedBlockers(c),
 		)
 	}

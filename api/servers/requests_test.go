@@ -176,6 +176,19 @@ func TestAnInterruptedSwapKeepsTheVolumeWithTheData(t *testing.T) {
 	})
 }
 
+func TestAPlannedFailoverStopsNoGuestWhoseVolumeTakesNoAttachment(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("one")
+		s.log.do(fsm.ResetVolume{ID: "one" + member, Status: fsm.StatusErrorExtending})
+		s.wantForecast(servers.Question{}, map[string]string{"one": "blocked state"})
+		s.wantForecast(servers.Question{Forced: true, SiteLost: true}, map[string]string{"one": "blocked state"})
+
+		s.request(cluster, "site-b", fsm.Planned)
+		s.play(nil)
+		s.want("one", "waiting active az1/ []")
+	})
+}
+
 func TestALiveMigrationToASurvivingHostBlocksTheEvacuation(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.add("one")
