@@ -218,6 +218,27 @@ func TestAServerDeletedAfterTheCopyOfNovasDatabaseDoesNotRunAgain(t *testing.T) 
 	})
 }
 
+func TestAServerInErrorThatWasDeletedAfterTheCopyDoesNotRunAgain(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("deleted", "kept")
+		for _, id := range []string{"deleted", "kept"} {
+			s.Edit(id, func(g *novatest.Guest) { g.State = servers.Broken })
+		}
+		db := s.CopyDatabase()
+		s.deleteServer("deleted")
+		s.log.do(fsm.DeleteAttachments{VolumeID: "kept" + member}) // as a failed move does
+
+		s.recoverFromCopy(db)
+		s.log.want("deleted", "blocked error []", "lockstep:local_disk=delete-instance deleted")
+		s.log.want("kept", "blocked error []", "volume attachment create kept"+member+" kept")
+
+		s.log.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "manual", VolumeID: "kept" + member, Instance: "kept"}})
+		s.retryRun()
+		s.want("kept", "followed active az2/ [evacuate]")
+		s.wantVolumes("kept")
+	})
+}
+
 func TestAServerCreatedAfterTheCopyOfNovasDatabaseIsNamed(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		db := s.CopyDatabase()

@@ -101,16 +101,17 @@ func (p *planner) wasDeletedSinceCopy(c *candidate) bool {
 	hasLostAll := len(listed) > 0 && !slices.ContainsFunc(listed, mayStillUse)
 	hasOthers := len(c.replicas.records) > 0 || slices.ContainsFunc(p.unlistedAttachments(c), isOwn)
 
-	// The run may have asked for the deletion already.
-	isFrozen := p.isFrozenOnLostHost(c) || (Action(c.record.Sent) == Delete && p.hostLost(c.Host))
+	// A server in error counts too, although a failed move may have taken its attachments: owners often delete those.
+	isUnmoved := c.record.Sent == "" && p.mayHaveLostChanges()
+	isFrozen := p.hostLost(c.Host) && (isUnmoved || Action(c.record.Sent) == Delete)
 	return isFrozen && hasLostAll && !hasOthers
 }
 
 func deletedBlocker(s *Server) Note {
 	return Note{codeNovaOutdated, "none of the instance's volumes is attached to it any more, so it was probably deleted " +
 		"after the copy of Nova's database: to delete it again and keep the volumes, run `openstack server set --property " +
-		localDiskKey + "=" + deleteInstance + " " + s.ID + "`; to keep an instance that boots from an image, " +
-		removeMappings(s.ID, s.Volumes) + "; then retry"}
+		localDiskKey + "=" + deleteInstance + " " + s.ID + "`; to keep it with its volumes, " + createAttachmentAdvice(s.ID, s.Volumes[0]) +
+		" for each; to keep one that boots from an image without them, " + removeMappings(s.ID, s.Volumes) + "; then retry"}
 }
 
 // wasUnshelvedSinceCopy reports whether a lost host has connected a volume of a server that Nova has on no host.
@@ -189,8 +190,12 @@ func (p *planner) compareListedVolumes(c *candidate) []Note {
 // undecidedVolumeBlocker is for a volume about which either Nova or the log may be outdated.
 func undecidedVolumeBlocker(server, volume string) Note {
 	return Note{codeNovaOutdated, "Nova lists volume " + volume + " for the instance, but Lockstep, whose state was once restored, " +
-		"does not: if the instance has used it, run `openstack --os-volume-api-version 3.27 volume attachment create " +
-		volume + " " + server + "`; otherwise " + removeMappings(server, []string{volume}) + "; then retry"}
+		"does not: if the instance has used it, " + createAttachmentAdvice(server, volume) +
+		"; otherwise " + removeMappings(server, []string{volume}) + "; then retry"}
+}
+
+func createAttachmentAdvice(server, volume string) string {
+	return "run `openstack --os-volume-api-version 3.27 volume attachment create " + volume + " " + server + "`"
 }
 
 // whyNotAttachable says why a move must not attach a volume that has no attachment to the server, or returns "".
@@ -221,7 +226,7 @@ func (p *planner) canDetachLater(c *candidate) bool {
 
 // removeMappings returns the only way to take volumes from a server whose host is down. Nova's API refuses that.
 func removeMappings(server string, volumes []string) string {
-	const most = 8 // a longer message would be cut; a retry names the rest
+	const most = 6 // a longer message would be cut; a retry names the rest
 	return fmt.Sprintf("run `UPDATE block_device_mapping SET deleted=id, deleted_at=NOW() WHERE deleted=0 "+
 		"AND instance_uuid='%s' AND volume_id IN ('%s')` in Nova's cell database",
 		server, strings.Join(volumes[:min(len(volumes), most)], "','"))
