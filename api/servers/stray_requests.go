@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -17,6 +18,9 @@ import (
 
 // ErrStrayRequest means that Nova is doing nothing that would end an attachment which a server uses.
 var ErrStrayRequest = errors.New("the request comes from a host that the instance has left")
+
+// replacementTimeout bounds the questions that a move may leave unanswered, so that its request has time to commit.
+const replacementTimeout = 10 * time.Second
 
 // CheckRelease returns [ErrStrayRequest] if a compute host must not delete an attachment. After any other error,
 // Nova has not answered. It asks Nova only about a server that may have left a lost host.
@@ -31,6 +35,12 @@ func CheckRelease(ctx context.Context, nova Compute, state *fsm.State, a fsm.Att
 	isReplaced := slices.ContainsFunc(state.Attachments(v.ID), func(other fsm.Attachment) bool {
 		return other.ID != a.ID && other.Instance == a.Instance
 	})
+	if isReplaced {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, replacementTimeout)
+		defer cancel()
+	}
+
 	err := checkAnnounced(ctx, nova, &a, func(s *Server) bool {
 		isDetachedByRun := s.State == Stopped && awaitsDetachment(state, &a)
 		return s.isBeingDeleted() || isDetachedByRun || (isReplaced && s.mayReplaceAttachments())
@@ -59,6 +69,9 @@ func wasLastAskedToDelete(ctx context.Context, nova Compute, server string) bool
 // CheckReplacement returns [ErrStrayRequest] if a compute host must not give a server a second attachment to
 // a volume, and otherwise nil. [CheckRelease] would keep the first one, and the second would stay behind.
 func CheckReplacement(ctx context.Context, nova Compute, state *fsm.State, added fsm.Attachment) error {
+	ctx, cancel := context.WithTimeout(ctx, replacementTimeout)
+	defer cancel()
+
 	v, _ := state.Volume(added.VolumeID)
 	for _, a := range state.Attachments(v.ID) {
 		if a.Instance != added.Instance || !mayGetStrayRequests(state, &v, &a) {
