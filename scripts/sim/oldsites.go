@@ -203,6 +203,7 @@ func (c *Cluster) Protect(cluster string) {
 	})
 	c.Eventually("every old site follows again", func() bool {
 		leader, none := c.Leader(), true
+		c.acceptBlockedVolumes(leader, cluster)
 		for old := range leader.Node.Clone().OldSites(cluster) {
 			none = false
 			if old.State == fsm.OldSiteClosed {
@@ -212,4 +213,14 @@ func (c *Cluster) Protect(cluster string) {
 		_, stale := c.Arrays[cluster].unprotected()
 		return none && stale == 0
 	})
+}
+
+// acceptBlockedVolumes gives up their intact copies, which would keep an old site from being reprotected.
+func (c *Cluster) acceptBlockedVolumes(m *Member, cluster string) {
+	state := m.Node.Clone()
+	for d := range state.BlockedVolumes(cluster) {
+		v, _ := state.Volume(d.VolumeID)
+		accept := fsm.AcceptVolume{ID: v.ID, Causes: d.Causes.Names(), ProjectID: d.Recipient(v.ProjectID)}
+		_ = c.Ask(m, time.Second, accept) // it is repeated until it has an effect
+	}
 }

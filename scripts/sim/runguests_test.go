@@ -46,12 +46,22 @@ func (r *runStory) unharmed() {
 			for _, harm := range g.Harm {
 				r.t.Errorf("runs: %s was %s", s.ID, harm)
 			}
-			if s.State == servers.Stopped && (slices.Contains(g.Accepted, servers.Start) || slices.Contains(g.Accepted, servers.Unshelve)) && !r.forgot {
+			if s.State == servers.Stopped && wasBootedWithoutNeed(g.Accepted) && !r.forgot {
 				r.t.Errorf("runs: %s was stopped, and got %v", s.ID, g.Accepted)
 			}
 		})
 	}
 	r.check()
+}
+
+// wasBootedWithoutNeed judges the actions of a stopped server. Only the repair of a failed migration may boot it, and
+// that begins with a stop, which clears the error.
+func wasBootedWithoutNeed(actions []servers.Action) bool {
+	boot := slices.IndexFunc(actions, func(a servers.Action) bool { return a == servers.Start || a == servers.Unshelve })
+	if boot < 0 {
+		return false
+	}
+	return !slices.Contains(actions[:boot], servers.Migrate) || !slices.Contains(actions[:boot], servers.Stop)
 }
 
 // noneInSilence checks that each server runs if and only if it did at first, unless the last run
