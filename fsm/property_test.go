@@ -341,6 +341,9 @@ func TestHistoriesReachEverything(t *testing.T) {
 	guarded := settled(t) // a history has no compute hosts
 	guarded.seen = moved.seen
 	guarded.fencesByGuards(fsm.Format)
+	blocked := settled(t) // a history seldom transfers a volume just before a forced failover
+	blocked.seen = moved.seen
+	blocked.blocksVolumes()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}
