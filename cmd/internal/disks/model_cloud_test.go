@@ -254,7 +254,7 @@ func (c *cloud) checkReports() {
 		if !isRecovered || !in.IsIdle() {
 			continue
 		}
-		if flaw := c.flawAt(in, siteOf(in.Host), ""); flaw != "" {
+		if flaw := c.flawAt(in, siteOf(in.Host), in.usedConsent); flaw != "" {
 			c.failf("%s is reported as %s on %s, although %s", in.ID, record.State, in.Host, flaw)
 		}
 	}

@@ -29,6 +29,7 @@ type instance struct {
 	glance        content         // its image, whose metadata a clone inherits
 	hasShelveData bool
 	failingStarts int
+	usedConsent   string // with which a failed evacuation has taken other disks, until the next launch
 }
 
 func siteOf(host string) string {
@@ -133,6 +134,7 @@ func (c *cloud) launch(in *instance, site string) {
 		c.at[site][name].damaged = false
 	}
 	in.hasShelveData = false
+	in.usedConsent = ""
 	in.LaunchedAt = fmt.Sprint(c.nextNumber())
 }
 
@@ -180,6 +182,7 @@ func (c *cloud) hypervisor(g *novatest.Guest, action servers.Action, host string
 func (c *cloud) arrive(in *instance, site string, action servers.Action) error {
 	outcome := string(action)
 	if c.flawAt(in, site, "") != "" {
+		in.usedConsent = in.Metadata[consentKey]
 		outcome += " with " + in.Metadata[consentKey]
 	}
 	created := c.createDisks(in, site, in.diskNames()...)
