@@ -225,7 +225,10 @@ func (h *history) returnHosts() {
 
 // checkGuests holds at every moment: a volume has one writer, which holds its attachment, and no deleted server runs.
 func (h *history) checkGuests() {
-	h.Edit("", func(*novatest.Guest) {}) // ends the actions that are due
+	h.Edit("", func(*novatest.Guest) { h.checkWriters() }) // after the actions that are due
+}
+
+func (h *history) checkWriters() {
 	writers := map[string]guestOn{}
 	for guest, volumes := range h.writes {
 		isDeletionQueued := slices.ContainsFunc(h.queues[guest.host], func(m message) bool { return m.server == guest.server && m.name == "delete" })

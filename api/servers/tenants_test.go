@@ -44,7 +44,7 @@ type tenantCloud struct {
 	volumes []string
 	queues  map[string][]message
 	dead    map[string]bool
-	writes  map[guestOn][]string // the volumes that each running guest has open at the active site
+	writes  map[guestOn][]string // the volumes that each running guest has open at the active site; under Nova's lock
 	serial  int
 	events  []string
 }
@@ -117,6 +117,19 @@ func (c *tenantCloud) deliver() {
 			m.finish(host)
 		}
 	}
+}
+
+func (c *tenantCloud) destroyGuest(id, host string) {
+	c.Edit(id, func(*novatest.Guest) { delete(c.writes, guestOn{id, host}) })
+}
+
+// changeOpenVolumes does nothing unless the guest runs.
+func (c *tenantCloud) changeOpenVolumes(id, host string, change func([]string) []string) {
+	c.Edit(id, func(*novatest.Guest) {
+		if open, runs := c.writes[guestOn{id, host}]; runs {
+			c.writes[guestOn{id, host}] = change(open)
+		}
+	})
 }
 
 // boot starts a guest with the connections that Nova's database has now.
@@ -242,7 +255,9 @@ func (c *tenantCloud) changePower(id string, r powerRequest) {
 
 // followPower starts or ends the guest of a server on its own host.
 func (c *tenantCloud) followPower(g *novatest.Guest) {
-	delete(c.writes, guestOn{g.ID, g.Host})
+	maps.DeleteFunc(c.writes, func(guest guestOn, _ []string) bool {
+		return guest.server == g.ID && (guest.host == g.Host || g.State == servers.Offloaded) // an offload clears the host
+	})
 	if g.PoweredOn {
 		c.boot(g, g.Host)
 	}
@@ -314,7 +329,7 @@ func (c *tenantCloud) shelve(id string) {
 	}
 	c.wishes[id].state = servers.Offloaded
 	c.send(c.guest(id).Host, message{server: id, name: "shelve", finish: func(host string) {
-		delete(c.writes, guestOn{id, host})
+		c.destroyGuest(id, host)
 		g := c.guest(id)
 		for _, volume := range g.Volumes {
 			fresh, err := c.reserve(id, volume)
@@ -356,7 +371,7 @@ func (c *tenantCloud) remove(id string) {
 	destroy := func(host string) {
 		_ = c.Act(c.log.t.Context(), id, servers.Reset) // ends an action of the run
 		c.Edit(id, func(g *novatest.Guest) { g.Task = "deleting" })
-		delete(c.writes, guestOn{id, host})
+		c.destroyGuest(id, host)
 		for _, attachment := range g.Uses { // those of the time of the request
 			_ = c.release(id, attachment, host) // Nova only logs a failure
 		}
@@ -417,9 +432,7 @@ func (c *tenantCloud) attach(id, volume string) {
 			c.unlist(id, volume)
 			return
 		}
-		if open, runs := c.writes[guestOn{id, host}]; runs {
-			c.writes[guestOn{id, host}] = append(open, volume)
-		}
+		c.changeOpenVolumes(id, host, func(open []string) []string { return append(open, volume) })
 	}})
 }
 
@@ -431,9 +444,7 @@ func (c *tenantCloud) detach(id, volume string) {
 	c.wishes[id].volumes = without(c.wishes[id].volumes, volume)
 	c.send(g.Host, message{server: id, name: "detach " + volume, finish: func(host string) {
 		attachment, isListed := c.guest(id).Uses[volume]
-		if open, runs := c.writes[guestOn{id, host}]; runs {
-			c.writes[guestOn{id, host}] = without(open, volume)
-		}
+		c.changeOpenVolumes(id, host, func(open []string) []string { return without(open, volume) })
 		if isListed && c.release(id, attachment, host) == nil {
 			c.unlist(id, volume)
 		}
