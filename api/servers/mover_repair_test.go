@@ -330,7 +330,8 @@ func TestG25_AGuestInErrorKeepsRunningWhileItsHypervisorDoesNotAnswer(t *testing
 		s.Edit(m.id, func(g *novatest.Guest) { g.State = servers.Broken })
 		questions := 0
 		s.Diagnostics = func() error {
-			if questions++; questions <= 2 {
+			questions++
+			if questions <= 2 {
 				return errors.New("504 Gateway Timeout")
 			}
 			return nil
