@@ -107,9 +107,11 @@ TWIN ?=
 FOLLOW ?=
 #: Values of Nova's images_type with which stack runs
 IMAGES_TYPES ?= rbd qcow2
-#: The Debian in whose root stack, stack-disks and stack-guards run: trixie or sid
+#: The stories of stack-stories
+STORIES ?= repairs tenants controllers
+#: The Debian in whose root stack and the stack-* targets run: trixie or sid
 DEBIAN ?= trixie
-#: Flags for those three, such as STACK=-hold or STACK='-until lose_site'
+#: Flags for those targets, such as STACK=-hold or STACK='-until lose_site'
 STACK ?=
 #: A command that moves servers, with which bench-follow compares
 BASELINE ?=
@@ -595,6 +597,10 @@ stack: stack-programs ## Linux guests on Nova's libvirt driver, with OVN and Cep
 .PHONY: stack-disks
 stack-disks: stack-programs ## In the cloud of make stack, instances that boot from an image go through failovers with their disks, in each of MODES; needs root
 	for mode in $(MODES); do $(REALCLOUD) disks -mirroring=$$mode; done
+
+.PHONY: stack-stories
+stack-stories: stack-programs ## In the cloud of make stack, each of STORIES: moves fail, tenants work through a site loss, and the controllers are lost; needs root
+	for story in $(STORIES); do $(REALCLOUD) $$story; done
 
 .PHONY: stack-guards
 stack-guards: stack-programs ## In the cloud of make stack, guards stop the guests of an isolated site, and a policy recovers them, for each of IMAGES_TYPES; needs root

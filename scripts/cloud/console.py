@@ -38,8 +38,24 @@ class Console:
             expect(code in codes, f"the exit code is {code}:\n{printed[-3000:]}")
             return code, json.loads((self.lab.dir / "answer.json").read_text() or "null")
 
-        env = {"LOCKSTEP_TOKEN": self.admin.token, "LOCKSTEP_ADDR": ",".join(map(self.lab.url, nodes.NAMES))}
+        env = self.environment()
         return until("the sites to answer", accepted)
+
+    def environment(self) -> dict[str, str]:
+        return {"LOCKSTEP_TOKEN": self.admin.token, "LOCKSTEP_ADDR": ",".join(map(self.lab.url, nodes.NAMES))}
+
+    def fail_back_guided(self) -> str:
+        """Accepts every step of the guided failback, which must complete. Returns what it has printed."""
+        args = "failback", self.name, "--guided", "--yes", "--discard-unreplicated"
+        say("lockstep " + " ".join(args))
+        code = self.lab.spawn("guided", self.lab.programs / "lockstep", *args, env=self.environment()).wait()
+        printed = self.lab.log("guided")
+        expect(code == 0, f"the exit code is {code}:\n{printed[-3000:]}")
+        return printed
+
+    def records(self, run: Any) -> dict[str, Any]:
+        """Returns what a run says about each instance, by id."""
+        return {server["id"]: server for server in self.get(f"/v1/runs/{run['id']}")["servers"]}
 
     def ready(self, site: str) -> None:
         until(f"{site} to be shown as ready", lambda: any(

@@ -51,8 +51,27 @@ class Instance:
 
     def create_volume(self, image: str | None) -> str:
         volume = create(self.cloud.tenant, "cinder", "volume", size=1, volume_type="replicated", imageRef=image)
-        until(f"a volume of {self.name}", lambda: self.cloud.tenant.get("cinder", f"/volumes/{volume}")["volume"]["status"] == "available")
+        self.cloud.await_volume(volume, "available")
         return volume
+
+    def attach(self, device: str, volume: str) -> None:
+        """Waits until the guest has written to the volume."""
+        self.cloud.tenant.must("nova", "POST", f"/servers/{self.id}/os-volume_attachments", {"volumeAttachment": {"volumeId": volume}})
+        self.cloud.await_volume(volume, "in-use")
+        self.disks[device] = VOLUME
+        self.volumes[device] = volume
+        until(f"{self.name} to see {device}", lambda: device in self.read_in_guest())
+        self.write()
+
+    def detach(self, device: str) -> str:
+        """Returns the volume, and does not wait."""
+        volume = self.volumes.pop(device)
+        del self.disks[device], self.records[device]
+        self.cloud.tenant.must("nova", "DELETE", f"/servers/{self.id}/os-volume_attachments/{volume}")
+        return volume
+
+    def exists(self) -> bool:
+        return bool(self.cloud.admin.ask("nova", "GET", f"/servers/{self.id}").status_code != 404)
 
     def show(self) -> Any:
         return self.cloud.admin.get("nova", f"/servers/{self.id}")["server"]
@@ -80,7 +99,7 @@ class Instance:
 
     def delete(self) -> None:
         self.cloud.tenant.must("nova", "DELETE", f"/servers/{self.id}")
-        until(f"{self.name} to go", lambda: self.cloud.tenant.ask("nova", "GET", f"/servers/{self.id}").status_code == 404)
+        until(f"{self.name} to go", lambda: not self.exists())
 
     def ask_guest(self, command: str) -> str:
         """Returns the output of a command in the guest, through its floating IP."""
@@ -123,6 +142,18 @@ class Instance:
         def arrived() -> bool:
             return all(words[:len(self.records[device])] == self.records[device] for device, words in self.read_in_ceph(site).items())
         until(f"the replicas of {self.name}", arrived, 2 * PATIENCE)
+
+    def expect_running_at(self, site: str, lost: set[str] | None = None) -> None:
+        """Expects that the guest has just its disks, with their data, and writes to the storage of a site."""
+        status = self.show()["status"]
+        expect(status == "ACTIVE", f"{self.name} is {status}")
+        found = self.read_in_guest()
+        expect(set(found) == set(self.disks), f"{self.name} has the disks {found}")
+        self.expect_data(found, lost or set())
+
+        self.write()
+        for device, words in self.read_in_ceph(site).items():
+            expect(words == self.records[device], f"{self.name} does not write its disk {device} at {site}")
 
     def expect_data(self, found: Records, lost: set[str]) -> None:
         """Expects that each disk has all that was written to it. A disk of a lost kind must have nothing old."""

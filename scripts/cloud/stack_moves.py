@@ -58,16 +58,11 @@ class Forecast:
         say(f"ok   at {site}: " + ", ".join(f"{name} {record['way'] or record['state']}" for name, record in sorted(records.items())))
 
     def expect_recovered(self, instance: Instance, verdict: Any, site: str) -> None:
-        status = instance.show()["status"]
-        expect(status == ("ACTIVE" if verdict["running"] else "SHUTOFF"), f"{instance.name} is {status}")
         lost = set().union(*(LOST_DISKS.get(code, set()) for code in codes(verdict.get("losses"))))
-        if not verdict["running"]:
-            instance.expect_data(instance.read_in_ceph(site), lost)
+        if verdict["running"]:
+            instance.expect_running_at(site, lost)
             return
 
-        found = instance.read_in_guest()
-        expect(set(found) == set(instance.disks), f"{instance.name} has the disks {found}")
-        instance.expect_data(found, lost)
-        instance.write()
-        for device, words in instance.read_in_ceph(site).items():
-            expect(words == instance.records[device], f"{instance.name} does not write its disk {device} at {site}")
+        status = instance.show()["status"]
+        expect(status == "SHUTOFF", f"{instance.name} is {status}")
+        instance.expect_data(instance.read_in_ceph(site), lost)

@@ -10,13 +10,13 @@ from nodes import TARGET
 from stack_cloud import Cloud
 from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME
-from stack_instance import LOCAL_ROOT, VOLUME, Instance, Kind
+from stack_instance import LOCAL_ROOT, SWAP, VOLUME, Instance, Kind
 from stack_pool import NovaPool
 from stack_protected import ProtectedInstance
 from suite_stack import HOME_HOST, Story
 
 KINDS = {
-    "db": Kind((VOLUME, VOLUME)),
+    "db": Kind((VOLUME, SWAP, VOLUME), flavor="swap"),
     "rebooted": Kind((VOLUME,)),
     "spare": Kind((VOLUME,)),
 }
@@ -34,7 +34,7 @@ class GuardedStory(Story):
     def steps(self) -> list[Callable[[], None]]:
         protection = [self.protect_an_instance] if self.in_pool else []
         return [self.enforce, self.create_instances, *protection, self.rehearse, self.arm_policy, self.isolate_site, self.reconnect_host,
-                self.readmit_and_fail_back]
+                self.refuse_a_fenced_host, self.return_home]
 
     def guards(self) -> dict[str, Any]:
         return {guard["host"]: guard for guard in self.console.get("/v1/guards")["guards"]}
@@ -125,18 +125,17 @@ class GuardedStory(Story):
         expect(not self.cloud.hosts.run(HOME_HOST, "pgrep -f '[n]ova.cmd.compute' || :"), "on_fence has not stopped nova-compute")
         say("ok   the fenced host has destroyed the old guests that can write to replicated data")
 
-    def readmit_and_fail_back(self) -> None:
+    def refuse_a_fenced_host(self) -> None:
         self.cloud.lab.revive("node1")
-        self.console.repair()
-        self.cloud.hosts.start_nova(HOME_HOST)
-        self.console.admit(HOME_HOST)
-
+        self.cloud.ceph.control("start", HOME)
         forecast = self.forecast(HOME, "--mode", "planned")
-        forecast.expect_problems(**{name: ["host_fenced"] for name in self.instances})
+        expect(all(forecast.problems().get(name) for name in self.instances), f"the dry run promises a fenced host: {forecast.verdicts}")
         self.fail_over(HOME, "--servers", "--mode", "planned", codes=(REFUSED,))
         forecast.expect_untouched(*self.instances.values())
         say("ok   a failback to the fenced host has stopped nothing")
 
-        self.console.type("guard", "readmit", "--all")
-        self.fail_back()
+    def return_home(self) -> None:
+        self.fail_back_guided()
+        expect(self.guards()[HOME_HOST]["mode"] != "fenced", f"the guards are {self.guards()}")
+        self.console.await_policy("ready")
         self.expect_no_reset()

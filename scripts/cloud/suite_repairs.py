@@ -60,7 +60,7 @@ class RepairStory:
         self.cloud.hosts.run(COMPUTE_HOSTS[site], f"touch /run/fail-{instance.id}")
 
     def volume_status(self) -> str:
-        return str(self.cloud.tenant.get("cinder", f"/volumes/{self.migrated.volumes['vdb']}")["volume"]["status"])
+        return self.cloud.volume_status(self.migrated.volumes["vdb"])
 
     def await_run(self, run: str) -> Any:
         until("the run to rest", lambda: self.console.get(f"/v1/runs/{run}")["state"] != "running", 3 * PATIENCE)
@@ -70,10 +70,7 @@ class RepairStory:
         for instance in self.migrated, self.shelved:
             instance.await_status("ACTIVE")
             expect(instance.host() == COMPUTE_HOSTS[site], f"{instance.name} is on {instance.host()}")
-            instance.expect_data(instance.read_in_guest(), lost=set())
-            instance.write()
-            stored = instance.read_in_ceph(site)
-            expect(stored == instance.records, f"{site} has {stored}, and {instance.name} has written {instance.records}")
+            instance.expect_running_at(site)
         expect(self.volume_status() == "in-use", f"the volume is {self.volume_status()}")
         expect("shelve" not in self.migrated.actions(), "the instance with protected disks was shelved")
         with self.pool.image(site, self.migrated.root) as root:

@@ -102,6 +102,21 @@ class Story:
     def fail_back(self) -> None:
         self.move_planned(HOME)
 
+    def fail_back_guided(self) -> None:
+        """One command brings every instance home, with its power state and its last write."""
+        running = [instance for instance in self.instances.values() if instance.show()["status"] == "ACTIVE"]
+        for instance in running:
+            instance.write()
+        self.console.fail_back_guided()
+
+        for instance in self.instances.values():
+            expect(instance.host() == HOME_HOST, f"{instance.name} is on {instance.host()}")
+            if instance in running:
+                instance.expect_running_at(HOME)
+            else:
+                instance.await_status("SHUTOFF")
+        say("ok   one guided failback has brought the site home")
+
     def enter_awkward_states(self) -> None:
         """Nova evacuates no instance that is paused, suspended or half resized."""
         self.instances["db"].act("lock", then="ACTIVE")

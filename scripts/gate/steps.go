@@ -62,7 +62,7 @@ func suites() []step {
 		{name: "placement", all: "placement PLACEMENT=-rounds=1000"},
 		{name: "move", all: "move", limit: time.Hour},
 		{name: "follow", all: "follow", limit: 2 * time.Hour},
-		{name: "stack", all: "stack stack-disks stack-guards", limit: 2 * time.Hour},
+		{name: "stack", all: "stack stack-disks stack-stories stack-guards", limit: 4 * time.Hour},
 		{name: "demo", all: "demo"},
 		{name: "disaster", all: "disaster DISASTER=-parallel=4"},
 		{name: "chaos", all: "chaos DURATION=30s SEED=1"},

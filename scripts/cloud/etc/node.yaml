@@ -5,6 +5,7 @@ data_dir: $dir/$node
 bootstrap_expect: 3
 auth:
   mode: keystone
+  emergency_tokens: "$emergency_tokens"
   keystone: {auth_url: "http://127.0.0.1:$keystone_port/v3", username: services, password_file: "$dir/password"$token_cache}
 openstack: {glance: catalog, nova: catalog, interface: public, nova_disks: $nova_disks}
 api: {listen: "127.0.0.1:$api"}
