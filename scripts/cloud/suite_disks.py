@@ -209,7 +209,7 @@ class DiskStory:
         self.expect_blocked(run, late="from before", missing="_disk.swap")
 
         # The cause depends on whether the loss has interrupted the flattening of the new disk. The remedy does not.
-        self.expect_blocked(run, rebuilt="lockstep:local_disk=disposable")
+        self.expect_blocked(run, rebuilt="lockstep:local_disk=accept-blank")
 
         expect(reverted.actions().count("evacuate") == 2, f"the first start of reverted has not failed: {reverted.actions()}")
         for instance in whole, reverted:
