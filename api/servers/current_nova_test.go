@@ -111,15 +111,15 @@ func TestASoftDeletedServerNeitherMovesNorBlocks(t *testing.T) {
 	}
 }
 
-func (s *twoSites) consent(id, value string) {
-	s.Edit(id, func(g *novatest.Guest) { g.Metadata = map[string]string{"lockstep:local_disk": value} })
+func (s *twoSites) acceptBlankDisks() {
+	s.Edit("local", func(g *novatest.Guest) { g.Metadata = map[string]string{"lockstep:local_disk": "accept-blank"} })
 }
 
 func TestG25_AConsentToBlankDisksAppliesToOneRun(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.withCurrentNova()
 		s.add("local", "local-disposable")
-		s.consent("local", "accept-blank")
+		s.acceptBlankDisks()
 		s.lose()
 		s.failOver("site-b", fsm.Forced)
 		s.want("local", "followed active az2/ [evacuate]")
@@ -132,7 +132,7 @@ func TestG25_AConsentToBlankDisksAppliesToOneRun(t *testing.T) {
 func TestG25_AConsentIsSpentAlthoughTheServerIsUnreachable(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.add("local")
-		s.consent("local", "accept-blank")
+		s.acceptBlankDisks()
 		nova := s.withCurrentNova()
 		neutron := s.addNeutron()
 		neutron.inactive = []string{"local"}
@@ -153,7 +153,7 @@ func TestAConsentThatNovaKeepsIsNamed(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.withCurrentNova().removeErr = servers.ErrUnavailable
 		s.add("local")
-		s.consent("local", "accept-blank")
+		s.acceptBlankDisks()
 		s.lose()
 		s.failOver("site-b", fsm.Forced)
 		if got := s.log.record("local"); got.State != fsm.ServerFollowed || !strings.Contains(got.Problem, "openstack server unset") {
@@ -208,7 +208,7 @@ func TestAHostThatItsGuardHasFencedStaysLostForLaterRuns(t *testing.T) {
 		s.fenceByGuard()
 		s.play(nil)
 		s.log.do(fsm.CancelRun{ID: "f"})
-		s.consent("local", "accept-blank")
+		s.acceptBlankDisks()
 		plan, err := servers.Look(t.Context(), s, s.log.Applied(), servers.Question{Cluster: cluster, Forced: true})
 		if err != nil || len(plan.DownHosts) > 0 || plan.Count(servers.Follows) != 1 {
 			t.Errorf("got %+v and %v", plan, err)

@@ -12,13 +12,13 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// wantProblem checks that a server's record in the first cluster's run names exactly these commands.
-func (s *twoSites) wantProblem(id string, commands ...string) {
+// wantProblem checks that the record of the server "one" in the first cluster's run names exactly these commands.
+func (s *twoSites) wantProblem(commands ...string) {
 	s.log.t.Helper()
-	problem := s.log.record(id).Problem
+	problem := s.log.record("one").Problem
 	isMissing := func(command string) bool { return !strings.Contains(problem, command) }
 	if slices.ContainsFunc(commands, isMissing) || strings.Count(problem, "`") != 2*len(commands) {
-		s.log.t.Errorf("%s: the problem is %q, want the commands %q", id, problem, commands)
+		s.log.t.Errorf("the problem is %q, want the commands %q", problem, commands)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestEveryTaskOfNovaHasAnOutcomeOnALostHost(t *testing.T) {
 					s.failOver("site-b", fsm.Forced)
 
 					s.begins("one", tt.want)
-					s.wantProblem("one", tt.commands...)
+					s.wantProblem(tt.commands...)
 					if took := time.Since(began); took > 2*time.Minute {
 						t.Errorf("the run took %s", took)
 					}
@@ -152,7 +152,7 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 				})
 
 				s.want("one", tt.want)
-				s.wantProblem("one", tt.commands...)
+				s.wantProblem(tt.commands...)
 				if v, _ := s.log.Applied().Volume(data); v.Status != tt.status {
 					t.Errorf("the volume is %s, want %s", v.Status, tt.status)
 				}
@@ -172,7 +172,7 @@ func TestAnInterruptedSwapKeepsTheVolumeWithTheData(t *testing.T) {
 		s.recoverFromLoss(nil)
 
 		s.want("one", "followed active az2/ [evacuate]")
-		s.wantProblem("one", "nova volume-update one", "volume attachment delete copy", "server add volume one new")
+		s.wantProblem("nova volume-update one", "volume attachment delete copy", "server add volume one new")
 	})
 }
 
@@ -199,7 +199,7 @@ func TestALiveMigrationToASurvivingHostBlocksTheEvacuation(t *testing.T) {
 		s.log.do(losing("a1"))
 		s.play(nil)
 		s.want("one", "blocked active az1/ []")
-		s.wantProblem("one", "virsh destroy", "virsh undefine", "server set --state error one")
+		s.wantProblem("virsh destroy", "virsh undefine", "server set --state error one")
 	})
 }
 

@@ -81,7 +81,8 @@ func (r *runStory) noneInSilence() {
 			record = last.Servers[i]
 		}
 		r.nova.Edit(s.ID, func(g *novatest.Guest) {
-			final, wrong := last.ID == lastFollow, false
+			final := last.ID == lastFollow
+			var wrong bool
 			switch {
 			case record.ID != "" && !record.State.Settled():
 				_, restored := state.Recovered()
