@@ -11,6 +11,7 @@ from stack_hosts import COMPUTE_HOSTS, HOME
 from stack_instance import LOCAL_ROOT, VOLUME, Instance, Kind
 from stack_pool import NovaPool
 from stack_protected import ProtectedInstance
+from suite_stack import INCOMPLETE
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
@@ -28,7 +29,7 @@ class RepairStory:
 
     def steps(self) -> list[Callable[[], None]]:
         return [self.create_instances, self.fail_a_migration, self.start_by_hand_and_recover, self.fail_the_failback, self.retry,
-                self.fail_evacuations]
+                self.fail_evacuations, self.remove_the_leftover_guest]
 
     def create_instances(self) -> None:
         self.migrated = ProtectedInstance(self.cloud, "migrated", Kind((LOCAL_ROOT, VOLUME)))
@@ -101,7 +102,7 @@ class RepairStory:
 
     def fail_the_failback(self) -> None:
         stopped = self.await_run(self.switch_without_chassis(HOME))
-        record, = (server for server in stopped["servers"] if server["id"] == self.migrated.id)
+        record = self.console.records(stopped)[self.migrated.id]
         expect(record["state"] == "failed" and "cannot bind port" in record["problem"], f"the instance is {record}")
         say(f"the run says: {record['problem']}")
 
@@ -120,8 +121,17 @@ class RepairStory:
             self.fail_next_start(instance, TARGET)
         self.cloud.hosts.power_off(COMPUTE_HOSTS[HOME])
         self.console.lose("node1")
-        self.console.type("failover", self.console.name, TARGET, "--instances", "--hosts-off", "--enable", "--yes", "--wait")
-        for instance in self.migrated, self.shelved:
-            expect(instance.actions().count("evacuate") == 2, f"the first start of {instance.name} has not failed: {instance.actions()}")
+        self.console.type("failover", self.console.name, TARGET, "--instances", "--hosts-off", "--enable", "--yes", "--wait", codes=(INCOMPLETE,))
+
+    def remove_the_leftover_guest(self) -> None:
+        """The failed failback has left a guest on the target's host, which Nova therefore refuses."""
+        run = self.console.cluster()["run"]
+        record = self.console.records(run)[self.migrated.id]
+        expect(record["state"] == "blocked" and "virsh undefine" in record["problem"], f"the instance is {record}")
+        self.cloud.hosts.run(COMPUTE_HOSTS[TARGET], f"virsh undefine {self.migrated.id}")
+        self.console.type("history", "runs", "retry", run["id"], "--wait")
+
+        for instance, evacuations in (self.migrated, 3), (self.shelved, 2):
+            expect(instance.actions().count("evacuate") == evacuations, f"the first start of {instance.name} has not failed: {instance.actions()}")
         self.expect_recovered(TARGET)
         say("ok   failed evacuations are repeated")
