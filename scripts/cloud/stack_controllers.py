@@ -3,7 +3,7 @@ import os
 import shutil
 import signal
 import sqlite3
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 
@@ -46,12 +46,11 @@ class Controllers:
         say("kill -9 of Keystone, Nova, Neutron, Glance, Placement, OVN's databases, MariaDB and RabbitMQ")
         processes = [int(Path(f"/run/{name}.pid").read_text()) for name in OVN_DAEMONS]
         processes += [pid for name in SERVERS for pid in descendants(self.lab.running[name].pid)]
-        handles = [os.pidfd_open(pid) for pid in processes]
         for name in SERVERS:
             self.lab.running[name].send_signal(signal.SIGSTOP)  # it would clean up after its children
-        for handle in handles:
-            signal.pidfd_send_signal(handle, signal.SIGKILL)
-            os.close(handle)
+        for pid in processes:
+            with suppress(ProcessLookupError):  # it has ended with its parent
+                os.kill(pid, signal.SIGKILL)
         for name in SERVERS:
             self.lab.kill(name)
 
