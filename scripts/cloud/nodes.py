@@ -176,7 +176,7 @@ def configure(lab: Lab, backends: list[Backend]) -> None:
     for node in NAMES:
         lab.render("node.yaml", f"{node}.yaml", node=node, site=lab.values.get(f"{node}_site", ""), backends=listed, stores=stores,
                    more=lab.values.get("more_configuration", ""), token_cache=lab.values.get("token_cache", ", cache_ttl: 1h"),
-                   emergency_tokens=lab.values.get("emergency_tokens", ""),
+                   emergency_tokens=lab.values.get("emergency_tokens", ""), image_stores=json.dumps(lab.values.get("image_stores", [])),
                    nova_disks=lab.values.get("nova_disks", "files"),  # the pretended hypervisor moves local disks as if they were files
                    api=lab.port(node), raft=lab.port(node + "_raft"), gossip=lab.port(node + "_gossip"))
 

@@ -1,5 +1,6 @@
 """Tenants keep working through a site loss, and the lost host returns with their requests in its queue. scripts/cloud/stack runs it."""
 import argparse
+import shutil
 from collections.abc import Callable
 
 import stepping
@@ -19,6 +20,7 @@ KINDS = {
 
 
 def run(lab: Lab, options: argparse.Namespace) -> None:
+    lab.values["image_stores"] = ["images", "images-b"]  # see etc/glance.conf
     stepping.play(lab, TenantsStory(Cloud(lab, "rbd")), options.until)
 
 
@@ -26,7 +28,19 @@ class TenantsStory(Story):
     kinds = KINDS
 
     def steps(self) -> list[Callable[[], None]]:
-        return [self.create_instances, self.lose_site_under_requests, self.recover, self.attach_again, self.execute_the_queue, self.return_home]
+        return [self.create_instances, self.shelve, self.lose_site_under_requests, self.recover, self.unshelve, self.attach_again,
+                self.execute_the_queue, self.return_home]
+
+    def shelve(self) -> None:
+        def verdict() -> str:
+            found, = self.console.get(f"/v1/protection?all=true&search={self.shelved.id}")["servers"]
+            return str(found["verdict"])
+
+        self.shelved = Instance(self.cloud, "shelved", Kind((LOCAL_ROOT,)))
+        self.shelved.await_status("ACTIVE")
+        self.shelved.write()
+        self.shelved.act("shelve", then="SHELVED_OFFLOADED")
+        until("the shelved instance to be protected", lambda: verdict() == "protected", 3 * PATIENCE)
 
     def lose_site_under_requests(self) -> None:
         self.await_replicas(TARGET)
@@ -34,6 +48,7 @@ class TenantsStory(Story):
         self.young.await_status("ACTIVE")
         self.cloud.hosts.power_off(HOME_HOST)
         self.console.lose("node1")
+        shutil.rmtree(self.cloud.lab.dir / "images")  # Glance's store at the lost site
 
         # Nova still takes the host for alive, so it queues each request.
         tenant = self.cloud.tenant
@@ -57,6 +72,12 @@ class TenantsStory(Story):
         self.instances["detaching"].expect_running_at(TARGET)
         self.instances["rebooted"].expect_running_at(TARGET)
         self.instances["stopped"].await_status("SHUTOFF")
+
+    def unshelve(self) -> None:
+        self.shelved.act("unshelve", then="ACTIVE")
+        self.shelved.expect_running_at(TARGET)
+        self.shelved.delete()
+        say("ok   the shelved instance has come back from the image in the target's store")
 
     def attach_again(self) -> None:
         """The queued detach now names a volume that the guest uses."""

@@ -7,7 +7,7 @@ auth:
   mode: keystone
   emergency_tokens: "$emergency_tokens"
   keystone: {auth_url: "http://127.0.0.1:$keystone_port/v3", username: services, password_file: "$dir/password"$token_cache}
-openstack: {glance: catalog, nova: catalog, interface: public, nova_disks: $nova_disks}
+openstack: {glance: catalog, nova: catalog, interface: public, nova_disks: $nova_disks, image_stores: $image_stores}
 api: {listen: "127.0.0.1:$api"}
 gossip:
   listen: 127.0.0.1:$gossip
