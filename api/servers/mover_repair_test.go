@@ -355,6 +355,22 @@ func TestAFailbackWaitsForTheRepairOfAServerThatNovaCannotMove(t *testing.T) {
 	})
 }
 
+func TestAServerThatStayedAtTheTargetWithoutAGuestPreventsNoFailback(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("local", "plain")
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.log.do(fsm.CancelRun{ID: s.log.last().ID})
+		s.Revive("a1")
+		s.Edit("local", func(g *novatest.Guest) {
+			g.State = servers.Stopped
+			g.PoweredOn = false
+			g.NoGuest = true
+		})
+		s.wantForecast(servers.Question{Target: "default"}, map[string]string{"local": "follows", "plain": "follows"})
+	})
+}
+
 func TestAFailbackMovesAServerWhoseAttachmentsAreStillIncomplete(t *testing.T) {
 	for _, mode := range []fsm.Mode{fsm.Planned, fsm.Forced} {
 		atTwoSites(t, func(t *testing.T, s *twoSites) {

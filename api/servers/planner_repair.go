@@ -73,6 +73,9 @@ func (p *planner) unrepairedBlockers(c *candidate) []Note {
 	if p.Target == "" || p.Forced || c.method == Evacuate || !lacksGuest || !hasNoAlternative {
 		return nil
 	}
+	if c.route.targetHosts[s.Host] { // it has stayed on a lost host, and the failback brings its volumes back
+		return nil
+	}
 	return []Note{{"state", "Nova cannot move the instance before it has started on compute host " + s.Host + ": " +
 		"cancel this failover if it has begun, run `lockstep instances recover " + p.Cluster + " --wait`, " +
 		"and if the instance stays off, `openstack server start " + s.ID + "`"}}
