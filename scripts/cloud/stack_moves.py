@@ -44,7 +44,7 @@ class Forecast:
             expect(not arrives or not old, f"{instance.name} would start on its old disks {old}")
 
     def expect_outcome(self, run: Any, site: str) -> None:
-        records = {server["name"]: server for server in self.cloud.console.get(f"/v1/runs/{run['id']}")["servers"]}
+        records = {server["name"]: server for server in self.cloud.console.records(run).values()}
         for instance in self.instances:
             verdict = self.verdicts[instance.name]
             record = records[instance.name]

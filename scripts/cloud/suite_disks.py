@@ -187,7 +187,7 @@ class DiskStory:
         say("two instances have changed their disks, and one has lost a replica, while replication is cut")
 
     def records_of(self, run: Any) -> dict[str, Any]:
-        return {server["name"]: server for server in self.console.get(f"/v1/runs/{run['id']}")["servers"]}
+        return {server["name"]: server for server in self.console.records(run).values()}
 
     def expect_blocked(self, run: Any, **causes: str) -> None:
         records = self.records_of(run)

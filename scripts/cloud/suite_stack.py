@@ -206,7 +206,7 @@ class Story:
 
     def release_gateway(self, run: Any) -> Any:
         """Follows the advice for a gateway that has stayed on the lost host, and returns the run that has checked it again."""
-        record, = (server for server in self.console.get(f"/v1/runs/{run['id']}")["servers"] if server["name"] == "db")
+        record = self.console.records(run)[self.instances["db"].id]
         commands = re.findall("`(openstack network agent delete [^`]+)`", record["problem"])
         expect(record.get("unreachable") and commands, f"db is {record}, although its gateway is lost")
 
