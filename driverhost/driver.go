@@ -181,6 +181,7 @@ type Capabilities struct {
 	Verify          bool // [Verifier]
 	Disks           bool // [DiskReplicator]
 	DeleteByID      bool // DeleteSnapshot needs no provider fields of the snapshot; the agent repeats it for one that a failover may have brought back
+	Points          bool // [PointKeeper]
 }
 
 // SiteReader reports every configured site of a backend, ordered by backend id. It only

@@ -390,6 +390,10 @@ type VolumeResult struct {
 	// Pending says of a volume that has failed in a forced failover that its replica cannot be read now,
 	// and that a later call may promote it. See [FailoverRequest].Completes.
 	Pending bool
+
+	// HasAllWrites says of a volume in a forced failover that the old site has stopped its writers, and that the
+	// replica has every write which that site acknowledged. If all disks of an instance do, they need no recovery point.
+	HasAllWrites bool
 }
 
 // FailoverCompletedRequest tells a driver the active site.
@@ -471,6 +475,9 @@ type Stats struct {
 	// FirstCopyAtRisk says that the first copy of a volume with snapshots can be damaged. A forced failover
 	// then names such a volume, unless its replica has been verified.
 	FirstCopyAtRisk bool
+
+	// NoPoints says why a [PointKeeper] can take no recovery points, and what to do. It is usually empty.
+	NoPoints string
 }
 
 // TargetStats describes how closely a replication target follows the active site.

@@ -38,6 +38,10 @@ type DrillRequest struct {
 	Volumes []Volume      // some of the drill's volumes; each has a Site other than Target
 	Within  time.Duration // how long the call may wait for replication
 	Reserve float64       // share of the target's capacity that must stay free, from 0 to 1
+
+	// Points has, by volume ID, the recovery point whose data a copy must have in place of the replica's. Only a
+	// [PointKeeper] gets any. The target has confirmed them, so the call need not wait for replication.
+	Points map[string]string
 }
 
 // NameOf returns the name for the copy of a volume.
