@@ -291,6 +291,7 @@ type services struct {
 	driverpb.BlocksClient
 	driverpb.VerificationClient
 	driverpb.DisksClient
+	driverpb.PointsClient
 
 	conn *grpc.ClientConn
 }

@@ -321,14 +321,14 @@ func snapshotUpdateOf(u *driverpb.SnapshotUpdate) driverhost.SnapshotUpdate {
 func resultToWire(r driverhost.VolumeResult) *driverpb.VolumeResult {
 	return &driverpb.VolumeResult{
 		VolumeId: utf8Of(r.VolumeID), Failed: r.Failed, Error: utf8Of(r.Error), Update: updateToWire(r.VolumeUpdate),
-		RolledBack: r.RolledBack, Pending: r.Pending,
+		RolledBack: r.RolledBack, Pending: r.Pending, HasAllWrites: r.HasAllWrites,
 	}
 }
 
 func resultOf(r *driverpb.VolumeResult) driverhost.VolumeResult {
 	return driverhost.VolumeResult{
 		VolumeID: r.GetVolumeId(), Failed: r.GetFailed(), Error: r.GetError(), VolumeUpdate: updateOf(r.GetUpdate()),
-		RolledBack: r.GetRolledBack(), Pending: r.GetPending(),
+		RolledBack: r.GetRolledBack(), Pending: r.GetPending(), HasAllWrites: r.GetHasAllWrites(),
 	}
 }
 
@@ -348,6 +348,7 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
 		Prepare: c.Prepare, Idles: c.Idles, Ancestry: c.Ancestry, Settle: c.Settle, Rescue: c.Rescue, Owners: c.Owners, Blocks: c.Blocks, Drafts: c.Drafts,
 		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas, Verify: c.Verify, DeleteById: c.DeleteByID, Disks: c.Disks,
+		Points: c.Points,
 	}
 }
 
@@ -361,6 +362,7 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
 		Ancestry: c.GetAncestry(), Settle: c.GetSettle(), Rescue: c.GetRescue(), Owners: c.GetOwners(), Blocks: c.GetBlocks(), Drafts: c.GetDrafts(),
 		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(), Verify: c.GetVerify(), DeleteByID: c.GetDeleteById(), Disks: c.GetDisks(),
+		Points: c.GetPoints(),
 	}
 }
 

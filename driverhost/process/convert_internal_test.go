@@ -31,11 +31,13 @@ func TestTheWireLosesNoField(t *testing.T) {
 		},
 		SetupFaults: []driverhost.SetupFault{{Code: driverhost.SetupPeer, BackendID: "default", Message: "no peer", Remedy: "add one"}},
 		Journals:    []driverhost.JournalStats{{BackendID: "default", Bytes: 5, FreeBytes: 7}},
-		AtRisk:      true, FirstCopyAtRisk: true,
+		AtRisk:      true, FirstCopyAtRisk: true, NoPoints: "too old",
 	}
-	result := driverhost.VolumeResult{VolumeID: "v", RolledBack: true}
+	result := driverhost.VolumeResult{VolumeID: "v", RolledBack: true, HasAllWrites: true}
 	same(resultOf(resultToWire(result)), result)
 	same(statsOf(statsToWire(stats, nil)), stats)
+	drill := driverhost.DrillRequest{ID: "d", Points: map[string]string{"v": "p"}}
+	same(drillOf(drillToWire(drill)), drill)
 	req := driverhost.ImageRequest{
 		Token: driverhost.Token{Epoch: 1, Claim: 2}, Replace: true, Path: "/raw", Locations: []string{"rbd://i"},
 		Volume: driverhost.Volume{ID: "v", Rewriting: true, Deleting: true, Suspect: true, Disk: true, Type: driverhost.VolumeType{Name: "gold", QoS: map[string]string{"maxIOPS": "9"}}},

@@ -57,12 +57,13 @@ func (s *server) EndDrill(ctx context.Context, req *driverpb.DrillRequest) (*dri
 func drillToWire(req driverhost.DrillRequest) *driverpb.DrillRequest {
 	return &driverpb.DrillRequest{
 		Call: callWith(req.Token), Id: req.ID, Target: req.Target, Volumes: each(req.Volumes, volumeToWire), Within: int64(req.Within), Reserve: req.Reserve,
+		Points: req.Points,
 	}
 }
 
 func drillOf(req *driverpb.DrillRequest) driverhost.DrillRequest {
 	return driverhost.DrillRequest{
 		Token: tokenIn(req), ID: req.GetId(), Target: req.GetTarget(), Volumes: each(req.GetVolumes(), volumeOf),
-		Within: time.Duration(req.GetWithin()), Reserve: req.GetReserve(),
+		Within: time.Duration(req.GetWithin()), Reserve: req.GetReserve(), Points: req.GetPoints(),
 	}
 }

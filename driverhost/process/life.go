@@ -204,7 +204,7 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 			r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
 		}
 		pause, again := driverhost.RetryDelay(err)
-		if !again {
+		if !again || method == driverpb.Points_TakePoint_FullMethodName { // each attempt at a point needs another ID
 			return err
 		}
 		if sleep.For(ctx, min(max(pause, minRetryDelay), maxRetryDelay)) != nil {

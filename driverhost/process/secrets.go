@@ -127,6 +127,8 @@ func (c censor) response(response any) {
 		}
 	case *driverpb.VerifyResponse:
 		r.Problem = c.Replace(r.GetProblem())
+	case *driverpb.CheckPointResponse:
+		r.Problem = c.Replace(r.GetProblem())
 	case *driverpb.ResyncResponse:
 		r.Note = c.Replace(r.GetNote())
 	case *driverpb.ManageableVolumesResponse:
@@ -137,6 +139,7 @@ func (c censor) response(response any) {
 }
 
 func (c censor) stats(r *driverpb.StatsResponse) {
+	r.NoPoints = c.Replace(r.GetNoPoints())
 	c.failure(r.GetProblem())
 	for _, offer := range r.GetOffers() {
 		offer.Values = each(offer.GetValues(), c.Replace)

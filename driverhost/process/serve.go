@@ -139,6 +139,7 @@ func (p *grpcPlugin) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
 	driverpb.RegisterCopiesServer(s, p.server)
 	driverpb.RegisterPreviewsServer(s, p.server)
 	driverpb.RegisterBlocksServer(s, p.server)
+	driverpb.RegisterPointsServer(s, p.server)
 	return nil
 }
 
@@ -148,6 +149,6 @@ func (p *grpcPlugin) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *g
 		driverpb.NewDriverClient(conn), driverpb.NewInventoryClient(conn), driverpb.NewUpkeepClient(conn), driverpb.NewGroupsClient(conn),
 		driverpb.NewImagesClient(conn), driverpb.NewSnapshotsClient(conn), driverpb.NewConnectionsClient(conn), driverpb.NewImportsClient(conn),
 		driverpb.NewDrillsClient(conn), driverpb.NewCopiesClient(conn), driverpb.NewPreviewsClient(conn), driverpb.NewRecordsClient(conn),
-		driverpb.NewBlocksClient(conn), driverpb.NewVerificationClient(conn), driverpb.NewDisksClient(conn), conn,
+		driverpb.NewBlocksClient(conn), driverpb.NewVerificationClient(conn), driverpb.NewDisksClient(conn), driverpb.NewPointsClient(conn), conn,
 	}, nil
 }

@@ -31,6 +31,7 @@ type server struct {
 	driverpb.UnimplementedCopiesServer
 	driverpb.UnimplementedPreviewsServer
 	driverpb.UnimplementedBlocksServer
+	driverpb.UnimplementedPointsServer
 
 	program Program
 	wall    *wall

@@ -15,6 +15,7 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 		Targets: each(s.Targets, targetToWire), Groups: each(s.Groups, targetToWire),
 		Replicas: each(s.Replicas, replicaToWire), SetupFaults: each(s.SetupFaults, setupFaultToWire), AtRisk: s.AtRisk,
 		FirstCopyAtRisk: s.FirstCopyAtRisk,
+		NoPoints:        utf8Of(s.NoPoints),
 		Journals:        each(s.Journals, journalsToWire),
 		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
 			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
@@ -29,6 +30,7 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 		Targets: each(r.GetTargets(), targetOf), Groups: each(r.GetGroups(), targetOf), Pools: each(r.GetPools(), poolOf),
 		Replicas: each(r.GetReplicas(), replicaOf), SetupFaults: each(r.GetSetupFaults(), setupFaultOf), AtRisk: r.GetAtRisk(),
 		FirstCopyAtRisk: r.GetFirstCopyAtRisk(),
+		NoPoints:        r.GetNoPoints(),
 		Journals:        each(r.GetJournals(), journalsOf),
 		Unreadable:      r.GetUnreadable(),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {

@@ -1518,13 +1518,16 @@ func (x *Flaw) GetKind() string {
 }
 
 type DrillRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`             // UUID of the drill
-	Target        string                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`     // the site that gets the copies
-	Volumes       []*Volume              `protobuf:"bytes,4,rep,name=volumes,proto3" json:"volumes,omitempty"`   // some of the drill's volumes
-	Within        int64                  `protobuf:"varint,5,opt,name=within,proto3" json:"within,omitempty"`    // nanoseconds for which the call may wait for replication
-	Reserve       float64                `protobuf:"fixed64,6,opt,name=reserve,proto3" json:"reserve,omitempty"` // share of the target's capacity that must stay free, from 0 to 1
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Call    *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Id      string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`             // UUID of the drill
+	Target  string                 `protobuf:"bytes,3,opt,name=target,proto3" json:"target,omitempty"`     // the site that gets the copies
+	Volumes []*Volume              `protobuf:"bytes,4,rep,name=volumes,proto3" json:"volumes,omitempty"`   // some of the drill's volumes
+	Within  int64                  `protobuf:"varint,5,opt,name=within,proto3" json:"within,omitempty"`    // nanoseconds for which the call may wait for replication
+	Reserve float64                `protobuf:"fixed64,6,opt,name=reserve,proto3" json:"reserve,omitempty"` // share of the target's capacity that must stay free, from 0 to 1
+	// By volume id, the recovery point whose data a copy must have in place of the replica's. Only a driver
+	// with the capability points gets any. The target has confirmed them, so the call need not wait for replication.
+	Points        map[string]string `protobuf:"bytes,7,rep,name=points,proto3" json:"points,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1599,6 +1602,13 @@ func (x *DrillRequest) GetReserve() float64 {
 		return x.Reserve
 	}
 	return 0
+}
+
+func (x *DrillRequest) GetPoints() map[string]string {
+	if x != nil {
+		return x.Points
+	}
+	return nil
 }
 
 type BeginDrillResponse struct {
@@ -2325,6 +2335,450 @@ func (x *VerifyResponse) GetUncomparedSnapshots() []string {
 	return nil
 }
 
+// PointRequest names a recovery point of some volumes. The executor of a forced failover calls InspectPoint
+// and ReturnToPoint right after Failover, with the same token. The driver has not been told the new site
+// then, so each call must use the site of its request.
+type PointRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`                       // at most 64 lower-case letters, digits and hyphens
+	Site          string                 `protobuf:"bytes,3,opt,name=site,proto3" json:"site,omitempty"`                   // where the volumes are open for writes
+	Volumes       []*Volume              `protobuf:"bytes,4,rep,name=volumes,proto3" json:"volumes,omitempty"`             // all are replicated; they may be Nova's disks
+	Target        string                 `protobuf:"bytes,5,opt,name=target,proto3" json:"target,omitempty"`               // for CheckPoint: the site that has the replicas
+	KeepAs        string                 `protobuf:"bytes,6,opt,name=keep_as,json=keepAs,proto3" json:"keep_as,omitempty"` // for ReturnToPoint: an id that begins with "kept-"
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PointRequest) Reset() {
+	*x = PointRequest{}
+	mi := &file_driver_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PointRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PointRequest) ProtoMessage() {}
+
+func (x *PointRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PointRequest.ProtoReflect.Descriptor instead.
+func (*PointRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *PointRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *PointRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *PointRequest) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *PointRequest) GetVolumes() []*Volume {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+func (x *PointRequest) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *PointRequest) GetKeepAs() string {
+	if x != nil {
+		return x.KeepAs
+	}
+	return ""
+}
+
+type CheckPointResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: checked
+	Usable        bool                   `protobuf:"varint,2,opt,name=usable,proto3" json:"usable,omitempty"`  // a forced failover could return all volumes to the point, whenever it happens
+	Problem       string                 `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"` // set if the point will never be usable, for example because a replica's snapshot differs
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckPointResponse) Reset() {
+	*x = CheckPointResponse{}
+	mi := &file_driver_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckPointResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckPointResponse) ProtoMessage() {}
+
+func (x *CheckPointResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckPointResponse.ProtoReflect.Descriptor instead.
+func (*CheckPointResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *CheckPointResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *CheckPointResponse) GetUsable() bool {
+	if x != nil {
+		return x.Usable
+	}
+	return false
+}
+
+func (x *CheckPointResponse) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+type InspectPointResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Volumes       []*PointVolume         `protobuf:"bytes,2,rep,name=volumes,proto3" json:"volumes,omitempty"` // one for each volume, in their order
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InspectPointResponse) Reset() {
+	*x = InspectPointResponse{}
+	mi := &file_driver_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InspectPointResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InspectPointResponse) ProtoMessage() {}
+
+func (x *InspectPointResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InspectPointResponse.ProtoReflect.Descriptor instead.
+func (*InspectPointResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *InspectPointResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *InspectPointResponse) GetVolumes() []*PointVolume {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+// PointVolume says how one volume relates to a point.
+type PointVolume struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Missing bool                   `protobuf:"varint,1,opt,name=missing,proto3" json:"missing,omitempty"` // the volume lacks the point
+	// False only if the volume certainly has the point's data. It is also true for a promoted replica that is
+	// known to end at an earlier moment than another one, because it may lack writes that preceded that one's.
+	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PointVolume) Reset() {
+	*x = PointVolume{}
+	mi := &file_driver_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PointVolume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PointVolume) ProtoMessage() {}
+
+func (x *PointVolume) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PointVolume.ProtoReflect.Descriptor instead.
+func (*PointVolume) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *PointVolume) GetMissing() bool {
+	if x != nil {
+		return x.Missing
+	}
+	return false
+}
+
+func (x *PointVolume) GetChanged() bool {
+	if x != nil {
+		return x.Changed
+	}
+	return false
+}
+
+type PruneRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Site          string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"` // where the volumes are open for writes
+	Volumes       []*PrunedVolume        `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PruneRequest) Reset() {
+	*x = PruneRequest{}
+	mi := &file_driver_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PruneRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PruneRequest) ProtoMessage() {}
+
+func (x *PruneRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PruneRequest.ProtoReflect.Descriptor instead.
+func (*PruneRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *PruneRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *PruneRequest) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *PruneRequest) GetVolumes() []*PrunedVolume {
+	if x != nil {
+		return x.Volumes
+	}
+	return nil
+}
+
+// PrunedVolume says which points of a volume stay. A point whose id begins with "kept-" is removed only if
+// discard names it, because the agent's state may be older than the storage. Any other stays only if keep names it.
+type PrunedVolume struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Volume        *Volume                `protobuf:"bytes,1,opt,name=volume,proto3" json:"volume,omitempty"`
+	Keep          []string               `protobuf:"bytes,2,rep,name=keep,proto3" json:"keep,omitempty"`
+	Discard       []string               `protobuf:"bytes,3,rep,name=discard,proto3" json:"discard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrunedVolume) Reset() {
+	*x = PrunedVolume{}
+	mi := &file_driver_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrunedVolume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrunedVolume) ProtoMessage() {}
+
+func (x *PrunedVolume) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrunedVolume.ProtoReflect.Descriptor instead.
+func (*PrunedVolume) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *PrunedVolume) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *PrunedVolume) GetKeep() []string {
+	if x != nil {
+		return x.Keep
+	}
+	return nil
+}
+
+func (x *PrunedVolume) GetDiscard() []string {
+	if x != nil {
+		return x.Discard
+	}
+	return nil
+}
+
+type CopyPointRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Volume        *Volume                `protobuf:"bytes,2,opt,name=volume,proto3" json:"volume,omitempty"` // the new one
+	Source        *Volume                `protobuf:"bytes,3,opt,name=source,proto3" json:"source,omitempty"` // at the same site; it may be a disk of Nova
+	Point         string                 `protobuf:"bytes,4,opt,name=point,proto3" json:"point,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyPointRequest) Reset() {
+	*x = CopyPointRequest{}
+	mi := &file_driver_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyPointRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyPointRequest) ProtoMessage() {}
+
+func (x *CopyPointRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyPointRequest.ProtoReflect.Descriptor instead.
+func (*CopyPointRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *CopyPointRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *CopyPointRequest) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *CopyPointRequest) GetSource() *Volume {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *CopyPointRequest) GetPoint() string {
+	if x != nil {
+		return x.Point
+	}
+	return ""
+}
+
 type Owner struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ProjectId     string                 `protobuf:"bytes,1,opt,name=project_id,json=projectId,proto3" json:"project_id,omitempty"`
@@ -2336,7 +2790,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2802,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[26]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2815,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{26}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Owner) GetProjectId() string {
@@ -2396,7 +2850,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2408,7 +2862,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[27]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2421,7 +2875,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{27}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *OwnerRequest) GetCall() *Call {
@@ -2458,7 +2912,7 @@ type Stray struct {
 
 func (x *Stray) Reset() {
 	*x = Stray{}
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2924,7 @@ func (x *Stray) String() string {
 func (*Stray) ProtoMessage() {}
 
 func (x *Stray) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[28]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2937,7 @@ func (x *Stray) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stray.ProtoReflect.Descriptor instead.
 func (*Stray) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{28}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Stray) GetStorageId() string {
@@ -2520,7 +2974,7 @@ type LostWritesRequest struct {
 
 func (x *LostWritesRequest) Reset() {
 	*x = LostWritesRequest{}
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2532,7 +2986,7 @@ func (x *LostWritesRequest) String() string {
 func (*LostWritesRequest) ProtoMessage() {}
 
 func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[29]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2545,7 +2999,7 @@ func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesRequest.ProtoReflect.Descriptor instead.
 func (*LostWritesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{29}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *LostWritesRequest) GetCall() *Call {
@@ -2586,7 +3040,7 @@ type LostWritesResponse struct {
 
 func (x *LostWritesResponse) Reset() {
 	*x = LostWritesResponse{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2598,7 +3052,7 @@ func (x *LostWritesResponse) String() string {
 func (*LostWritesResponse) ProtoMessage() {}
 
 func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2611,7 +3065,7 @@ func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesResponse.ProtoReflect.Descriptor instead.
 func (*LostWritesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LostWritesResponse) GetFailure() *Failure {
@@ -2641,7 +3095,7 @@ type LostCopy struct {
 
 func (x *LostCopy) Reset() {
 	*x = LostCopy{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2653,7 +3107,7 @@ func (x *LostCopy) String() string {
 func (*LostCopy) ProtoMessage() {}
 
 func (x *LostCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2666,7 +3120,7 @@ func (x *LostCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostCopy.ProtoReflect.Descriptor instead.
 func (*LostCopy) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LostCopy) GetReference() string {
@@ -2709,7 +3163,7 @@ type RescueRequest struct {
 
 func (x *RescueRequest) Reset() {
 	*x = RescueRequest{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2721,7 +3175,7 @@ func (x *RescueRequest) String() string {
 func (*RescueRequest) ProtoMessage() {}
 
 func (x *RescueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2734,7 +3188,7 @@ func (x *RescueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescueRequest.ProtoReflect.Descriptor instead.
 func (*RescueRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RescueRequest) GetCall() *Call {
@@ -2779,7 +3233,7 @@ type NextSaveRequest struct {
 
 func (x *NextSaveRequest) Reset() {
 	*x = NextSaveRequest{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2791,7 +3245,7 @@ func (x *NextSaveRequest) String() string {
 func (*NextSaveRequest) ProtoMessage() {}
 
 func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2804,7 +3258,7 @@ func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextSaveRequest.ProtoReflect.Descriptor instead.
 func (*NextSaveRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *NextSaveRequest) GetId() uint64 {
@@ -2869,7 +3323,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +3335,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +3348,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Save) GetId() uint64 {
@@ -3021,7 +3475,7 @@ type PairChanges struct {
 
 func (x *PairChanges) Reset() {
 	*x = PairChanges{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3487,7 @@ func (x *PairChanges) String() string {
 func (*PairChanges) ProtoMessage() {}
 
 func (x *PairChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3500,7 @@ func (x *PairChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairChanges.ProtoReflect.Descriptor instead.
 func (*PairChanges) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PairChanges) GetSet() map[string]string {
@@ -3108,13 +3562,14 @@ type Capabilities struct {
 	Verify          bool `protobuf:"varint,37,opt,name=verify,proto3" json:"verify,omitempty"`                                          // VerifyReplica
 	DeleteById      bool `protobuf:"varint,41,opt,name=delete_by_id,json=deleteById,proto3" json:"delete_by_id,omitempty"`              // DeleteSnapshot needs no provider fields of the snapshot; the agent repeats it for one that a failover may have brought back
 	Disks           bool `protobuf:"varint,42,opt,name=disks,proto3" json:"disks,omitempty"`                                            // the service Disks
+	Points          bool `protobuf:"varint,50,opt,name=points,proto3" json:"points,omitempty"`                                          // the service Points
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3581,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3594,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -3415,6 +3870,13 @@ func (x *Capabilities) GetDisks() bool {
 	return false
 }
 
+func (x *Capabilities) GetPoints() bool {
+	if x != nil {
+		return x.Points
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -3428,7 +3890,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3440,7 +3902,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3453,7 +3915,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -3493,7 +3955,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3505,7 +3967,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3518,7 +3980,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Call) GetId() uint64 {
@@ -3575,7 +4037,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +4049,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3600,7 +4062,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -3637,7 +4099,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3649,7 +4111,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3662,7 +4124,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *VolumeType) GetId() string {
@@ -3736,7 +4198,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3748,7 +4210,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3761,7 +4223,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Volume) GetId() string {
@@ -3937,7 +4399,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3949,7 +4411,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3962,7 +4424,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Details) GetProjectId() string {
@@ -4104,7 +4566,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4116,7 +4578,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4129,7 +4591,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Attachment) GetId() string {
@@ -4229,7 +4691,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4241,7 +4703,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4254,7 +4716,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -4322,7 +4784,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4334,7 +4796,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4347,7 +4809,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Snapshot) GetId() string {
@@ -4410,7 +4872,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4422,7 +4884,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4435,7 +4897,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -4476,7 +4938,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4488,7 +4950,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4501,7 +4963,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -4606,7 +5068,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4618,7 +5080,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4631,7 +5093,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -4670,7 +5132,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +5144,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4695,7 +5157,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *About) GetName() string {
@@ -4750,7 +5212,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4762,7 +5224,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4775,7 +5237,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -4801,7 +5263,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4813,7 +5275,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4826,7 +5288,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -4844,7 +5306,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4856,7 +5318,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4869,7 +5331,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 type WantedLocksRequest struct {
@@ -4881,7 +5343,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +5355,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +5368,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -4928,7 +5390,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4940,7 +5402,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4953,7 +5415,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -4980,7 +5442,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5454,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5467,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -5035,7 +5497,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5047,7 +5509,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5060,7 +5522,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -5087,7 +5549,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +5561,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +5574,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -5132,7 +5594,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5606,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5619,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -5184,7 +5646,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5196,7 +5658,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5209,7 +5671,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -5239,7 +5701,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5251,7 +5713,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5264,7 +5726,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{60}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -5306,7 +5768,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +5780,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5331,7 +5793,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{61}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -5365,7 +5827,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5377,7 +5839,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5390,7 +5852,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{62}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -5417,7 +5879,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5429,7 +5891,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5442,7 +5904,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{63}
+	return file_driver_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -5470,7 +5932,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5482,7 +5944,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5495,7 +5957,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{64}
+	return file_driver_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -5530,7 +5992,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5542,7 +6004,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5555,7 +6017,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{65}
+	return file_driver_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -5594,7 +6056,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5606,7 +6068,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5619,7 +6081,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{66}
+	return file_driver_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -5660,7 +6122,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5672,7 +6134,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5685,7 +6147,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{67}
+	return file_driver_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -5714,7 +6176,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5726,7 +6188,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5739,7 +6201,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{68}
+	return file_driver_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -5776,7 +6238,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5788,7 +6250,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5801,7 +6263,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{69}
+	return file_driver_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -5854,7 +6316,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5866,7 +6328,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5879,7 +6341,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{70}
+	return file_driver_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -5939,7 +6401,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5951,7 +6413,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5964,7 +6426,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{71}
+	return file_driver_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -6013,7 +6475,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6025,7 +6487,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6038,7 +6500,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{72}
+	return file_driver_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -6094,7 +6556,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6106,7 +6568,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6119,7 +6581,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{73}
+	return file_driver_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -6154,7 +6616,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6166,7 +6628,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6179,7 +6641,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{74}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -6206,7 +6668,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6218,7 +6680,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6231,7 +6693,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{75}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -6273,7 +6735,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6285,7 +6747,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6298,7 +6760,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{76}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Site) GetBackendId() string {
@@ -6390,7 +6852,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6402,7 +6864,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6415,7 +6877,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{77}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -6450,7 +6912,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6462,7 +6924,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6475,7 +6937,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{78}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -6513,7 +6975,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6525,7 +6987,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6538,7 +7000,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{79}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -6590,7 +7052,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6602,7 +7064,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6615,7 +7077,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -6663,7 +7125,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6675,7 +7137,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6688,7 +7150,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *GroupSite) GetId() string {
@@ -6720,7 +7182,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6732,7 +7194,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6745,7 +7207,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -6807,7 +7269,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6819,7 +7281,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6832,7 +7294,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -6887,13 +7349,15 @@ type StatsResponse struct {
 	// The first copy of a volume that has snapshots can be damaged. A forced failover then names such a
 	// volume, unless its replica has been verified.
 	FirstCopyAtRisk bool `protobuf:"varint,31,opt,name=first_copy_at_risk,json=firstCopyAtRisk,proto3" json:"first_copy_at_risk,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Why a driver with the capability points can take no recovery points, and what to do. It is usually empty.
+	NoPoints      string `protobuf:"bytes,32,opt,name=no_points,json=noPoints,proto3" json:"no_points,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6905,7 +7369,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6918,7 +7382,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -7040,6 +7504,13 @@ func (x *StatsResponse) GetFirstCopyAtRisk() bool {
 	return false
 }
 
+func (x *StatsResponse) GetNoPoints() string {
+	if x != nil {
+		return x.NoPoints
+	}
+	return ""
+}
+
 // JournalStats is the space that replication journals take at one site. A journal keeps each write
 // until the replica has it. The agent estimates from these figures when a link outage fills the pool.
 type JournalStats struct {
@@ -7053,7 +7524,7 @@ type JournalStats struct {
 
 func (x *JournalStats) Reset() {
 	*x = JournalStats{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7065,7 +7536,7 @@ func (x *JournalStats) String() string {
 func (*JournalStats) ProtoMessage() {}
 
 func (x *JournalStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7078,7 +7549,7 @@ func (x *JournalStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JournalStats.ProtoReflect.Descriptor instead.
 func (*JournalStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *JournalStats) GetBackendId() string {
@@ -7118,7 +7589,7 @@ type ReplicaStats struct {
 
 func (x *ReplicaStats) Reset() {
 	*x = ReplicaStats{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7130,7 +7601,7 @@ func (x *ReplicaStats) String() string {
 func (*ReplicaStats) ProtoMessage() {}
 
 func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7143,7 +7614,7 @@ func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
 func (*ReplicaStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *ReplicaStats) GetStorageId() string {
@@ -7197,7 +7668,7 @@ type SetupFault struct {
 
 func (x *SetupFault) Reset() {
 	*x = SetupFault{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7209,7 +7680,7 @@ func (x *SetupFault) String() string {
 func (*SetupFault) ProtoMessage() {}
 
 func (x *SetupFault) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7222,7 +7693,7 @@ func (x *SetupFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
 func (*SetupFault) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *SetupFault) GetCode() string {
@@ -7273,7 +7744,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7285,7 +7756,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7298,7 +7769,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Pool) GetName() string {
@@ -7387,7 +7858,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7399,7 +7870,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7412,7 +7883,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Offer) GetValues() []string {
@@ -7440,7 +7911,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7452,7 +7923,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7465,7 +7936,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -7568,7 +8039,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7580,7 +8051,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7593,7 +8064,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -7686,7 +8157,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7698,7 +8169,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7711,7 +8182,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *GroupMove) GetId() string {
@@ -7755,7 +8226,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7767,7 +8238,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7780,7 +8251,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -7823,14 +8294,17 @@ type VolumeResult struct {
 	RolledBack bool `protobuf:"varint,5,opt,name=rolled_back,json=rolledBack,proto3" json:"rolled_back,omitempty"`
 	// With failed, in a forced failover: the replica cannot be read now, and a later call may promote
 	// it. See FailoverRequest.completes.
-	Pending       bool `protobuf:"varint,8,opt,name=pending,proto3" json:"pending,omitempty"`
+	Pending bool `protobuf:"varint,8,opt,name=pending,proto3" json:"pending,omitempty"`
+	// In a forced failover: the old site has stopped its writers, and the replica has every write which
+	// that site acknowledged. If all disks of an instance have that, they need no recovery point.
+	HasAllWrites  bool `protobuf:"varint,9,opt,name=has_all_writes,json=hasAllWrites,proto3" json:"has_all_writes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7842,7 +8316,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7855,7 +8329,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -7900,6 +8374,13 @@ func (x *VolumeResult) GetPending() bool {
 	return false
 }
 
+func (x *VolumeResult) GetHasAllWrites() bool {
+	if x != nil {
+		return x.HasAllWrites
+	}
+	return false
+}
+
 type FailoverCompletedRequest struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	Call            *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
@@ -7917,7 +8398,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7929,7 +8410,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7942,7 +8423,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{95}
+	return file_driver_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -7996,7 +8477,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8008,7 +8489,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8021,7 +8502,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{96}
+	return file_driver_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -8096,7 +8577,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8108,7 +8589,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8121,7 +8602,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{97}
+	return file_driver_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -8217,7 +8698,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8229,7 +8710,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8242,7 +8723,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{98}
+	return file_driver_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -8288,7 +8769,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8300,7 +8781,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8313,7 +8794,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{99}
+	return file_driver_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -8368,7 +8849,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[100]
+	mi := &file_driver_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8380,7 +8861,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[100]
+	mi := &file_driver_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8393,7 +8874,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{100}
+	return file_driver_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -8420,7 +8901,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[101]
+	mi := &file_driver_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8432,7 +8913,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[101]
+	mi := &file_driver_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8445,7 +8926,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{101}
+	return file_driver_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -8473,7 +8954,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[102]
+	mi := &file_driver_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8485,7 +8966,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[102]
+	mi := &file_driver_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8498,7 +8979,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{102}
+	return file_driver_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -8624,14 +9105,18 @@ const file_driver_proto_rawDesc = "" +
 	"\x04Flaw\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12\x12\n" +
-	"\x04kind\x18\x03 \x01(\tR\x04kind\"\xcc\x01\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\"\xcd\x02\n" +
 	"\fDrillRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
 	"\x06target\x18\x03 \x01(\tR\x06target\x124\n" +
 	"\avolumes\x18\x04 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12\x16\n" +
 	"\x06within\x18\x05 \x01(\x03R\x06within\x12\x18\n" +
-	"\areserve\x18\x06 \x01(\x01R\areserve\"\x82\x01\n" +
+	"\areserve\x18\x06 \x01(\x01R\areserve\x12D\n" +
+	"\x06points\x18\a \x03(\v2,.lockstep.driver.v1.DrillRequest.PointsEntryR\x06points\x1a9\n" +
+	"\vPointsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x82\x01\n" +
 	"\x12BeginDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x125\n" +
 	"\x06copies\x18\x02 \x03(\v2\x1d.lockstep.driver.v1.DrillCopyR\x06copies\"\xbb\x01\n" +
@@ -8700,7 +9185,37 @@ const file_driver_proto_rawDesc = "" +
 	"\x11changed_snapshots\x18\t \x03(\tR\x10changedSnapshots\x12\x17\n" +
 	"\aat_risk\x18\n" +
 	" \x01(\bR\x06atRisk\x121\n" +
-	"\x14uncompared_snapshots\x18\v \x03(\tR\x13uncomparedSnapshots\"U\n" +
+	"\x14uncompared_snapshots\x18\v \x03(\tR\x13uncomparedSnapshots\"\xc7\x01\n" +
+	"\fPointRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
+	"\x04site\x18\x03 \x01(\tR\x04site\x124\n" +
+	"\avolumes\x18\x04 \x03(\v2\x1a.lockstep.driver.v1.VolumeR\avolumes\x12\x16\n" +
+	"\x06target\x18\x05 \x01(\tR\x06target\x12\x17\n" +
+	"\akeep_as\x18\x06 \x01(\tR\x06keepAs\"}\n" +
+	"\x12CheckPointResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12\x16\n" +
+	"\x06usable\x18\x02 \x01(\bR\x06usable\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\"\x88\x01\n" +
+	"\x14InspectPointResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x129\n" +
+	"\avolumes\x18\x02 \x03(\v2\x1f.lockstep.driver.v1.PointVolumeR\avolumes\"A\n" +
+	"\vPointVolume\x12\x18\n" +
+	"\amissing\x18\x01 \x01(\bR\amissing\x12\x18\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\"\x8c\x01\n" +
+	"\fPruneRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x12\n" +
+	"\x04site\x18\x02 \x01(\tR\x04site\x12:\n" +
+	"\avolumes\x18\x03 \x03(\v2 .lockstep.driver.v1.PrunedVolumeR\avolumes\"p\n" +
+	"\fPrunedVolume\x122\n" +
+	"\x06volume\x18\x01 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12\x12\n" +
+	"\x04keep\x18\x02 \x03(\tR\x04keep\x12\x18\n" +
+	"\adiscard\x18\x03 \x03(\tR\adiscard\"\xbe\x01\n" +
+	"\x10CopyPointRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
+	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x122\n" +
+	"\x06source\x18\x03 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06source\x12\x14\n" +
+	"\x05point\x18\x04 \x01(\tR\x05point\"U\n" +
 	"\x05Owner\x12\x1d\n" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
@@ -8775,7 +9290,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa1\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb9\b\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -8820,7 +9335,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06verify\x18% \x01(\bR\x06verify\x12 \n" +
 	"\fdelete_by_id\x18) \x01(\bR\n" +
 	"deleteById\x12\x14\n" +
-	"\x05disks\x18* \x01(\bR\x05disks\"3\n" +
+	"\x05disks\x18* \x01(\bR\x05disks\x12\x16\n" +
+	"\x06points\x182 \x01(\bR\x06points\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +
@@ -9148,7 +9664,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\x97\a\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xb4\a\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -9169,7 +9685,8 @@ const file_driver_proto_rawDesc = "" +
 	"unreadable\x18\x14 \x03(\tR\n" +
 	"unreadable\x12\x17\n" +
 	"\aat_risk\x18\x1e \x01(\bR\x06atRisk\x12+\n" +
-	"\x12first_copy_at_risk\x18\x1f \x01(\bR\x0ffirstCopyAtRisk\x1aT\n" +
+	"\x12first_copy_at_risk\x18\x1f \x01(\bR\x0ffirstCopyAtRisk\x12\x1b\n" +
+	"\tno_points\x18  \x01(\tR\bnoPoints\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"b\n" +
@@ -9251,7 +9768,7 @@ const file_driver_proto_rawDesc = "" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
 	"\avolumes\x18\x02 \x03(\v2 .lockstep.driver.v1.VolumeResultR\avolumes\x126\n" +
 	"\bold_site\x18\x03 \x01(\x0e2\x1b.lockstep.driver.v1.OldSiteR\aoldSite\x12+\n" +
-	"\x11changed_snapshots\x18\x04 \x03(\tR\x10changedSnapshots\"\xce\x01\n" +
+	"\x11changed_snapshots\x18\x04 \x03(\tR\x10changedSnapshots\"\xf4\x01\n" +
 	"\fVolumeResult\x12\x1b\n" +
 	"\tvolume_id\x18\x01 \x01(\tR\bvolumeId\x12\x16\n" +
 	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x14\n" +
@@ -9259,7 +9776,8 @@ const file_driver_proto_rawDesc = "" +
 	"\x06update\x18\x04 \x01(\v2 .lockstep.driver.v1.VolumeUpdateR\x06update\x12\x1f\n" +
 	"\vrolled_back\x18\x05 \x01(\bR\n" +
 	"rolledBack\x12\x18\n" +
-	"\apending\x18\b \x01(\bR\apending\"\xe5\x01\n" +
+	"\apending\x18\b \x01(\bR\apending\x12$\n" +
+	"\x0ehas_all_writes\x18\t \x01(\bR\fhasAllWrites\"\xe5\x01\n" +
 	"\x18FailoverCompletedRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12*\n" +
 	"\x11active_backend_id\x18\x02 \x01(\tR\x0factiveBackendId\x12\x1a\n" +
@@ -9404,7 +9922,15 @@ const file_driver_proto_rawDesc = "" +
 	"\x0fQuarantineDisks\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
 	"\x14RemoveResizeSnapshot\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse2f\n" +
 	"\fVerification\x12V\n" +
-	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xd4\x02\n" +
+	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xf4\x03\n" +
+	"\x06Points\x12G\n" +
+	"\tTakePoint\x12 .lockstep.driver.v1.PointRequest\x1a\x18.lockstep.driver.v1.Done\x12V\n" +
+	"\n" +
+	"CheckPoint\x12 .lockstep.driver.v1.PointRequest\x1a&.lockstep.driver.v1.CheckPointResponse\x12Z\n" +
+	"\fInspectPoint\x12 .lockstep.driver.v1.PointRequest\x1a(.lockstep.driver.v1.InspectPointResponse\x12K\n" +
+	"\rReturnToPoint\x12 .lockstep.driver.v1.PointRequest\x1a\x18.lockstep.driver.v1.Done\x12I\n" +
+	"\vPrunePoints\x12 .lockstep.driver.v1.PruneRequest\x1a\x18.lockstep.driver.v1.Done\x12U\n" +
+	"\tCopyPoint\x12$.lockstep.driver.v1.CopyPointRequest\x1a\".lockstep.driver.v1.VolumeResponse2\xd4\x02\n" +
 	"\x06Copies\x12K\n" +
 	"\fSettleVolume\x12!.lockstep.driver.v1.VolumeRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
 	"\n" +
@@ -9440,7 +9966,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 115)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 123)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
@@ -9471,408 +9997,440 @@ var file_driver_proto_goTypes = []any{
 	(*Disk)(nil),                        // 26: lockstep.driver.v1.Disk
 	(*VerifyRequest)(nil),               // 27: lockstep.driver.v1.VerifyRequest
 	(*VerifyResponse)(nil),              // 28: lockstep.driver.v1.VerifyResponse
-	(*Owner)(nil),                       // 29: lockstep.driver.v1.Owner
-	(*OwnerRequest)(nil),                // 30: lockstep.driver.v1.OwnerRequest
-	(*Stray)(nil),                       // 31: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 32: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 33: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 34: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 35: lockstep.driver.v1.RescueRequest
-	(*NextSaveRequest)(nil),             // 36: lockstep.driver.v1.NextSaveRequest
-	(*Save)(nil),                        // 37: lockstep.driver.v1.Save
-	(*PairChanges)(nil),                 // 38: lockstep.driver.v1.PairChanges
-	(*Capabilities)(nil),                // 39: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 40: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 41: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 42: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 43: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 44: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 45: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 46: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 47: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 48: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 49: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 50: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 51: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 52: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 53: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 54: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 55: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 56: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 57: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 58: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 59: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 60: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 61: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 62: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 63: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 64: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 65: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 66: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 67: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 68: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 69: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 70: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 71: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 72: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 73: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 74: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 75: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 76: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 77: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 78: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 79: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 80: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 81: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 82: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 83: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 84: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 85: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 86: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 87: lockstep.driver.v1.StatsResponse
-	(*JournalStats)(nil),                // 88: lockstep.driver.v1.JournalStats
-	(*ReplicaStats)(nil),                // 89: lockstep.driver.v1.ReplicaStats
-	(*SetupFault)(nil),                  // 90: lockstep.driver.v1.SetupFault
-	(*Pool)(nil),                        // 91: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 92: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 93: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 94: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 95: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 96: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 97: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 98: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 99: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 100: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 101: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 102: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 103: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 104: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 105: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 106: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 107: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 108: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 109: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 110: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 111: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 112: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 113: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 114: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 115: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 116: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 117: lockstep.driver.v1.Pool.FiguresEntry
+	(*PointRequest)(nil),                // 29: lockstep.driver.v1.PointRequest
+	(*CheckPointResponse)(nil),          // 30: lockstep.driver.v1.CheckPointResponse
+	(*InspectPointResponse)(nil),        // 31: lockstep.driver.v1.InspectPointResponse
+	(*PointVolume)(nil),                 // 32: lockstep.driver.v1.PointVolume
+	(*PruneRequest)(nil),                // 33: lockstep.driver.v1.PruneRequest
+	(*PrunedVolume)(nil),                // 34: lockstep.driver.v1.PrunedVolume
+	(*CopyPointRequest)(nil),            // 35: lockstep.driver.v1.CopyPointRequest
+	(*Owner)(nil),                       // 36: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 37: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 38: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 39: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 40: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 41: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 42: lockstep.driver.v1.RescueRequest
+	(*NextSaveRequest)(nil),             // 43: lockstep.driver.v1.NextSaveRequest
+	(*Save)(nil),                        // 44: lockstep.driver.v1.Save
+	(*PairChanges)(nil),                 // 45: lockstep.driver.v1.PairChanges
+	(*Capabilities)(nil),                // 46: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 47: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 48: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 49: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 50: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 51: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 52: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 53: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 54: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 55: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 56: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 57: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 58: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 59: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 60: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 61: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 62: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 63: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 64: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 65: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 66: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 67: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 68: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 69: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 70: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 71: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 72: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 73: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 74: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 75: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 76: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 77: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 78: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 79: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 80: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 81: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 82: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 83: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 84: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 85: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 86: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 87: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 88: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 89: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 90: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 91: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 92: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 93: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 94: lockstep.driver.v1.StatsResponse
+	(*JournalStats)(nil),                // 95: lockstep.driver.v1.JournalStats
+	(*ReplicaStats)(nil),                // 96: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 97: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 98: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 99: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 100: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 101: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 102: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 103: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 104: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 105: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 106: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 107: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 108: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 109: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 110: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 111: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 112: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 113: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 114: lockstep.driver.v1.DrillRequest.PointsEntry
+	nil,                                 // 115: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 116: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 117: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 118: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 119: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 120: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 121: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 122: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 123: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 124: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 125: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	41,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	43,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	43,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	41,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	50,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	50,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	48,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	44,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	44,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	42,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	51,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	49,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
 	7,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	41,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	48,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	41,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	48,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	55,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	56,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	48,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	55,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
 	13,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	41,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	48,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	106, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	41,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	48,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	55,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	113, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	48,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	55,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
 	19,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	44,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	48,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	41,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	42,  // 34: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	22,  // 35: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	42,  // 36: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 37: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
-	42,  // 38: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	26,  // 39: lockstep.driver.v1.DisksResponse.disks:type_name -> lockstep.driver.v1.Disk
-	41,  // 40: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 41: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	48,  // 42: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 43: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 44: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 45: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
-	29,  // 46: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
-	41,  // 47: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	42,  // 48: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	34,  // 49: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	41,  // 50: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 51: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 52: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
-	48,  // 53: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	40,  // 54: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
-	47,  // 55: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	38,  // 56: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
-	38,  // 57: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	107, // 58: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
-	40,  // 59: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 60: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	108, // 61: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	109, // 62: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	43,  // 63: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	110, // 64: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	45,  // 65: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	111, // 66: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	112, // 67: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	46,  // 68: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	4,   // 69: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	44,  // 70: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	45,  // 71: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	41,  // 72: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	113, // 73: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	42,  // 74: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	39,  // 75: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	52,  // 76: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	114, // 77: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	42,  // 78: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 79: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 80: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 81: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 82: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 83: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	47,  // 84: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	41,  // 85: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 86: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	44,  // 87: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	48,  // 88: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	41,  // 89: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 90: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	41,  // 91: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	48,  // 92: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 93: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 94: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	41,  // 95: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 96: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 97: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	47,  // 98: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	41,  // 99: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 100: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	42,  // 101: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	71,  // 102: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	41,  // 103: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 104: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	43,  // 105: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	48,  // 106: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	41,  // 107: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 108: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	42,  // 109: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	47,  // 110: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	41,  // 111: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 112: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	44,  // 113: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	42,  // 114: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 115: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	79,  // 116: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	40,  // 117: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	40,  // 118: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	80,  // 119: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	41,  // 120: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	41,  // 121: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 122: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	48,  // 123: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	84,  // 124: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	42,  // 125: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	85,  // 126: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	86,  // 127: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	84,  // 128: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	47,  // 129: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	29,  // 130: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
-	42,  // 131: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	93,  // 132: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	115, // 133: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	93,  // 134: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	31,  // 135: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	91,  // 136: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	89,  // 137: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
-	90,  // 138: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
-	88,  // 139: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
-	1,   // 140: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
-	116, // 141: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	117, // 142: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	41,  // 143: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 144: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	95,  // 145: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	44,  // 146: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	4,   // 147: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	42,  // 148: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	97,  // 149: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	2,   // 150: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	47,  // 151: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	41,  // 152: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	84,  // 153: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	41,  // 154: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	44,  // 155: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	95,  // 156: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	41,  // 157: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	44,  // 158: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	48,  // 159: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	42,  // 160: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 161: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	42,  // 162: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	103, // 163: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	42,  // 164: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 165: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	92,  // 166: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	92,  // 167: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	50,  // 168: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	53,  // 169: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	54,  // 170: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	55,  // 171: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	77,  // 172: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	56,  // 173: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	58,  // 174: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	60,  // 175: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	60,  // 176: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	60,  // 177: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	61,  // 178: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	61,  // 179: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	64,  // 180: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	65,  // 181: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	65,  // 182: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	94,  // 183: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	98,  // 184: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	99,  // 185: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	63,  // 186: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	67,  // 187: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	61,  // 188: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	69,  // 189: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	72,  // 190: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	73,  // 191: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	73,  // 192: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	75,  // 193: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	75,  // 194: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	82,  // 195: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	81,  // 196: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	3,   // 197: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	99,  // 198: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	5,   // 199: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	8,   // 200: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 201: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 202: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	65,  // 203: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	9,   // 204: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	65,  // 205: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	11,  // 206: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	14,  // 207: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	14,  // 208: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	61,  // 209: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	16,  // 210: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 211: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	20,  // 212: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 213: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 214: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	24,  // 215: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 216: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 217: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 218: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 219: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 220: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 221: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
-	27,  // 222: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
-	61,  // 223: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	32,  // 224: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	35,  // 225: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	30,  // 226: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	36,  // 227: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	100, // 228: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	102, // 229: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	102, // 230: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	102, // 231: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	102, // 232: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	102, // 233: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	102, // 234: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	100, // 235: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	100, // 236: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	51,  // 237: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	59,  // 238: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	59,  // 239: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	59,  // 240: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	78,  // 241: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	57,  // 242: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	59,  // 243: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	87,  // 244: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	59,  // 245: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	59,  // 246: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	62,  // 247: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	59,  // 248: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	62,  // 249: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	66,  // 250: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	59,  // 251: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	96,  // 252: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	59,  // 253: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	59,  // 254: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	62,  // 255: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	68,  // 256: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	59,  // 257: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	70,  // 258: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	62,  // 259: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	74,  // 260: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	59,  // 261: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	59,  // 262: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	76,  // 263: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	83,  // 264: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	59,  // 265: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	59,  // 266: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	59,  // 267: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 268: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	62,  // 269: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	59,  // 270: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	62,  // 271: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	62,  // 272: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 273: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	59,  // 274: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 275: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 276: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	59,  // 277: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	59,  // 278: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 279: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 280: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 281: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 282: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	59,  // 283: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	25,  // 284: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
-	25,  // 285: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
-	59,  // 286: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
-	25,  // 287: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
-	59,  // 288: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
-	59,  // 289: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
-	25,  // 290: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
-	28,  // 291: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
-	59,  // 292: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	33,  // 293: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	62,  // 294: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	59,  // 295: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	37,  // 296: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	101, // 297: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	104, // 298: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	104, // 299: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	105, // 300: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	59,  // 301: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	59,  // 302: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	59,  // 303: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	59,  // 304: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	62,  // 305: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	237, // [237:306] is the sub-list for method output_type
-	168, // [168:237] is the sub-list for method input_type
-	168, // [168:168] is the sub-list for extension type_name
-	168, // [168:168] is the sub-list for extension extendee
-	0,   // [0:168] is the sub-list for field type_name
+	51,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	55,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	48,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	114, // 34: lockstep.driver.v1.DrillRequest.points:type_name -> lockstep.driver.v1.DrillRequest.PointsEntry
+	49,  // 35: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	22,  // 36: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
+	49,  // 37: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 38: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 39: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	26,  // 40: lockstep.driver.v1.DisksResponse.disks:type_name -> lockstep.driver.v1.Disk
+	48,  // 41: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 42: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	55,  // 43: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 44: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 45: lockstep.driver.v1.PointRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 46: lockstep.driver.v1.PointRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	49,  // 47: lockstep.driver.v1.CheckPointResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 48: lockstep.driver.v1.InspectPointResponse.failure:type_name -> lockstep.driver.v1.Failure
+	32,  // 49: lockstep.driver.v1.InspectPointResponse.volumes:type_name -> lockstep.driver.v1.PointVolume
+	48,  // 50: lockstep.driver.v1.PruneRequest.call:type_name -> lockstep.driver.v1.Call
+	34,  // 51: lockstep.driver.v1.PruneRequest.volumes:type_name -> lockstep.driver.v1.PrunedVolume
+	51,  // 52: lockstep.driver.v1.PrunedVolume.volume:type_name -> lockstep.driver.v1.Volume
+	48,  // 53: lockstep.driver.v1.CopyPointRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 54: lockstep.driver.v1.CopyPointRequest.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 55: lockstep.driver.v1.CopyPointRequest.source:type_name -> lockstep.driver.v1.Volume
+	48,  // 56: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 57: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	36,  // 58: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	48,  // 59: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 60: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	41,  // 61: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	48,  // 62: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 63: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 64: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
+	55,  // 65: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	47,  // 66: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
+	54,  // 67: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	45,  // 68: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
+	45,  // 69: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
+	115, // 70: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	47,  // 71: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 72: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	116, // 73: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	117, // 74: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	50,  // 75: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	118, // 76: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	52,  // 77: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	119, // 78: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	120, // 79: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	53,  // 80: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	4,   // 81: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	51,  // 82: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 83: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	48,  // 84: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	121, // 85: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	49,  // 86: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	46,  // 87: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	59,  // 88: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	122, // 89: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	49,  // 90: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 91: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 92: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 93: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 94: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 95: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	54,  // 96: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	48,  // 97: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 98: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 99: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	55,  // 100: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	48,  // 101: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 102: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	48,  // 103: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	55,  // 104: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 105: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	56,  // 106: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	48,  // 107: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 108: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 109: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	54,  // 110: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	48,  // 111: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 112: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	49,  // 113: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	78,  // 114: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	48,  // 115: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 116: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	50,  // 117: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	55,  // 118: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	48,  // 119: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 120: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 121: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	54,  // 122: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	48,  // 123: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 124: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	51,  // 125: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	49,  // 126: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 127: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	86,  // 128: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	47,  // 129: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	47,  // 130: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	87,  // 131: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	48,  // 132: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	48,  // 133: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 134: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	55,  // 135: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	91,  // 136: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	49,  // 137: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	92,  // 138: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	93,  // 139: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	91,  // 140: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	54,  // 141: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	36,  // 142: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	49,  // 143: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	100, // 144: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	123, // 145: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	100, // 146: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	38,  // 147: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	98,  // 148: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	96,  // 149: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	97,  // 150: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	95,  // 151: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
+	1,   // 152: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	124, // 153: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	125, // 154: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	48,  // 155: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 156: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	102, // 157: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	51,  // 158: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 159: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	49,  // 160: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	104, // 161: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 162: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	54,  // 163: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	48,  // 164: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	91,  // 165: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	48,  // 166: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 167: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	102, // 168: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	48,  // 169: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	51,  // 170: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	55,  // 171: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 172: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	48,  // 173: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 174: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	110, // 175: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	49,  // 176: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	56,  // 177: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	99,  // 178: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	99,  // 179: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	57,  // 180: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	60,  // 181: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	61,  // 182: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	62,  // 183: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	84,  // 184: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	63,  // 185: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	65,  // 186: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	67,  // 187: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	67,  // 188: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	67,  // 189: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	68,  // 190: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	68,  // 191: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	71,  // 192: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	72,  // 193: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	72,  // 194: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	101, // 195: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	105, // 196: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	106, // 197: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	70,  // 198: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	74,  // 199: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	68,  // 200: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	76,  // 201: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	79,  // 202: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	80,  // 203: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	80,  // 204: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	82,  // 205: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	82,  // 206: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	89,  // 207: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	88,  // 208: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 209: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	106, // 210: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 211: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 212: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 213: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 214: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	72,  // 215: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 216: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	72,  // 217: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 218: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 219: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 220: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	68,  // 221: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 222: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 223: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 224: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 225: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 226: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	24,  // 227: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 228: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 229: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 230: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 231: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 232: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 233: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
+	27,  // 234: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	29,  // 235: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 236: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 237: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 238: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
+	33,  // 239: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
+	35,  // 240: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
+	68,  // 241: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	39,  // 242: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	42,  // 243: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	37,  // 244: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	43,  // 245: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	107, // 246: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	109, // 247: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	109, // 248: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	109, // 249: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	109, // 250: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	109, // 251: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	109, // 252: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	107, // 253: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	107, // 254: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	58,  // 255: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	66,  // 256: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	66,  // 257: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	66,  // 258: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	85,  // 259: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	64,  // 260: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	66,  // 261: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	94,  // 262: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	66,  // 263: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	66,  // 264: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	69,  // 265: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	66,  // 266: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	69,  // 267: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	73,  // 268: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	66,  // 269: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	103, // 270: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	66,  // 271: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	66,  // 272: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	69,  // 273: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	75,  // 274: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	66,  // 275: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	77,  // 276: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	69,  // 277: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	81,  // 278: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	66,  // 279: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	66,  // 280: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	83,  // 281: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	90,  // 282: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	66,  // 283: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	66,  // 284: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	66,  // 285: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 286: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	69,  // 287: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	66,  // 288: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	69,  // 289: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 290: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 291: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	66,  // 292: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 293: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 294: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	66,  // 295: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	66,  // 296: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 297: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 298: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 299: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 300: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	66,  // 301: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 302: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
+	25,  // 303: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
+	66,  // 304: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
+	25,  // 305: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
+	66,  // 306: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
+	66,  // 307: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
+	25,  // 308: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
+	28,  // 309: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	66,  // 310: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
+	30,  // 311: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
+	31,  // 312: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
+	66,  // 313: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
+	66,  // 314: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
+	69,  // 315: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
+	66,  // 316: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	40,  // 317: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	69,  // 318: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	66,  // 319: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	44,  // 320: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	108, // 321: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	111, // 322: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	111, // 323: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	112, // 324: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	66,  // 325: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	66,  // 326: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	66,  // 327: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	66,  // 328: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 329: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	255, // [255:330] is the sub-list for method output_type
+	180, // [180:255] is the sub-list for method input_type
+	180, // [180:180] is the sub-list for extension type_name
+	180, // [180:180] is the sub-list for extension extendee
+	0,   // [0:180] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -9881,19 +10439,19 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[34].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[44].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[46].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[82].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[41].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[51].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[53].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[89].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   115,
+			NumMessages:   123,
 			NumExtensions: 0,
-			NumServices:   15,
+			NumServices:   16,
 		},
 		GoTypes:           file_driver_proto_goTypes,
 		DependencyIndexes: file_driver_proto_depIdxs,

@@ -3299,6 +3299,348 @@ var Verification_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	Points_TakePoint_FullMethodName     = "/lockstep.driver.v1.Points/TakePoint"
+	Points_CheckPoint_FullMethodName    = "/lockstep.driver.v1.Points/CheckPoint"
+	Points_InspectPoint_FullMethodName  = "/lockstep.driver.v1.Points/InspectPoint"
+	Points_ReturnToPoint_FullMethodName = "/lockstep.driver.v1.Points/ReturnToPoint"
+	Points_PrunePoints_FullMethodName   = "/lockstep.driver.v1.Points/PrunePoints"
+	Points_CopyPoint_FullMethodName     = "/lockstep.driver.v1.Points/CopyPoint"
+)
+
+// PointsClient is the client API for Points service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Points is served beside Driver, too. A recovery point is a hidden snapshot of each of several volumes,
+// all of one moment. A forced failover returns the volumes to it, because each replica ends at another moment.
+//
+// The snapshots replicate with their volumes, and survive a failover, a resync, an extension and an
+// overwrite. No other call lists them or fails because of them. They are deleted with their volume, and
+// when it stops replicating or is unmanaged.
+type PointsClient interface {
+	// TakePoint gives each volume a snapshot, such that together they are a state that a power loss could
+	// have left. It may delay writes briefly. No write may fail because of it, even if the driver is killed.
+	//
+	// Unlike other calls, it is never repeated: after any failure the agent prunes what may be left, and
+	// takes a point with another id. A retry_after says that such an attempt is likely to succeed.
+	TakePoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Done, error)
+	// CheckPoint reports whether the target has all data of a point, and whether they equal the source's. It
+	// does not wait for replication, and may repair the replicas. A failure means that the driver cannot tell now.
+	CheckPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*CheckPointResponse, error)
+	// InspectPoint compares each volume with its snapshot in a point. It changes nothing.
+	InspectPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*InspectPointResponse, error)
+	// ReturnToPoint gives each volume the data that it has in a point. A volume that has grown since keeps
+	// its size, and reads zeros in the added part. The change replicates like a write, and all points stay.
+	//
+	// Before the driver changes a volume, it saves the present data as the point keep_as, unless the volume
+	// has that point already. A call that finds no such point, and a server that has the volume open, fails
+	// with BUSY. The call reports progress, and may be repeated with any of the volumes.
+	ReturnToPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Done, error)
+	// PrunePoints removes points from volumes. It may leave one for a later call, and skips a volume that
+	// does not exist. Most volumes have nothing to remove, and must then cost little.
+	PrunePoints(ctx context.Context, in *PruneRequest, opts ...grpc.CallOption) (*Done, error)
+	// CopyPoint creates a volume with the data that another volume has in a point. The new volume does not
+	// depend on the point, and may be larger. An existing volume stays unchanged.
+	CopyPoint(ctx context.Context, in *CopyPointRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
+}
+
+type pointsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewPointsClient(cc grpc.ClientConnInterface) PointsClient {
+	return &pointsClient{cc}
+}
+
+func (c *pointsClient) TakePoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Points_TakePoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pointsClient) CheckPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*CheckPointResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckPointResponse)
+	err := c.cc.Invoke(ctx, Points_CheckPoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pointsClient) InspectPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*InspectPointResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(InspectPointResponse)
+	err := c.cc.Invoke(ctx, Points_InspectPoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pointsClient) ReturnToPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Points_ReturnToPoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pointsClient) PrunePoints(ctx context.Context, in *PruneRequest, opts ...grpc.CallOption) (*Done, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Done)
+	err := c.cc.Invoke(ctx, Points_PrunePoints_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pointsClient) CopyPoint(ctx context.Context, in *CopyPointRequest, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Points_CopyPoint_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// PointsServer is the server API for Points service.
+// All implementations must embed UnimplementedPointsServer
+// for forward compatibility.
+//
+// Points is served beside Driver, too. A recovery point is a hidden snapshot of each of several volumes,
+// all of one moment. A forced failover returns the volumes to it, because each replica ends at another moment.
+//
+// The snapshots replicate with their volumes, and survive a failover, a resync, an extension and an
+// overwrite. No other call lists them or fails because of them. They are deleted with their volume, and
+// when it stops replicating or is unmanaged.
+type PointsServer interface {
+	// TakePoint gives each volume a snapshot, such that together they are a state that a power loss could
+	// have left. It may delay writes briefly. No write may fail because of it, even if the driver is killed.
+	//
+	// Unlike other calls, it is never repeated: after any failure the agent prunes what may be left, and
+	// takes a point with another id. A retry_after says that such an attempt is likely to succeed.
+	TakePoint(context.Context, *PointRequest) (*Done, error)
+	// CheckPoint reports whether the target has all data of a point, and whether they equal the source's. It
+	// does not wait for replication, and may repair the replicas. A failure means that the driver cannot tell now.
+	CheckPoint(context.Context, *PointRequest) (*CheckPointResponse, error)
+	// InspectPoint compares each volume with its snapshot in a point. It changes nothing.
+	InspectPoint(context.Context, *PointRequest) (*InspectPointResponse, error)
+	// ReturnToPoint gives each volume the data that it has in a point. A volume that has grown since keeps
+	// its size, and reads zeros in the added part. The change replicates like a write, and all points stay.
+	//
+	// Before the driver changes a volume, it saves the present data as the point keep_as, unless the volume
+	// has that point already. A call that finds no such point, and a server that has the volume open, fails
+	// with BUSY. The call reports progress, and may be repeated with any of the volumes.
+	ReturnToPoint(context.Context, *PointRequest) (*Done, error)
+	// PrunePoints removes points from volumes. It may leave one for a later call, and skips a volume that
+	// does not exist. Most volumes have nothing to remove, and must then cost little.
+	PrunePoints(context.Context, *PruneRequest) (*Done, error)
+	// CopyPoint creates a volume with the data that another volume has in a point. The new volume does not
+	// depend on the point, and may be larger. An existing volume stays unchanged.
+	CopyPoint(context.Context, *CopyPointRequest) (*VolumeResponse, error)
+	mustEmbedUnimplementedPointsServer()
+}
+
+// UnimplementedPointsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedPointsServer struct{}
+
+func (UnimplementedPointsServer) TakePoint(context.Context, *PointRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method TakePoint not implemented")
+}
+func (UnimplementedPointsServer) CheckPoint(context.Context, *PointRequest) (*CheckPointResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CheckPoint not implemented")
+}
+func (UnimplementedPointsServer) InspectPoint(context.Context, *PointRequest) (*InspectPointResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method InspectPoint not implemented")
+}
+func (UnimplementedPointsServer) ReturnToPoint(context.Context, *PointRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReturnToPoint not implemented")
+}
+func (UnimplementedPointsServer) PrunePoints(context.Context, *PruneRequest) (*Done, error) {
+	return nil, status.Error(codes.Unimplemented, "method PrunePoints not implemented")
+}
+func (UnimplementedPointsServer) CopyPoint(context.Context, *CopyPointRequest) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CopyPoint not implemented")
+}
+func (UnimplementedPointsServer) mustEmbedUnimplementedPointsServer() {}
+func (UnimplementedPointsServer) testEmbeddedByValue()                {}
+
+// UnsafePointsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to PointsServer will
+// result in compilation errors.
+type UnsafePointsServer interface {
+	mustEmbedUnimplementedPointsServer()
+}
+
+func RegisterPointsServer(s grpc.ServiceRegistrar, srv PointsServer) {
+	// If the following call panics, it indicates UnimplementedPointsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Points_ServiceDesc, srv)
+}
+
+func _Points_TakePoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).TakePoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_TakePoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).TakePoint(ctx, req.(*PointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Points_CheckPoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).CheckPoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_CheckPoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).CheckPoint(ctx, req.(*PointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Points_InspectPoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).InspectPoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_InspectPoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).InspectPoint(ctx, req.(*PointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Points_ReturnToPoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).ReturnToPoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_ReturnToPoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).ReturnToPoint(ctx, req.(*PointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Points_PrunePoints_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PruneRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).PrunePoints(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_PrunePoints_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).PrunePoints(ctx, req.(*PruneRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Points_CopyPoint_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CopyPointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).CopyPoint(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_CopyPoint_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).CopyPoint(ctx, req.(*CopyPointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Points_ServiceDesc is the grpc.ServiceDesc for Points service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Points_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "lockstep.driver.v1.Points",
+	HandlerType: (*PointsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "TakePoint",
+			Handler:    _Points_TakePoint_Handler,
+		},
+		{
+			MethodName: "CheckPoint",
+			Handler:    _Points_CheckPoint_Handler,
+		},
+		{
+			MethodName: "InspectPoint",
+			Handler:    _Points_InspectPoint_Handler,
+		},
+		{
+			MethodName: "ReturnToPoint",
+			Handler:    _Points_ReturnToPoint_Handler,
+		},
+		{
+			MethodName: "PrunePoints",
+			Handler:    _Points_PrunePoints_Handler,
+		},
+		{
+			MethodName: "CopyPoint",
+			Handler:    _Points_CopyPoint_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "driver.proto",
+}
+
+const (
 	Copies_SettleVolume_FullMethodName = "/lockstep.driver.v1.Copies/SettleVolume"
 	Copies_LostWrites_FullMethodName   = "/lockstep.driver.v1.Copies/LostWrites"
 	Copies_RescueVolume_FullMethodName = "/lockstep.driver.v1.Copies/RescueVolume"

@@ -102,6 +102,7 @@ CAPABILITIES = {
     "drill": ["begin_drill", "connect_drill", "end_drill"],
     "blocks": ["open_blocks", "extents", "changed_extents", "read_blocks", "write_blocks", "zero_blocks", "flush_blocks", "close_blocks"],
     "drafts": ["publish_blocks"],
+    "points": ["take_point", "check_point", "inspect_point", "return_to_point", "prune_points", "copy_point"],
 }
 
 
