@@ -89,7 +89,7 @@ func (d *Driver) ungroup(ctx context.Context, s *site, name string) error {
 		if err := g.retype(name, func(m *sidecar) { m.Replicated = false }); err != nil {
 			return err
 		}
-		if err := errors.Join(g.noteReplaced(name), g.noteRetype()); err != nil {
+		if err := errors.Join(g.noteReplaced(name), g.noteRetype(), g.dropPoints(name)); err != nil {
 			return err
 		}
 		if err := rename(g.place(name), s.place(name)); err != nil {

@@ -284,7 +284,7 @@ func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeReques
 // replica at the active site, and the only complete copy may be at any site. As is the name
 // in import/; if it is empty or taken, the file keeps its own.
 func (s *site) release(ctx context.Context, name, as string) error {
-	if err := errors.Join(s.giveBackAll(), s.complete(ctx, name), s.dropFrozen(name)); err != nil {
+	if err := errors.Join(s.giveBackAll(), s.complete(ctx, name), s.dropFrozen(name), s.dropPoints(name)); err != nil {
 		return err
 	}
 	place, meta := s.place(name), s.file("meta", name)

@@ -68,10 +68,7 @@ type storedBlock struct {
 // run returns nil if the stored blocks are a crash-consistent copy. After an error, the caller must
 // discard them.
 func (c *capture) run(ctx context.Context) error {
-	c.reader = blockReader{f: c.source, size: c.size, blockSize: c.blockSize}
-	c.seed = maphash.MakeSeed()
-	c.stored = map[int64]storedBlock{}
-
+	c.reset()
 	err := c.attempt(ctx)
 	if !errors.Is(err, errWritten) {
 		return err
@@ -92,6 +89,13 @@ func (c *capture) run(ctx context.Context) error {
 		}
 	}
 	return errNoPause //mutant:torn-copy-counts
+}
+
+// reset prepares the first pass.
+func (c *capture) reset() {
+	c.reader = blockReader{f: c.source, size: c.size, blockSize: c.blockSize}
+	c.seed = maphash.MakeSeed()
+	c.stored = map[int64]storedBlock{}
 }
 
 // attempt makes one pass if the file's times show every write, and else up to two.

@@ -18,6 +18,9 @@ const tmpSuffix = ".tmp"
 // that tests can cut the power before or after it.
 type disk struct{ sync func(f *os.File) error }
 
+// unsynced returns a disk for files whose loss does no harm.
+func unsynced() disk { return disk{func(*os.File) error { return nil }} }
+
 // replaceFile makes data the content of path, entirely or not at all, even across a power
 // loss. The caller holds the lock that orders the writers of path. If the error is an
 // [unchanged], path is as it was.

@@ -28,6 +28,8 @@
 //	held/            former volumes that a process still has open for writing
 //	staging/         unfinished copies, and deltas to apply
 //	drills/          writable copies of replicas, until their drill ends
+//	points/          the recovery points of each volume: block maps, and the blocks that they share
+//	salvaged         the volumes of which the last forced failover has copied every write
 //	replication      lock: one process at a time replicates to this site
 //	reserve          space for tokens and journal lines on a full file system
 //	reserve.files/   empty files that hold inodes for the same purpose
@@ -52,6 +54,7 @@
 //	volume    volumes, snapshots, images and blocks at the active site
 //	adopt_    adopting and releasing files
 //	replica_  the rounds of replication
+//	point     recovery points, and their replication
 //	failover  demotion, promotion and drills
 //	site      a site's layout, token, journal and reports
 //	disk_     files that survive power loss, a full disk and hostile links; copies of files in use

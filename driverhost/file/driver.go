@@ -34,6 +34,8 @@ type Driver struct {
 
 	demoted sync.Map // the last *promotion of Demote, by group, until its Failover
 
+	pointFaults sync.Map // why points were last not copied to a directory, by its path
+
 	nextSearch atomic.Pointer[time.Time] // for strays
 
 	jobs blockjobs.Table[jobFile]
@@ -75,6 +77,7 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 	d.stop = stop
 	for _, id := range cfg.siteIDs() {
 		d.wg.Go(func() { d.replicateTo(run, d.sites[id]) })
+		d.wg.Go(func() { d.replicatePointsTo(run, id) })
 	}
 	return d, nil
 }
@@ -94,6 +97,7 @@ func (d *Driver) Capabilities() driverhost.Capabilities {
 		Failover: true, ActiveActive: true, Demote: true, Groups: true, Copy: true, Manage: true, Retype: true, Find: true, Discard: true,
 		Images: true, Revert: true, DeleteByID: true, ManageSnapshots: true, Inherit: true, Drill: true, Connect: d.cfg.exported(), Idles: true,
 		Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true, Drafts: true, Testify: true, NameID: true, Verify: true,
+		Points: true,
 	}
 }
 

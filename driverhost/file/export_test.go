@@ -23,6 +23,9 @@ func (d *Driver) ReplicateTo(ctx context.Context, to string) {
 	d.noteRound(ctx, d.sites[to], d.replicateOnce(ctx, d.sites[to], newMemory()))
 }
 
+// ReplicatePoints updates the recovery points at a site once.
+func (d *Driver) ReplicatePoints(ctx context.Context, to string) { d.replicatePoints(ctx, to) }
+
 // MakeDir creates a directory in a site.
 func (d *Driver) MakeDir(site, dir string) error { return d.sites[site].makeDir(dir) }
 

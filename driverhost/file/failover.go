@@ -81,6 +81,10 @@ type promotion struct {
 	begun    bool             // an earlier call has passed the point of no return
 	closed   bool             // this call has closed from; false if a Demote did
 	followed driverhost.Token // the target's Follows before this call
+
+	// The volumes of a forced failover's last copy, by file name:
+	copied    map[string]fileState // their states before it
+	allWrites map[string]bool      // those that have not been written since
 }
 
 // promotions holds all parts of one Failover call.
@@ -144,6 +148,9 @@ func (all promotions) promote(ctx context.Context, pause func() error, res *driv
 		if err := p.copyRest(ctx); err != nil {
 			return all.giveUp(ctx, p, err)
 		}
+	}
+	for _, p := range all {
+		p.findSalvaged(ctx)
 	}
 	for _, p := range all {
 		done, err := p.open(ctx)

@@ -77,6 +77,9 @@ func (o *drilling) run(ctx context.Context, until time.Time) error {
 		return err
 	}
 	holder := sites[o.req.Target]
+	if id := o.req.Points[o.volume.ID]; id != "" {
+		return o.copyPoint(ctx, pointStore{holder, o.name()}, id)
+	}
 	for holder.lacksReplica(o.name()) {
 		if time.Now().After(until) {
 			return fmt.Errorf("it has no complete replica at %s: see lockstep status for why replication fails", holder.id)
@@ -108,22 +111,53 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 	if err != nil {
 		return reading{}, errors.Join(fmt.Errorf("its replica cannot be compared: %w", err), holder.doubt(o.name()))
 	}
-	path := o.target.file(drillsDir, o.req.NameOf(o.volume))
-	if err := errors.Join(o.target.makeDir(filepath.Dir(path)), remove(path), o.fits(sums)); err != nil {
-		return sums.Source, err
-	}
-	f, err := createSparse(path, 0)
+	f, err := o.newCopy(sums)
 	if err != nil {
 		return sums.Source, err
 	}
 	if err = copyFile(ctx, f, openRead, holder.replica(o.name())); err == nil {
-		o.Location = path
+		o.Location = f.Name()
 		err = o.examine(ctx, f, sums)
 	}
 	if errors.Is(err, errDamaged) {
 		err = errors.Join(fmt.Errorf("%w: replication now copies it again, so drill again", err), holder.doubt(o.name()))
 	}
 	return sums.Source, errors.Join(err, f.Close())
+}
+
+// copyPoint makes the copy from a recovery point.
+func (o *drilling) copyPoint(ctx context.Context, store pointStore, id string) error {
+	if err := checkID("point", id); err != nil {
+		return err
+	}
+	o.Follows = !store.site.lacksReplica(o.name())
+	sums, err := store.read(id)
+	if err != nil {
+		return err
+	}
+	o.Age = max(time.Since(time.Unix(0, sums.Source.Read)), 0)
+
+	f, err := o.newCopy(sums)
+	if err != nil {
+		return err
+	}
+	if err = store.restore(ctx, id, f); err == nil {
+		o.Location = f.Name()
+		err = o.examine(ctx, f, sums)
+	}
+	if err == nil {
+		err = o.target.growFile(f.Name(), o.volume.SizeGiB*gib)
+	}
+	return errors.Join(err, f.Close())
+}
+
+// newCopy creates the empty file for a copy with these blocks, if they fit.
+func (o *drilling) newCopy(sums blockMap) (*os.File, error) {
+	path := o.target.file(drillsDir, o.req.NameOf(o.volume))
+	if err := errors.Join(o.target.makeDir(filepath.Dir(path)), remove(path), o.fits(sums)); err != nil {
+		return nil, err
+	}
+	return createSparse(path, 0)
 }
 
 func (o *drilling) fits(sums blockMap) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -73,7 +74,15 @@ func (p *promotion) lastCopy(ctx context.Context) error {
 	if st.Role != roleDemoted {
 		return fmt.Errorf("site %s is %s, not in use", p.from.id, st.Role)
 	}
-	return p.d.roundOf(ctx, p.lastPair(newMemory()))
+
+	before := p.sourceStates(ctx)
+	round := p.lastPair(newMemory())
+	err = p.d.roundOf(ctx, round)
+	if err == nil || round.partial {
+		maps.DeleteFunc(before, func(name string, _ fileState) bool { return !round.known[name] || round.failed[name] != nil })
+		p.copied = before
+	}
+	return err
 }
 
 // handOver closes the old site and copies all of its data, or undoes everything.

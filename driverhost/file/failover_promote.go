@@ -21,6 +21,7 @@ func (p *promotion) open(ctx context.Context) (driverhost.FailoverResult, error)
 		if st.Token != p.req.Token {
 			return p.target.conclude(e, p.fenced(st))
 		}
+		p.recallSalvaged()
 		err := p.target.noteReopening(st)
 		if err == nil {
 			err = withOpenDirs(func(dirs openDirs) error { return p.moveAll(ctx, dirs, st, &e, &res) })
@@ -59,6 +60,7 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 			e.Failed++
 		} else {
 			r.VolumeUpdate = s.update(v)
+			r.HasAllWrites = p.allWrites[volumePrefix+v.StorageID()]
 		}
 		res.Volumes = append(res.Volumes, r)
 		driverhost.ReportProgress(ctx)

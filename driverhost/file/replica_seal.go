@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
 	"slices"
 )
 
@@ -69,7 +68,7 @@ func (s *site) writeSeal(name string, l seal) error {
 	if !l.exists() {
 		return remove(s.file(sealsDir, name))
 	}
-	if err := s.storeSeal(disk{func(*os.File) error { return nil }}, name, l); !full(err) {
+	if err := s.storeSeal(unsynced(), name, l); !full(err) {
 		return err
 	}
 	return nil

@@ -30,7 +30,7 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 		for _, name := range names {
 			err := s.retype(name, func(m *sidecar) { m.Replicated = req.Replicated })
 			if err == nil && !req.Replicated {
-				err = s.noteReplaced(name)
+				err = errors.Join(s.noteReplaced(name), s.dropPoints(name))
 			}
 			if err != nil {
 				return err

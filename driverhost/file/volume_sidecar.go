@@ -87,6 +87,9 @@ func (s *site) discard(m sidecar) error {
 // drop deletes all files of a name. The replica goes before its delta, because it may be
 // torn without the delta.
 func (s *site) drop(name string) error {
+	if err := s.dropPoints(name); err != nil {
+		return err
+	}
 	path := s.place(name)
 	if err := remove(path, path+tmpSuffix, s.replica(name)); err != nil {
 		return err
