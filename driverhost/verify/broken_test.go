@@ -33,6 +33,7 @@ type broken struct {
 	heard   map[string]bool  // calls that were made before
 	creates int              // calls so far
 	known   driverhost.Token // of the last switch that this process knows
+	kept    string           // the last point with kept writes
 	ending  bool             // the last checks have begun
 }
 

@@ -84,6 +84,9 @@ func (d *broken) Inherit(ctx context.Context, req driverhost.InheritRequest) ([]
 }
 
 func (d *broken) BeginDrill(ctx context.Context, req driverhost.DrillRequest) ([]driverhost.DrillCopy, error) {
+	if d.has("drills the replica for its point") {
+		req.Points = nil
+	}
 	if d.has("fills the target") {
 		req.Reserve = 0
 	}

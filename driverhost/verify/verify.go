@@ -142,11 +142,12 @@ func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([
 	r.group(ctx, "volumes", choose(r.volumeChecks()))
 	r.group(ctx, "volumes", choose(r.optionalChecks()))
 	r.group(ctx, "volumes", choose(r.scratchChecks()))
+	r.group(ctx, "volumes", choose(r.pointChecks()))
 	r.group(ctx, "volumes", choose(r.reopening(r.blocksChecks())))
 	if r.driver == nil {
 		return r.all, nil // it has not opened a second time
 	}
-	r.group(ctx, "failover", choose(r.reopening(slices.Concat(r.failoverChecks(), r.lossChecks(), r.extraChecks()))))
+	r.group(ctx, "failover", choose(r.reopening(slices.Concat(r.failoverChecks(), r.lossChecks(), r.pointFailoverChecks(), r.extraChecks()))))
 	r.group(ctx, "volumes", choose(r.reopening(r.deletions())))
 	r.group(ctx, "process", choose(r.endings()))
 	return r.all, nil
