@@ -34,7 +34,7 @@
 //   - A cluster is held if a failover has failed, but may have promoted something. Its gates stay closed.
 //   - The storage is ahead if it has seen a fencing token that this log has not issued ([State.Ahead]).
 //
-// Comments and the names of tests cite the guarantees G1 to G26, and the defects of Cinder D1 to D8.
+// Comments and the names of tests cite the guarantees G1 to G27, and the defects of Cinder D1 to D8.
 // docs/design.md defines both, in its section "Guarantees".
 //
 // # Runs

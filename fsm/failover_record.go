@@ -143,6 +143,8 @@ type Failover struct {
 	// The volumes that the switch has promoted and blocked: their number, and the first ones.
 	BlockedCount uint64          `cbor:"75,keyasint,omitempty" json:"blocked_count,omitempty" since:"7"`
 	Blocked      []BlockedVolume `cbor:"76,keyasint,omitempty" json:"blocked,omitempty" since:"7"`
+
+	Moment RecoveryMoment `cbor:"90,keyasint,omitzero" json:"moment,omitzero" since:"7"` // as requested
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells

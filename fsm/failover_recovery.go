@@ -15,9 +15,12 @@ type FailoverRecovery struct {
 	// may be incomplete.
 	Unmeasured bool `cbor:"5,keyasint,omitempty" json:"unmeasured,omitempty"`
 
-	// These count the results of [State.InconsistentServers] and [State.InconsistentGroups].
+	// These count the instances and the consistent groups whose disks may be from different moments.
 	InconsistentServers uint64 `cbor:"6,keyasint,omitempty" json:"inconsistent_servers,omitempty"`
 	InconsistentGroups  uint64 `cbor:"7,keyasint,omitempty" json:"inconsistent_groups,omitempty"`
+
+	// Points tells which sets have returned to a recovery point. RecoveryPoint covers those too.
+	Points FailoverPoints `cbor:"8,keyasint,omitzero" json:"points,omitzero" since:"7"`
 }
 
 // MaxRecoveryExceptions is how many exceptions the record of a failover names.

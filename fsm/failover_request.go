@@ -37,6 +37,8 @@ type RequestFailover struct {
 
 	// OnlyCompletes makes the state reject the request unless it is for pending volumes at the active site.
 	OnlyCompletes bool `cbor:"15,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	Moment RecoveryMoment `cbor:"25,keyasint,omitzero" json:",omitzero" since:"7"` // only for a forced failover
 }
 
 func (c RequestFailover) apply(s *State, m Meta) error {
@@ -100,7 +102,7 @@ func (c RequestFailover) admit(s *State, cl *Cluster) error {
 	if err := s.refuseAhead(cl.Name); err != nil { //mutant:ahead-fails-over
 		return err
 	}
-	return cmp.Or(c.checkCompletes(s, cl), c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s))
+	return cmp.Or(c.checkCompletes(s, cl), c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s), c.checkMoment())
 }
 
 // newRecord returns the failover in its first phase, without storing it.
@@ -122,6 +124,7 @@ func (c RequestFailover) newRecord(s *State, cl *Cluster, m Meta) *Failover {
 		AskedTerm:      s.requestTerm(m),
 		StepAt:         m.At,
 		Completes:      c.completes(s, cl),
+		Moment:         c.Moment,
 	}
 }
 

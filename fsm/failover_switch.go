@@ -42,6 +42,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 		s.clearSuspects(s.Suspects(f.Cluster, f.Group, f.Target))
 	}
 
+	s.switchPoints(f)
 	doubtful := s.doubtfulVolumes(f.Cluster, f.Target)
 	next, cl := s.editFailover(f)
 	next.Phase = Switching

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 )
@@ -56,6 +57,15 @@ func checkText(field, value string, most int) error {
 		return nil
 	}
 	return refuseField(ErrInvalid, TextTooLong, field, shown(value), n, most).allowing(fmt.Sprint("..", most))
+}
+
+// checkSpan rejects a duration that is neither zero nor within its bounds.
+func checkSpan(field string, d, least, most time.Duration) error {
+	if d != 0 && (d < least || d > most) {
+		allowed := fmt.Sprintf("%gs to %gh", least.Seconds(), most.Hours())
+		return refuseField(ErrInvalid, RuleInvalid, field, d).allowing(allowed)
+	}
+	return nil
 }
 
 func shown(value string) string {

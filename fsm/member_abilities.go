@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // DefaultZone is the availability zone of a backend that names none.
 const DefaultZone = "nova"
@@ -45,6 +48,9 @@ type Abilities struct {
 	AtRisk bool `cbor:"30,keyasint,omitempty" json:",omitempty" since:"7"` // replication can damage the changed data of some volumes
 
 	FirstCopyAtRisk bool `cbor:"31,keyasint,omitempty" json:",omitempty" since:"7"` // replication can damage the first copy of a volume with snapshots
+
+	Points   bool   `cbor:"40,keyasint,omitempty" json:",omitempty" since:"7"`              // its driver has recovery points
+	NoPoints string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"7" chars:"1024"` // why it can take none nevertheless
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -85,7 +91,7 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
 		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify &&
-		a.Disks == b.Disks && a.AtRisk == b.AtRisk && a.FirstCopyAtRisk == b.FirstCopyAtRisk
+		a.Disks == b.Disks && a.AtRisk == b.AtRisk && a.FirstCopyAtRisk == b.FirstCopyAtRisk && a.Points == b.Points && a.NoPoints == b.NoPoints
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -143,6 +149,8 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 func (a *Abilities) narrow(other *Abilities) {
 	a.Testify = a.Testify && other.Testify
 	a.Disks = a.Disks && other.Disks
+	a.Points = a.Points && other.Points
+	a.NoPoints = cmp.Or(a.NoPoints, other.NoPoints)
 	a.ReportsReplicas = a.ReportsReplicas && other.ReportsReplicas
 	a.Images, a.Revert, a.NameID = a.Images && other.Images, a.Revert && other.Revert, a.NameID && other.NameID
 	a.ManageSnapshots, a.GroupSnapshots = a.ManageSnapshots && other.ManageSnapshots, a.GroupSnapshots && other.GroupSnapshots

@@ -124,6 +124,7 @@ func (s *State) forgetCluster(cluster string) {
 	s.forgetInitiators(cluster)
 	s.forgetRuns(cluster)
 	s.clusterVerifications.Delete(cluster)
+	s.forgetPoints(cluster)
 	s.leavePolicy(cluster)
 }
 

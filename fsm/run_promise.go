@@ -65,15 +65,6 @@ func (p Promise) check(s *State, cl *Cluster) error {
 	return nil
 }
 
-// checkSpan rejects a duration that is neither zero nor within its bounds.
-func checkSpan(field string, d, least, most time.Duration) error {
-	if d != 0 && (d < least || d > most) {
-		allowed := fmt.Sprintf("%gs to %gh", least.Seconds(), most.Hours())
-		return refuseField(ErrInvalid, RuleInvalid, field, d).allowing(allowed)
-	}
-	return nil
-}
-
 func checkSample(n int) error {
 	if n < 0 || n > MaxDrilled {
 		return refuseField(ErrInvalid, RuleInvalid, "sample", n).allowing(fmt.Sprint("1 to ", MaxDrilled))

@@ -49,6 +49,7 @@ type State struct {
 	verificationTable
 	changedSnapshotTable
 	divergenceTable
+	pointTable
 	storeTable
 	backupTable
 	backupScheduleTable
@@ -116,6 +117,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.verificationTable, stays},
 		{&s.changedSnapshotTable, stays},
 		{&s.divergenceTable, stays},
+		{&s.pointTable, stays},
 		{&s.storeTable, stays},
 		{&s.backupTable, stays},
 		{&s.backupScheduleTable, stays},

@@ -220,6 +220,14 @@ var commands = [...]declaration{
 	197: bounded(theService[ReportEqualSnapshots]).since(7),
 	198: bounded(aUser[StartCompute]).since(7),
 	199: bounded(theService[RecordUnselected]).since(7),
+	200: bounded(aUser[SetPointPolicy]).since(7),
+	201: grows(theService[BeginPoints]).since(7),
+	202: bounded(theService[ReportPoints]).since(7),
+	203: grows(aUser[RequestRollback]).since(7),
+	204: bounded(theService[ReportRollback]).since(7),
+	205: bounded(aUser[DiscardKeptWrites]).since(7),
+	206: bounded(theExecutor[BeginRollbacks]).since(7),
+	207: bounded(theExecutor[StageRollbacks]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -143,6 +143,7 @@ func (s *State) dropAttachment(a *Attachment) {
 	s.attachments.Delete(a.ID)
 	s.attachmentOrder.Delete(a.Index)
 	s.attachmentsOf.Delete(childKey(a.VolumeID, a.ID))
+	s.noteDetached(a)
 }
 
 // dropAttachments forgets all attachments of a volume.

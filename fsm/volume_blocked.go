@@ -127,6 +127,7 @@ func (c AcceptVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	s.divergences.Delete(d.key())
+	s.giveUpRollback(v.ID)
 	if d.Causes.Has(CauseTransfer) {
 		s.returnVolume(v, &d, m)
 	}

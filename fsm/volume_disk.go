@@ -40,6 +40,8 @@ type DiskOwner struct {
 
 	Stage   DiskStage `cbor:"7,keyasint,omitempty"`
 	Problem string    `cbor:"8,keyasint,omitempty" chars:"1024"` // cause and remedy
+
+	Recovery RecoveryChoice `cbor:"9,keyasint,omitempty" json:",omitempty" since:"7"` // the instance's property [RecoveryKey]
 }
 
 // InstanceDisk is the part of a volume record that only a disk of Nova has. It never changes in place.
@@ -155,6 +157,10 @@ func (c RecordDisks) dropOutdated(s *State, old *Volume) {
 	}
 	if !keepsReplica || !s.has(keepsDiskFindings) {
 		s.clearSuspects(slices.Values(s.SuspectsOf(old.ID)))
+	}
+	if !keepsReplica {
+		s.dropDivergences(old.ID)
+		s.giveUpRollback(old.ID)
 	}
 	s.dropDisk(old.ID)
 }

@@ -41,9 +41,10 @@ const (
 	CauseDamage                                 // a drill or the verification has found the replica faulty
 	CauseRestore                                // a backup has overwritten the volume
 	CauseReimage                                // an image has
-	CauseRevert                                 // a snapshot has
+	CauseRevert                                 // a snapshot or a recovery point has
 	CauseNewKey                                 // one of these three has also replaced the encryption key
 	CauseFirstCopy                              // the storage may promote a part of the volume's first data
+	CauseRollback                               // the volume has yet to return to a recovery point
 )
 
 // Has reports whether the set has one of some causes.
@@ -52,7 +53,7 @@ func (c DivergenceCauses) Has(some DivergenceCauses) bool { return c&some != 0 }
 // Names returns the names that the API has for the causes.
 func (c DivergenceCauses) Names() []string {
 	var names []string
-	for bit, name := range [...]string{"transfer", "offer", "damage", "restore", "reimage", "revert", "new_key", "first_copy"} {
+	for bit, name := range [...]string{"transfer", "offer", "damage", "restore", "reimage", "revert", "new_key", "first_copy", "rollback"} {
 		if c.Has(1 << bit) {
 			names = append(names, name)
 		}
@@ -132,7 +133,7 @@ func (s *State) dropDivergences(volume string) {
 
 // noteChange records that no other site is known to have a change of a volume. That includes former primaries.
 func (s *State) noteChange(v *Volume, causes DivergenceCauses, m Meta) {
-	isInternal := v.Role != "" && !v.Retained()
+	isInternal := !v.HasTenantData() && !v.Retained()
 	if !s.has(blocksVolumes) || !s.mayHaveReplica(v) || isInternal {
 		return
 	}
@@ -188,7 +189,7 @@ func (s *State) noteFilled(v *Volume, op *Operation, m Meta) {
 	if v.SnapshotID != "" {
 		source = sn.VolumeID
 	}
-	if source != "" || op.Image.ID != "" || op.Lost.Site != "" {
+	if source != "" || op.Image.ID != "" || op.Lost.Site != "" || op.Point.ID != "" {
 		s.noteFirstCopy(v, m)
 	}
 

@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // ConsistentReplication is the group spec which demands that all volumes of a group recover to the
 // same moment. It is also the capability with which a driver declares that its storage does that.
@@ -29,11 +26,12 @@ func (s *State) demandsConsistency(g *Group) bool {
 
 // lacksConsistency reports whether a group's type demands more than its driver delivers.
 func (s *State) lacksConsistency(g *Group) bool {
-	return s.demandsConsistency(g) && !s.replicatesConsistently(g.Cluster)
+	return s.demandsConsistency(g) && !s.replicatesConsistently(g.Cluster) && !s.TakesPoints(g.Cluster)
 }
 
 // InconsistentGroups returns the groups of a cluster whose type demands [ConsistentReplication],
-// although the driver replicates each volume separately. A non-empty group selects only that one.
+// although the driver replicates each volume separately, and takes no recovery points.
+// A non-empty group selects only that one.
 func (s *State) InconsistentGroups(cluster, group string) []Group {
 	var found []Group
 	for g := range values(s.groups) {
@@ -44,31 +42,21 @@ func (s *State) InconsistentGroups(cluster, group string) []Group {
 	return found
 }
 
-// InconsistentServers counts the servers that have several volumes in a cluster which can recover to
-// different moments. A non-empty group selects only the volumes of that group.
-func (s *State) InconsistentServers(cluster, group string) uint64 {
-	firstUnit := map[string]string{} // by server
-	inconsistent := map[string]bool{}
-	consistent := s.replicatesConsistently(cluster)
-	for a := range s.EveryAttachment(0) {
-		v, _ := s.stored(a.VolumeID)
-		if a.Instance == "" || !v.Replicated || v.clusterName() != cluster || (group != "" && v.GroupID != group) {
-			continue
-		}
-
-		// A unit is what the storage replicates as a whole: a consistent group, or else one volume.
-		unit := v.ID
-		if g := s.replicaGroup(&v); consistent && g != nil && g.ReplicationStatus == ReplicationEnabled && s.demandsConsistency(g) {
-			unit = g.ID
-		}
-		server := strings.ToLower(a.Instance)
-		if first, seen := firstUnit[server]; !seen {
-			firstUnit[server] = unit
-		} else if first != unit {
-			inconsistent[server] = true
+// InconsistentServers counts the servers whose disks in a cluster can recover to different moments in a forced
+// failover to a site. A non-empty group selects only the servers with volumes of that group.
+func (s *State) InconsistentServers(cluster, group, target string, moment RecoveryMoment) (count uint64) {
+	inGroup := func(volume string) bool {
+		v, _ := s.stored(volume)
+		return group == "" || v.GroupID == group
+	}
+	for _, set := range s.PointSets(cluster) {
+		cover := s.PointCover(&set, target, moment)
+		isCovered := cover.Point != nil && cover.Gap == ""
+		if set.CanTear() && !isCovered && slices.ContainsFunc(set.Volumes, inGroup) {
+			count += uint64(len(set.Instances))
 		}
 	}
-	return uint64(len(inconsistent))
+	return count
 }
 
 // GroupWarning tells the owner of a group that the driver cannot deliver the [ConsistentReplication]

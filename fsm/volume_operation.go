@@ -42,6 +42,8 @@ type Operation struct {
 	KeyID    string `cbor:"24,keyasint,omitempty" json:",omitempty" since:"4"` // replaces the key when encrypted bytes have overwritten the volume
 	CachedID string `cbor:"25,keyasint,omitempty" json:",omitempty" since:"4"` // a volume that has the image
 	CopyID   string `cbor:"26,keyasint,omitempty" json:",omitempty" since:"4"` // see [RetypeVolume]
+
+	Point PointSource `cbor:"40,keyasint,omitzero" json:",omitzero" since:"7"` // that fills a new volume
 }
 
 type operationTable struct {

@@ -27,6 +27,9 @@ func (s *State) sourcesOf(op *Operation) (sources []string) {
 	if op.Lost.Site != "" {
 		return []string{childKey(op.Cluster, op.Lost.Site)}
 	}
+	if op.Point.ID != "" {
+		return []string{op.Point.VolumeID}
+	}
 	if op.CachedID != "" {
 		return []string{op.CachedID}
 	}

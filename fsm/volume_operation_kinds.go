@@ -185,7 +185,9 @@ func (op *Operation) hasFlag(flag operationFlags) bool {
 }
 
 // Long reports whether the driver's call may take as long as a copy of the volume.
-func (op *Operation) Long() bool { return !op.hasFlag(quick) || op.Lost.Site != "" }
+func (op *Operation) Long() bool {
+	return !op.hasFlag(quick) || op.Lost.Site != "" || op.Point.ID != ""
+}
 
 // statusAfter returns the status of a record after the call, given the one after a success.
 func (op *Operation) statusAfter(why *Refusal, afterSuccess VolumeStatus) VolumeStatus {

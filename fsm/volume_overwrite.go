@@ -19,6 +19,7 @@ func (s *State) beginOverwrite(v *Volume, op *Operation, m Meta) error {
 		return err
 	}
 	s.noteWriteAccess(v.ID)
+	s.outdatePoints(v.ID)
 	return nil
 }
 

@@ -15,6 +15,8 @@ type RescueVolume struct {
 	From   LostCopy `cbor:"2,keyasint"`
 
 	BackupID string `cbor:"3,keyasint,omitempty" json:",omitempty"` // in place of From, for a volume that a failover has left behind
+
+	Point PointSource `cbor:"10,keyasint,omitzero" json:",omitzero" since:"7"` // in place of both
 }
 
 func (c RescueVolume) apply(s *State, m Meta) (err error) {
@@ -29,11 +31,17 @@ func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	}
 	v.RescuedFrom = c.Volume.RescuedFrom // placeVolume clears it, so that only a rescue has one
 	s.addVolume(&v)
-	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From, Job: Job{BackupID: c.BackupID}}, m)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From, Point: c.Point, Job: Job{BackupID: c.BackupID}}, m)
 	return nil
 }
 
 func (c RescueVolume) takeSource(s *State, v *Volume) error {
+	if c.Point != (PointSource{}) {
+		if c.From != (LostCopy{}) || c.BackupID != "" {
+			return refuseField(ErrInvalid, SeveralSources, "point", c.Point.ID)
+		}
+		return s.checkPointSource(v, c.Point)
+	}
 	if c.BackupID != "" {
 		if c.From != (LostCopy{}) {
 			return refuseField(ErrInvalid, SeveralSources, "backup_id", c.BackupID)

@@ -30,18 +30,20 @@ const (
 	ChangePurgeVolume    ChangeKind = "purge-volume"
 	ChangePurgeBackup    ChangeKind = "purge-backup"
 	ChangeForgetBackup   ChangeKind = "forget-backup"
+	ChangeSetPoints      ChangeKind = "set-points"
 )
 
 // DelayedChange is a request that waits for the delay of the retention lock. A subject has at most one,
 // and a later request about the subject replaces it.
 type DelayedChange struct {
 	Kind        ChangeKind    `cbor:"1,keyasint"`
-	Subject     string        `cbor:"2,keyasint,omitempty"` // the name of a schedule, or the id of a volume or backup
+	Subject     string        `cbor:"2,keyasint,omitempty"` // the name of a schedule or a cluster, or the id of a volume or backup
 	RequestedAt Time          `cbor:"3,keyasint,omitempty"`
 	Due         time.Duration `cbor:"4,keyasint,omitempty"` // on the retention clock
 
-	Policy   RetentionPolicy `cbor:"5,keyasint,omitzero"` // with [ChangeSetRetention]
-	Schedule BackupSchedule  `cbor:"6,keyasint,omitzero"` // with [ChangeSetSchedule]
+	Policy   RetentionPolicy `cbor:"5,keyasint,omitzero"`                             // with [ChangeSetRetention]
+	Schedule BackupSchedule  `cbor:"6,keyasint,omitzero"`                             // with [ChangeSetSchedule]
+	Points   PointPolicy     `cbor:"20,keyasint,omitzero" json:",omitzero" since:"7"` // with [ChangeSetPoints]
 
 	RequestedBy string `cbor:"7,keyasint,omitempty"` // empty for a purge that the limit of retained volumes has caused
 }
@@ -53,7 +55,7 @@ func changeKey(kind ChangeKind, subject string) string {
 		kind = ChangeSetSchedule
 	case ChangeForgetBackup:
 		kind = ChangePurgeBackup
-	case ChangeSetRetention, ChangeSetSchedule, ChangePurgeVolume, ChangePurgeBackup:
+	case ChangeSetRetention, ChangeSetSchedule, ChangePurgeVolume, ChangePurgeBackup, ChangeSetPoints:
 	}
 	return childKey(string(kind), subject)
 }
@@ -90,7 +92,7 @@ func (s *State) isRetentionLocked() bool { return s.RetentionPolicy().Lock > 0 }
 // delayChange starts the delay of a change. Repeating a request changes neither its start nor its user.
 func (s *State) delayChange(c DelayedChange, m Meta) {
 	earlier, _ := deref(s.delayedChanges.Get(changeKey(c.Kind, c.Subject)))
-	if earlier.Kind == c.Kind && earlier.Policy == c.Policy && earlier.Schedule == c.Schedule {
+	if earlier.Kind == c.Kind && earlier.Policy == c.Policy && earlier.Schedule == c.Schedule && earlier.Points == c.Points {
 		return
 	}
 	c.RequestedAt = m.At
@@ -128,6 +130,8 @@ func (s *State) makeChange(c *DelayedChange, n int, m Meta) error {
 		s.putBackupSchedule(c.Schedule, m)
 	case ChangeDeleteSchedule:
 		s.backupSchedules.Delete(c.Subject)
+	case ChangeSetPoints:
+		s.putPointPolicy(c.Subject, c.Points)
 	case ChangePurgeVolume:
 		if v, err := s.editRetained(c.Subject); err == nil {
 			s.setExpiry(v, m.At, m) // the leader then plans the purge

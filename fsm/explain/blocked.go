@@ -16,9 +16,10 @@ func BlockCauses(names []string) string {
 		"damage":     "was found damaged",
 		"restore":    "may lack all or part of a backup that was restored",
 		"reimage":    "may lack all or part of a reimage",
-		"revert":     "may lack all or part of a revert to a snapshot",
+		"revert":     "may lack all or part of a revert to a snapshot or a recovery point",
 		"new_key":    "may need the previous encryption key",
 		"first_copy": "may have only a part of its first copy",
+		"rollback":   "has yet to return to a recovery point",
 	}
 	var parts []string
 	for _, name := range names {

@@ -31,6 +31,8 @@ func DelayedChange(c fsm.DelayedChange) string {
 		return text
 	case fsm.ChangeDeleteSchedule:
 		return "delete schedule " + c.Subject
+	case fsm.ChangeSetPoints:
+		return fmt.Sprintf("keep the recovery points of %s for %s", c.Subject, RetentionPeriod(c.Points.History))
 	case fsm.ChangePurgeVolume:
 		return "purge volume " + c.Subject
 	case fsm.ChangePurgeBackup:

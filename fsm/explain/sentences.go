@@ -407,6 +407,19 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SettlingFailed:   "it could not be brought back to its site",
 	fsm.OwnerNotRecorded: "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
 
+	// Recovery points.
+	fsm.CannotTakePoints: "the driver of {value} takes no recovery points; to see why, type: lockstep points status {value}",
+	fsm.PointNotFound:    `{1} has no recovery point "{value}"; type: lockstep points list {1}`,
+	fsm.PointNotAtSite:   "site {1} does not have all data of the recovery point {value}; to choose another, type: lockstep points list {2}",
+	fsm.PointLacksVolume: "the recovery point {1} does not fit volume {value}, which was added, transferred, migrated or given another key since; " +
+		"to choose another, type: lockstep points list {2}",
+	fsm.PointNotKept: "the recovery point {value} holds no kept writes, and expires by itself; " +
+		"to shorten the history, type: lockstep points set {1} --history DURATION",
+	fsm.PointInUse:        "a rollback or a new volume needs the recovery point {value}; to see when that has ended, type: lockstep points list {1}",
+	fsm.PointNeedsForce:   "only a forced failover can use recovery points, because a planned one loses no write",
+	fsm.RollbackUnderWay:  "{1} is still returning to the recovery point {value}; to see how far it is, type: lockstep points list {1}",
+	fsm.TooManyKeptPoints: "{1} has kept the writes from before {2} rollbacks; to give some up, type: lockstep points discard {1} POINT",
+
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep history drills list`,
 	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep history drills show {1}`,

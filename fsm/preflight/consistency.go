@@ -23,7 +23,7 @@ func (s subject) checkConsistency() Finding {
 	target := s.targetReplication()
 	skew, _ := target.Lacks() // one replica may be current, and another a whole lag behind
 	found := Consistency{
-		Servers:  s.state.InconsistentServers(s.Cluster, s.Group),
+		Servers:  s.state.InconsistentServers(s.Cluster, s.Group, s.To, s.Moment),
 		Groups:   s.state.InconsistentGroups(s.Cluster, s.Group),
 		Skew:     skew,
 		Excluded: target.Replicas.Excluded(),

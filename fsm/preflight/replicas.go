@@ -25,6 +25,18 @@ type ReplicaReport struct {
 	// Worst lists the broken replicas, then the syncing ones, then the replicating ones from the
 	// oldest recovery point to the newest. The list may end early.
 	Worst []Replica `json:"worst"`
+
+	// If a forced failover would return a disk to a recovery point, the fields above count from that point.
+	// Newest is then the report on the replicas themselves. It is nil without such a disk.
+	Newest *ReplicaReport `json:"newest,omitempty"`
+}
+
+// NewestWrites returns the report that applies if no disk returns to a recovery point. The report may be nil.
+func (r *ReplicaReport) NewestWrites() *ReplicaReport {
+	if r == nil || r.Newest == nil {
+		return r
+	}
+	return r.Newest
 }
 
 // Replica is the condition of one volume's replica.
@@ -73,6 +85,7 @@ func (r *ReplicaReport) Shortened(n int) *ReplicaReport {
 	}
 	short := *r
 	short.Worst = r.Worst[:n]
+	short.Newest = r.Newest.Shortened(n)
 	return &short
 }
 

@@ -1,0 +1,158 @@
+package fsm
+
+import "slices"
+
+// The executor of a forced failover returns volumes to their recovery points between the promotion and the switch,
+// so no instance ever sees them torn. It first commits [BeginRollbacks], which fixes the point for every later
+// attempt. What it has returned counts with the switch. Any other volume of a rollback is blocked at its new
+// site, where a member continues (G27).
+
+// FailoverPoints counts what a forced failover has done with the sets whose disks can tear, or have an earlier point.
+type FailoverPoints struct {
+	Returned uint64 `cbor:"1,keyasint,omitempty" json:"returned,omitempty"`  // to a point; their later writes are kept
+	OldestAt Time   `cbor:"2,keyasint,omitempty" json:"oldest_at,omitempty"` // of those points
+
+	Complete   uint64 `cbor:"3,keyasint,omitempty" json:"complete,omitempty"`    // all their writes had arrived
+	OneChanged uint64 `cbor:"4,keyasint,omitempty" json:"one_changed,omitempty"` // at most one disk had changed since the point
+	Newest     uint64 `cbor:"5,keyasint,omitempty" json:"newest,omitempty"`      // the newest writes were chosen
+	Uncovered  uint64 `cbor:"6,keyasint,omitempty" json:"uncovered,omitempty"`   // they had no point, or it lacked a disk
+	Unfinished uint64 `cbor:"7,keyasint,omitempty" json:"unfinished,omitempty"`  // their rollback continues after the switch
+
+	// NotEarlier counts the sets that had no point from before [RecoveryMoment].Before. They count above, too.
+	NotEarlier uint64 `cbor:"8,keyasint,omitempty" json:"not_earlier,omitempty"`
+}
+
+// checkMoment validates the request's choice of recovery points.
+func (c RequestFailover) checkMoment() error {
+	if c.Moment != (RecoveryMoment{}) && c.Mode != Forced {
+		return refuseField(ErrInvalid, PointNeedsForce, "mode", c.Mode).allowing(string(Forced))
+	}
+	return c.Moment.Choice.check()
+}
+
+// SetRollback names the volumes of a set that return to a point in a failover.
+type SetRollback struct {
+	Set     string   `cbor:"1,keyasint"`
+	Point   string   `cbor:"2,keyasint,omitempty"`
+	KeepAs  string   `cbor:"3,keyasint"`
+	Volumes []string `cbor:"4,keyasint,omitempty" items:"64"`
+}
+
+// BeginRollbacks records which volumes the executor is about to return to their points. It skips a set with
+// a volume whose rollback has begun, because that must end on its own point.
+type BeginRollbacks struct {
+	Failover   string        `cbor:"1,keyasint"`
+	Attempt    uint64        `cbor:"2,keyasint"`
+	ClaimIndex uint64        `cbor:"3,keyasint"`
+	Rollbacks  []SetRollback `cbor:"4,keyasint,omitempty" items:"1000"`
+}
+
+func (c BeginRollbacks) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
+
+func (c BeginRollbacks) apply(s *State, m Meta) error {
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
+	if err != nil {
+		return err
+	}
+	for _, asked := range c.Rollbacks {
+		h := s.PointHistory(f.Cluster, asked.Set)
+		if !s.admitsRollback(&h, asked, f) {
+			continue
+		}
+		volumes := sortedSet(slices.Clone(asked.Volumes))
+		s.beginRollback(&h, &Rollback{Point: asked.Point, KeepAs: asked.KeepAs, Volumes: volumes, Failover: f.ID, Site: f.Target, Needed: true}, m)
+	}
+	return nil
+}
+
+func (s *State) admitsRollback(h *PointHistory, asked SetRollback, f *Failover) bool {
+	p, _ := h.Point(asked.Point)
+	if f.Mode != Forced || !p.UsableAt(f.Target) || checkKeepAs(asked.KeepAs) != nil || h.indexOf(asked.KeepAs) >= 0 {
+		return false
+	}
+	if slices.ContainsFunc(asked.Volumes, func(id string) bool { return s.ContinuesRollback(h, id, f.Target) }) { //mutant:second-attempt-chooses-another-point
+		return false
+	}
+	return len(asked.Volumes) > 0 && !slices.ContainsFunc(asked.Volumes, func(id string) bool {
+		d, covered := p.Disk(id)
+		return !covered || !s.canReturn(d)
+	})
+}
+
+// ContinuesRollback reports whether a failover to a site must continue the rollback of a volume. It need not if an earlier
+// failover has begun the rollback at a third site, and never switched.
+func (s *State) ContinuesRollback(h *PointHistory, volume, target string) bool {
+	r := h.Rollback
+	if !r.IsOpen() || !slices.Contains(r.Volumes, volume) {
+		return false
+	}
+	v, _ := s.Volume(volume)
+	return r.Site == target || v.Blocked.Has(CauseRollback)
+}
+
+// StageRollbacks records the volumes that the executor has returned.
+type StageRollbacks struct {
+	Failover   string        `cbor:"1,keyasint"`
+	Attempt    uint64        `cbor:"2,keyasint"`
+	ClaimIndex uint64        `cbor:"3,keyasint"`
+	Rollbacks  []SetRollback `cbor:"4,keyasint,omitempty" items:"1000"`
+}
+
+func (c StageRollbacks) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
+
+func (c StageRollbacks) apply(s *State, _ Meta) error {
+	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
+	if err != nil {
+		return err
+	}
+	for _, done := range c.Rollbacks {
+		h := s.PointHistory(f.Cluster, done.Set)
+		if !h.Rollback.IsOpen() || h.Rollback.KeepAs != done.KeepAs || !isSubset(done.Volumes, h.Rollback.Volumes) {
+			continue
+		}
+		next := h.edit()
+		next.Rollback = new(*h.Rollback)
+		next.Rollback.Staged = done.Volumes
+		next.Rollback.StagedAt = f.Target
+		s.putPointHistory(next)
+	}
+	return nil
+}
+
+// switchPoints brings the points of a cluster into the next epoch. It precedes the switch, which blocks the volumes
+// that have yet to return.
+func (s *State) switchPoints(f *Failover) {
+	moves := func(volume string) bool {
+		v, _ := s.stored(volume)
+		return !f.Completes && (f.Group == "" || f.Group == v.GroupID)
+	}
+	for _, h := range slices.Collect(s.PointHistories(f.Cluster)) {
+		next := h.outdated(moves)
+		for i := range next.Points {
+			p := &next.Points[i]
+
+			// After a forced failover, all other sites get their data anew.
+			if f.Mode == Forced && slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return moves(d.VolumeID) }) {
+				p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(site string) bool { return site != f.Target })
+			}
+		}
+		if next.Rollback.IsOpen() {
+			next = s.switchRollback(next, f, moves)
+		}
+		next.Points = slices.DeleteFunc(next.Points, Point.IsUntaken)
+		s.putPointHistory(next)
+	}
+}
+
+// switchRollback ends the part of an open rollback that a switch has finished, or has made obsolete.
+func (s *State) switchRollback(h *PointHistory, f *Failover, moves func(volume string) bool) *PointHistory {
+	r := h.Rollback
+	obsolete := slices.DeleteFunc(slices.Clone(r.Volumes), func(id string) bool { return !moves(id) || s.ContinuesRollback(h, id, f.Target) })
+	s.releaseFromRollback(h, obsolete)
+	if r.StagedAt == f.Target { //mutant:rollback-at-another-site-counts
+		h = s.finishRollback(h, r.Staged, f.Target)
+	}
+	h.Rollback.Staged = nil
+	h.Rollback.StagedAt = ""
+	return h
+}

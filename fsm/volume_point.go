@@ -1,0 +1,288 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"time"
+)
+
+// Each replica ends at another moment, so the disks of an instance come back from a site loss in a state that no
+// machine has been in. A recovery point is a hidden snapshot of all of them from one moment (G27). These files have it:
+//
+//	volume_point.go           the records
+//	volume_point_policy.go    what an operator sets for a cluster
+//	volume_point_set.go       which volumes belong together, and which point a failover would use
+//	volume_point_commands.go  a member takes and confirms points
+//	volume_point_thinning.go  which points stay
+//	volume_point_rollback.go  volumes return to a point, and new volumes are copied from one
+//	failover_points.go        what a failover does with points
+
+// PointHistory has the recovery points of one [PointSet]. It outlasts the set while it has a point.
+type PointHistory struct {
+	Cluster  string    `cbor:"1,keyasint"`
+	Set      string    `cbor:"2,keyasint"`
+	Points   []Point   `cbor:"3,keyasint,omitempty"` // oldest first
+	Problem  string    `cbor:"4,keyasint,omitempty"` // why the last point has failed; empty once one is usable
+	Rollback *Rollback `cbor:"5,keyasint,omitempty"` // the last one
+}
+
+// Point is a recovery point.
+type Point struct {
+	ID    string        `cbor:"1,keyasint"`
+	At    Time          `cbor:"2,keyasint,omitempty"` // it has all writes from before this time
+	Clock time.Duration `cbor:"3,keyasint,omitempty"` // the retention clock at that time
+	Disks []PointDisk   `cbor:"4,keyasint,omitempty"` // by volume ID
+	Sites []string      `cbor:"5,keyasint,omitempty"` // at which it is usable, sorted; empty while it is being taken
+
+	// Transient keeps it out of the history, because that was on hold or the storage was short of space.
+	Transient bool `cbor:"6,keyasint,omitempty"`
+
+	// Kept says that it has the data from before a [Rollback]. It stays until an operator has Discarded it.
+	Kept      bool `cbor:"7,keyasint,omitempty"`
+	Discarded bool `cbor:"8,keyasint,omitempty"`
+}
+
+// PointDisk is a volume, or a disk of Nova, as it was at a [Point].
+type PointDisk struct {
+	VolumeID   string `cbor:"1,keyasint"`
+	ProjectID  string `cbor:"2,keyasint,omitempty"` // no other project ever gets these data
+	Size       int64  `cbor:"3,keyasint,omitempty"` // GiB
+	NameID     string `cbor:"4,keyasint,omitempty"`
+	KeyID      string `cbor:"5,keyasint,omitempty"`
+	Generation string `cbor:"6,keyasint,omitempty"` // see [DiskOwner]
+
+	// Outdated says that the volume has since been overwritten, detached or failed over. Only an operator's
+	// request returns it to the point.
+	Outdated bool `cbor:"7,keyasint,omitempty"`
+}
+
+func pointDiskOf(v *Volume) PointDisk {
+	d := PointDisk{VolumeID: v.ID, ProjectID: v.OwningProject(), Size: v.Size, NameID: v.NameID, KeyID: v.KeyID}
+	if v.Disk != nil {
+		d.Generation = v.Disk.Owner.Generation
+	}
+	return d
+}
+
+// UsableAt reports whether a site is confirmed to have all data of the point.
+func (p *Point) UsableAt(site string) bool { return !p.Discarded && slices.Contains(p.Sites, site) }
+
+// Disk returns what the point has of a volume.
+func (p *Point) Disk(volume string) (PointDisk, bool) {
+	i := slices.IndexFunc(p.Disks, func(d PointDisk) bool { return d.VolumeID == volume })
+	if i < 0 {
+		return PointDisk{}, false
+	}
+	return p.Disks[i], true
+}
+
+// outdated returns the point with some of its disks outdated.
+func (p Point) outdated(isOutdated func(volume string) bool) Point {
+	p.Disks = slices.Clone(p.Disks)
+	for i := range p.Disks {
+		d := &p.Disks[i]
+		d.Outdated = d.Outdated || isOutdated(d.VolumeID)
+	}
+	return p
+}
+
+// Point returns the point with an ID.
+func (h *PointHistory) Point(id string) (Point, bool) {
+	if i := h.indexOf(id); i >= 0 {
+		return h.Points[i], true
+	}
+	return Point{}, false
+}
+
+func (h *PointHistory) indexOf(id string) int {
+	return slices.IndexFunc(h.Points, func(p Point) bool { return p.ID == id })
+}
+
+// Volumes returns the IDs of the volumes that have any of the points, sorted.
+func (h *PointHistory) Volumes() []string {
+	var ids []string
+	for _, p := range h.Points {
+		for _, d := range p.Disks {
+			if !slices.Contains(ids, d.VolumeID) {
+				ids = append(ids, d.VolumeID)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func (h *PointHistory) key() string { return childKey(h.Cluster, h.Set) }
+
+// edit returns a copy whose list of points the caller may change.
+func (h *PointHistory) edit() *PointHistory {
+	next := new(*h)
+	next.Points = slices.Clone(h.Points)
+	return next
+}
+
+type pointTable struct {
+	pointHistories tree[string, *PointHistory] // cluster/set
+	pointsOfVolume tree[string, string]        // volume id/cluster/set -> cluster/set
+	clusterPoints  tree[string, *ClusterPoints]
+}
+
+func (t *pointTable) copyFrom(s *State) {
+	t.pointHistories = copyOf(s.pointHistories)
+	t.pointsOfVolume = copyOf(s.pointsOfVolume)
+	t.clusterPoints = copyOf(s.clusterPoints)
+}
+
+func (t *pointTable) sections(*State) []section {
+	return []section{
+		sectionOf(100, t.pointHistories, t.putPointHistory),
+		sectionOf(101, t.clusterPoints, func(c *ClusterPoints) { t.clusterPoints.Set(c.Cluster, c) }),
+	}
+}
+
+// putPointHistory stores a record, or deletes it if it has nothing to tell.
+func (t *pointTable) putPointHistory(h *PointHistory) {
+	key := h.key()
+	if old, ok := t.pointHistories.Delete(key); ok {
+		for _, id := range old.Volumes() {
+			t.pointsOfVolume.Delete(childKey(id, key))
+		}
+	}
+	if len(h.Points) == 0 && h.Problem == "" {
+		return
+	}
+
+	// Successive points mostly have the same disks and sites, and then share their memory.
+	for i := 1; i < len(h.Points); i++ {
+		previous := &h.Points[i-1]
+		p := &h.Points[i]
+		if slices.Equal(p.Disks, previous.Disks) {
+			p.Disks = previous.Disks
+		}
+		if slices.Equal(p.Sites, previous.Sites) {
+			p.Sites = previous.Sites
+		}
+	}
+	t.pointHistories.Set(key, h)
+	for _, id := range h.Volumes() {
+		t.pointsOfVolume.Set(childKey(id, key), key)
+	}
+}
+
+// PointHistory returns the points of a set. Without any, the result has only its cluster and set.
+func (s *State) PointHistory(cluster, set string) PointHistory {
+	if h, ok := s.pointHistories.Get(childKey(cluster, set)); ok {
+		return *h
+	}
+	return PointHistory{Cluster: cluster, Set: set}
+}
+
+// PointHistories yields those of a cluster, by set.
+func (s *State) PointHistories(cluster string) iter.Seq[PointHistory] {
+	return func(yield func(PointHistory) bool) {
+		eachChild(s.pointHistories, cluster, func(_ string, h *PointHistory) bool { return yield(*h) })
+	}
+}
+
+// PointHistoriesOf returns the histories in which a volume has a point.
+func (s *State) PointHistoriesOf(volume string) (all []PointHistory) {
+	if s.pointsOfVolume.Len() == 0 {
+		return nil
+	}
+	eachChild(s.pointsOfVolume, volume, func(_, key string) bool {
+		h, _ := s.pointHistories.Get(key)
+		all = append(all, *h)
+		return true
+	})
+	return all
+}
+
+// StoredVolumes returns the volumes that still have their snapshots of a point.
+func (s *State) StoredVolumes(p *Point) (volumes []Volume) {
+	for _, d := range p.Disks {
+		if v, isStored := s.pointVolume(d); isStored {
+			volumes = append(volumes, v)
+		}
+	}
+	return volumes
+}
+
+// pointVolume returns the volume that has the snapshot of a point's disk. It reports false if the storage has
+// deleted that snapshot, with the volume or with its replication.
+func (s *State) pointVolume(d PointDisk) (Volume, bool) {
+	v, exists := s.Volume(d.VolumeID)
+	return v, exists && v.Replicated && v.NameID == d.NameID
+}
+
+// canReturn reports whether a volume may get the data that it had at a point.
+func (s *State) canReturn(d PointDisk) bool {
+	v, exists := s.pointVolume(d)
+	sameOwner := v.OwningProject() == d.ProjectID //mutant:point-crosses-a-transfer
+	return exists && sameOwner && v.KeyID == d.KeyID && v.HasTenantData()
+}
+
+// isCurrent reports whether a return to a point would undo only the writes of the volume's instance.
+func (s *State) isCurrent(d PointDisk) bool {
+	if d.Outdated || !s.canReturn(d) { //mutant:point-undoes-a-restore
+		return false
+	}
+	v, _ := s.stored(d.VolumeID)
+	return v.Disk == nil || v.Disk.Owner.Generation == d.Generation
+}
+
+// currentDisks counts the disks of a point that a failover may return to it by itself.
+func (s *State) currentDisks(p *Point) (count int) {
+	for _, d := range p.Disks {
+		if s.isCurrent(d) {
+			count++
+		}
+	}
+	return count
+}
+
+// outdatePoints keeps a failover from returning a volume to the points that it has now.
+func (s *State) outdatePoints(volume string) {
+	for _, h := range s.PointHistoriesOf(volume) {
+		s.putPointHistory(h.outdated(func(id string) bool { return id == volume }))
+	}
+}
+
+// outdated returns a copy of the history with some volumes outdated in all points.
+func (h *PointHistory) outdated(isOutdated func(volume string) bool) *PointHistory {
+	next := h.edit()
+	for i, p := range next.Points {
+		next.Points[i] = p.outdated(isOutdated)
+	}
+	return next
+}
+
+func everyVolume(string) bool { return true }
+
+// noteDetached outdates the points of a volume that an instance has left. Others may write to it from now on.
+func (s *State) noteDetached(ended *Attachment) {
+	if s.pointsOfVolume.Len() == 0 {
+		return
+	}
+	stillAttached := slices.ContainsFunc(s.Attachments(ended.VolumeID), func(a Attachment) bool { return a.Instance == ended.Instance })
+	if !stillAttached {
+		s.outdatePoints(ended.VolumeID)
+	}
+}
+
+// distrustPoints outdates all points of a cluster, because the log has missed a part of their volumes' history. It
+// also gives up each rollback: that may have ended, and a repeat would destroy newer data. Its volumes stay blocked.
+func (s *State) distrustPoints(cluster string) {
+	for _, h := range slices.Collect(s.PointHistories(cluster)) {
+		next := h.outdated(everyVolume)
+		next.Rollback = nil //mutant:recovery-repeats-a-rollback
+		s.putPointHistory(next)
+	}
+}
+
+// forgetPoints forgets the points and the policy of a cluster.
+func (s *State) forgetPoints(cluster string) {
+	for _, h := range slices.Collect(s.PointHistories(cluster)) {
+		s.putPointHistory(&PointHistory{Cluster: h.Cluster, Set: h.Set})
+	}
+	s.clusterPoints.Delete(cluster)
+}

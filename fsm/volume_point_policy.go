@@ -1,0 +1,156 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// RecoveryChoice says which data the disks of an instance have after a forced failover.
+type RecoveryChoice string
+
+// The choices. The empty one leaves the decision to the next level: see [PointSet].Choice.
+const (
+	// RecoverConsistent returns the disks to their newest usable point, unless only one of them has changed since.
+	RecoverConsistent RecoveryChoice = "consistent"
+	// RecoverPoint returns them even then. Another disk may have changed in the last seconds, unseen by the target.
+	RecoverPoint RecoveryChoice = "point"
+	// RecoverNewest leaves each disk with its newest replicated writes.
+	RecoverNewest RecoveryChoice = "newest"
+)
+
+// RecoveryKey is the key by which an owner makes a [RecoveryChoice]: in the metadata of one of the instance's
+// volumes, or in the properties of an instance whose own disks are replicated.
+const RecoveryKey = "lockstep:recovery"
+
+// RecoveryChoices returns all choices, from the most consistent one to the least.
+func RecoveryChoices() []RecoveryChoice {
+	return []RecoveryChoice{RecoverPoint, RecoverConsistent, RecoverNewest}
+}
+
+func (c RecoveryChoice) check() error {
+	if c == "" || slices.Contains(RecoveryChoices(), c) {
+		return nil
+	}
+	return refuseField(ErrInvalid, RuleInvalid, "recovery", c).allowing("consistent, point or newest")
+}
+
+// The defaults and bounds of a [PointPolicy].
+const (
+	DefaultPointInterval = 5 * time.Minute
+	DefaultPointRate     = 20
+
+	MinPointInterval = 5 * time.Second
+	maxPointInterval = time.Hour
+	maxPointHistory  = 30 * 24 * time.Hour
+	maxPointRate     = 10_000
+)
+
+// PointPolicy has the settings of a cluster's recovery points. The zero value has the defaults.
+type PointPolicy struct {
+	Recovery RecoveryChoice `cbor:"1,keyasint,omitempty"` // for instances whose owners have not chosen
+	Interval time.Duration  `cbor:"2,keyasint,omitempty"` // 0: see [State.PointInterval]
+	History  time.Duration  `cbor:"3,keyasint,omitempty"` // how long older points stay; with any, every instance has points
+	Rate     int            `cbor:"4,keyasint,omitempty"` // the most snapshots per second; 0: [DefaultPointRate]
+	Hold     bool           `cbor:"5,keyasint,omitempty"` // no point of the history expires, and none joins it
+}
+
+// SnapshotRate returns the most snapshots that the cluster takes per second.
+func (p PointPolicy) SnapshotRate() int { return cmp.Or(p.Rate, DefaultPointRate) }
+
+// ShortestInterval returns how often each of a number of disks can get a point within the rate.
+func (p PointPolicy) ShortestInterval(disks int) time.Duration {
+	return time.Duration(disks) * time.Second / time.Duration(p.SnapshotRate())
+}
+
+func (p PointPolicy) check() error {
+	if p.Rate < 0 || p.Rate > maxPointRate {
+		return refuseField(ErrInvalid, RuleInvalid, "rate", p.Rate).allowing(fmt.Sprint("1 to ", maxPointRate))
+	}
+	return cmp.Or(
+		p.Recovery.check(),
+		checkSpan("interval", p.Interval, MinPointInterval, maxPointInterval),
+		checkSpan("history", p.History, time.Minute, maxPointHistory),
+	)
+}
+
+// ClusterPoints is what the state has about the recovery points of a whole cluster.
+type ClusterPoints struct {
+	Cluster      string      `cbor:"1,keyasint"`
+	Policy       PointPolicy `cbor:"2,keyasint,omitzero"`
+	Used         bool        `cbor:"3,keyasint,omitempty"` // its storage may have points
+	ShortOfSpace bool        `cbor:"4,keyasint,omitempty"` // at the last point, so the history does not grow
+}
+
+// ClusterPoints returns the record of a cluster, which has the defaults if nothing was set.
+func (s *State) ClusterPoints(cluster string) ClusterPoints {
+	c, _ := deref(s.clusterPoints.Get(cluster))
+	c.Cluster = cluster
+	return c
+}
+
+// PointInterval returns the time between two points of a set. Unless the policy has one, it is half of the RPO
+// target, which leaves the other half for the replication of a point.
+func (s *State) PointInterval(cluster string) time.Duration {
+	if interval := s.ClusterPoints(cluster).Policy.Interval; interval != 0 {
+		return interval
+	}
+	cl, _ := s.Cluster(cluster)
+	if cl.Promise.MaxLoss == 0 {
+		return DefaultPointInterval
+	}
+	return min(max(cl.Promise.MaxLoss/2, MinPointInterval), maxPointInterval)
+}
+
+// TakesPoints reports whether the members of a cluster can take recovery points.
+func (s *State) TakesPoints(cluster string) bool {
+	can, _ := s.Abilities(cluster)
+	return can.Points && can.NoPoints == ""
+}
+
+// keepsPointHistory reports whether the points of any cluster expire by their age.
+func (s *State) keepsPointHistory() bool {
+	for c := range values(s.clusterPoints) {
+		if c.Policy.History > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// SetPointPolicy replaces the policy of a cluster. While retention is locked, a change that lets points
+// of the history expire earlier waits for the lock's delay.
+type SetPointPolicy struct {
+	Cluster     string      `cbor:"1,keyasint"`
+	Policy      PointPolicy `cbor:"2,keyasint,omitzero"`
+	RequestedBy string      `cbor:"3,keyasint,omitempty"`
+}
+
+func (c SetPointPolicy) apply(s *State, m Meta) error {
+	if _, ok := s.clusters.Get(c.Cluster); !ok {
+		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
+	}
+	if err := c.Policy.check(); err != nil {
+		return err
+	}
+	if c.Policy.History > 0 && !s.TakesPoints(c.Cluster) {
+		return refuseField(ErrConflict, CannotTakePoints, "cluster", c.Cluster)
+	}
+
+	present := s.ClusterPoints(c.Cluster).Policy
+	shortens := c.Policy.History < present.History || (present.Hold && !c.Policy.Hold)
+	if shortens && s.isRetentionLocked() { //mutant:locked-history-shortened
+		s.delayChange(DelayedChange{Kind: ChangeSetPoints, Subject: c.Cluster, Points: c.Policy, RequestedBy: c.RequestedBy}, m)
+		return nil
+	}
+	s.cancelChange(ChangeSetPoints, c.Cluster)
+	s.putPointPolicy(c.Cluster, c.Policy)
+	return nil
+}
+
+func (s *State) putPointPolicy(cluster string, policy PointPolicy) {
+	record := s.ClusterPoints(cluster)
+	record.Policy = policy
+	s.clusterPoints.Set(cluster, &record)
+}

@@ -1,0 +1,293 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// A rollback changes one volume after another, so an interrupted one leaves a mixture. The log therefore has the
+// rollback before the storage changes, and blocks each volume with [CauseRollback] until it has returned. Whoever
+// finds the record repeats the driver's call for the same point (G27).
+
+// KeptPrefix begins the ID of each point with [Point].Kept. Drivers never remove those by themselves.
+const KeptPrefix = "kept-"
+
+// maxKeptPoints is how many points with kept writes a set may have before an operator's rollback is refused.
+const maxKeptPoints = 16
+
+// Rollback is the return of volumes to a recovery point. It never changes in place.
+type Rollback struct {
+	Point   string   `cbor:"1,keyasint"`
+	KeepAs  string   `cbor:"2,keyasint"`           // the point that has the data from before
+	Volumes []string `cbor:"3,keyasint,omitempty"` // that have yet to return; empty once it has ended
+	Problem string   `cbor:"4,keyasint,omitempty"` // of the last try; after the end, why nothing was changed
+
+	RequestedBy string `cbor:"5,keyasint,omitempty"`
+	Failover    string `cbor:"6,keyasint,omitempty"` // that has begun it; empty for an operator's request
+	Site        string `cbor:"7,keyasint,omitempty"` // the target of that failover
+
+	// Needed says that the volumes may be inconsistent even if this rollback has changed nothing.
+	Needed bool `cbor:"10,keyasint,omitempty"`
+
+	// Staged are the volumes that an executor has returned at the site StagedAt. That counts only with the switch.
+	Staged   []string `cbor:"8,keyasint,omitempty"`
+	StagedAt string   `cbor:"9,keyasint,omitempty"`
+}
+
+// IsOpen reports whether volumes have yet to return. The rollback may be nil.
+func (r *Rollback) IsOpen() bool { return r != nil && len(r.Volumes) > 0 }
+
+// RequestRollback returns the volumes of a set to one of its points. The caller must have made sure that no
+// instance runs on them. Repeating it with the same KeepAs is harmless. It replaces a rollback that is stuck.
+type RequestRollback struct {
+	Cluster     string   `cbor:"1,keyasint"`
+	Set         string   `cbor:"2,keyasint"`
+	Point       string   `cbor:"3,keyasint"`
+	Volumes     []string `cbor:"4,keyasint,omitempty" items:"64"` // as the operator was shown; see [State.ReturnableVolumes]
+	KeepAs      string   `cbor:"5,keyasint"`                      // [KeptPrefix] and a UUID
+	RequestedBy string   `cbor:"6,keyasint,omitempty"`
+}
+
+func (c RequestRollback) apply(s *State, m Meta) error {
+	h := s.PointHistory(c.Cluster, c.Set)
+	if h.indexOf(c.KeepAs) >= 0 && strings.HasPrefix(c.KeepAs, KeptPrefix) {
+		return nil
+	}
+	if err := c.check(s, &h); err != nil {
+		return err
+	}
+	r := &Rollback{Point: c.Point, KeepAs: c.KeepAs, Volumes: sortedSet(slices.Clone(c.Volumes)), RequestedBy: c.RequestedBy}
+	r.Needed = slices.ContainsFunc(r.Volumes, func(id string) bool { return s.RefuseBlocked(id) != nil })
+	s.beginRollback(&h, r, m)
+	return nil
+}
+
+func (c RequestRollback) check(s *State, h *PointHistory) error {
+	cl, ok := s.clusters.Get(c.Cluster)
+	if !ok {
+		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
+	}
+	if err := cmp.Or(s.serves(cl), checkKeepAs(c.KeepAs)); err != nil {
+		return err
+	}
+
+	p, exists := h.Point(c.Point)
+	kept := slices.DeleteFunc(slices.Clone(h.Points), func(p Point) bool { return !p.Kept })
+	switch {
+	case !exists || p.Discarded || len(c.Volumes) == 0:
+		return refuseField(ErrNotFound, PointNotFound, "point", c.Point, c.Set)
+	case h.Rollback.IsOpen() && (h.Rollback.Problem == "" || !isSubset(h.Rollback.Volumes, c.Volumes)):
+		return refuseField(ErrConflict, RollbackUnderWay, "point", h.Rollback.Point, c.Set)
+	case len(kept) >= maxKeptPoints:
+		return refuseField(ErrConflict, TooManyKeptPoints, "point", c.Point, c.Set, len(kept))
+	}
+	for _, id := range c.Volumes {
+		if err := s.refuseReturn(&p, id, c.Set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkKeepAs(id string) error {
+	if !strings.HasPrefix(id, KeptPrefix) {
+		return refuseField(ErrInvalid, NameInvalid, "keep_as", id)
+	}
+	return nil
+}
+
+func isSubset(some, all []string) bool {
+	return !slices.ContainsFunc(some, func(id string) bool { return !slices.Contains(all, id) })
+}
+
+// refuseReturn returns why an operator cannot return a volume to a point now, or nil.
+func (s *State) refuseReturn(p *Point, volume, set string) error {
+	v, _ := s.Volume(volume)
+	d, covered := p.Disk(volume)
+	switch {
+	case !covered || !s.canReturn(d):
+		return refuseField(ErrConflict, PointLacksVolume, "volume_id", volume, p.ID, set)
+	case !v.Follows():
+		return refuseField(ErrConflict, VolumeLost, "volume_id", volume)
+	case !p.UsableAt(v.Site):
+		return refuseField(ErrConflict, PointNotAtSite, "point", p.ID, v.Site, set)
+	case v.Blocked&^CauseRollback != 0:
+		return s.RefuseBlocked(volume)
+	case v.busy() || s.workedOn(volume):
+		return refuseField(ErrConflict, VolumeBusy, "volume_id", volume)
+	}
+	return cmp.Or(s.refuseMigrating(&v), s.refuseHeld("volume_id", volume))
+}
+
+// beginRollback records a rollback with the point for its kept writes, and blocks its volumes.
+func (s *State) beginRollback(h *PointHistory, r *Rollback, m Meta) {
+	kept := Point{ID: r.KeepAs, At: m.At, Clock: s.RetentionClock(), Kept: true}
+	for _, id := range r.Volumes {
+		v, _ := s.Volume(id)
+		kept.Disks = append(kept.Disks, pointDiskOf(&v))
+
+		site := cmp.Or(r.Site, v.Site)
+		d, _ := s.Divergence(id, site)
+		d.VolumeID = id
+		d.Site = site
+		d.Index = m.Index
+		d.Causes |= CauseRollback //mutant:half-returned-volume-is-available
+		s.putDivergence(&d)
+	}
+
+	next := h.edit()
+	next.Points = append(next.Points, kept)
+	next.Rollback = r
+	s.putPointHistory(next)
+}
+
+// releaseFromRollback takes volumes out of the open rollback of h, which must be a copy, and ends their block.
+func (s *State) releaseFromRollback(h *PointHistory, volumes []string) {
+	r := new(*h.Rollback)
+	r.Volumes = slices.DeleteFunc(slices.Clone(r.Volumes), func(id string) bool { return slices.Contains(volumes, id) })
+	h.Rollback = r
+	for _, id := range volumes {
+		s.editDivergences(id, func(d *Divergence) { d.Causes &^= CauseRollback })
+	}
+}
+
+// finishRollback records that volumes have returned at a site. It returns the edited history.
+func (s *State) finishRollback(h *PointHistory, volumes []string, site string) *PointHistory {
+	next := h.outdated(func(id string) bool { return slices.Contains(volumes, id) })
+	s.releaseFromRollback(next, volumes)
+	next.Rollback.Problem = ""
+	if at := next.indexOf(next.Rollback.KeepAs); at >= 0 {
+		next.Points[at].Sites = []string{site}
+	}
+	return next
+}
+
+// giveUpRollback takes a volume out of its rollback, because an operator has accepted it as it is.
+func (s *State) giveUpRollback(volume string) {
+	for _, h := range s.PointHistoriesOf(volume) {
+		if !h.Rollback.IsOpen() || !slices.Contains(h.Rollback.Volumes, volume) {
+			continue
+		}
+		next := h.outdated(func(id string) bool { return id == volume })
+		s.releaseFromRollback(next, []string{volume})
+		s.putPointHistory(next)
+	}
+}
+
+// ReportRollback reports a try of a rollback at the active site. It is [ErrStale] if another has replaced the
+// rollback, or a failover has begun.
+type ReportRollback struct {
+	Host   string `cbor:"1,keyasint"`
+	Epoch  uint64 `cbor:"2,keyasint"`
+	Set    string `cbor:"3,keyasint"`
+	KeepAs string `cbor:"4,keyasint"`
+
+	Volumes []string `cbor:"5,keyasint,omitempty" items:"64"` // that have returned, or no longer exist
+	Problem string   `cbor:"6,keyasint,omitempty" chars:"1024"`
+
+	// Unchanged says that no try has changed any volume. With a Problem, that ends a rollback that is not needed.
+	Unchanged bool `cbor:"7,keyasint,omitempty"`
+}
+
+func (c ReportRollback) service() string { return c.Host }
+
+func (c ReportRollback) apply(s *State, m Meta) error {
+	cl, err := s.clusterOfPointReport(c.Host, c.Epoch)
+	if err != nil {
+		return err
+	}
+	h := s.PointHistory(cl.Name, c.Set)
+	if !h.Rollback.IsOpen() || h.Rollback.KeepAs != c.KeepAs || !isSubset(c.Volumes, h.Rollback.Volumes) {
+		return overtaken()
+	}
+	if c.Problem != "" {
+		s.putPointHistory(c.failed(s, &h))
+		return nil
+	}
+
+	// The replicas may have a mixture until they have received the whole rollback (G26).
+	site := cl.ActiveBackendID
+	for _, id := range c.Volumes {
+		if v, exists := s.Volume(id); exists {
+			site = v.Site
+			s.noteChange(&v, CauseRevert, m) //mutant:rollback-ignores-the-replica
+		}
+	}
+	s.putPointHistory(s.finishRollback(&h, c.Volumes, site))
+	return nil
+}
+
+// failed returns the history after a try that has failed.
+func (c ReportRollback) failed(s *State, h *PointHistory) *PointHistory {
+	next := h.edit()
+	next.Rollback = new(*h.Rollback)
+	next.Rollback.Problem = c.Problem
+	if c.Unchanged && !h.Rollback.Needed {
+		s.releaseFromRollback(next, h.Rollback.Volumes)
+		next.Points = slices.DeleteFunc(next.Points, func(p Point) bool { return p.ID == c.KeepAs })
+		return next
+	}
+
+	// Let the operator return to what has been kept so far.
+	if at := next.indexOf(c.KeepAs); at >= 0 && !c.Unchanged {
+		v, _ := s.Volume(h.Rollback.Volumes[0])
+		next.Points[at].Sites = []string{v.Site}
+	}
+	return next
+}
+
+// DiscardKeptWrites gives up the data from before a rollback. A member then removes them from the storage.
+type DiscardKeptWrites struct {
+	Cluster string `cbor:"1,keyasint"`
+	Set     string `cbor:"2,keyasint"`
+	Point   string `cbor:"3,keyasint"`
+}
+
+func (c DiscardKeptWrites) apply(s *State, _ Meta) error {
+	h := s.PointHistory(c.Cluster, c.Set)
+	at := h.indexOf(c.Point)
+	switch {
+	case at < 0:
+		return refuseField(ErrNotFound, PointNotFound, "point", c.Point, c.Set)
+	case !h.Points[at].Kept:
+		return refuseField(ErrConflict, PointNotKept, "point", c.Point, c.Cluster)
+	case s.isPointInUse(&h, &h.Points[at]):
+		return refuseField(ErrConflict, PointInUse, "point", c.Point, c.Set)
+	}
+	next := h.edit()
+	next.Points[at].Discarded = true
+	s.putPointHistory(next)
+	return nil
+}
+
+// PointSource names the data that a volume has in a point.
+type PointSource struct {
+	VolumeID string `cbor:"1,keyasint,omitempty"`
+	ID       string `cbor:"2,keyasint,omitempty"`
+}
+
+// checkPointSource returns why a new volume cannot get the data of a point, or nil.
+func (s *State) checkPointSource(v *Volume, from PointSource) error {
+	for _, h := range s.PointHistoriesOf(from.VolumeID) {
+		p, exists := h.Point(from.ID)
+		if !exists {
+			continue
+		}
+		d, covered := p.Disk(from.VolumeID)
+		source, isStored := s.pointVolume(d)
+		fits := v.Size >= d.Size && (v.KeyID == "") == (d.KeyID == "") && v.clusterName() == h.Cluster
+		switch {
+		case !covered || !isStored || !fits || v.ProjectID != d.ProjectID: //mutant:point-copied-for-another-project
+			return refuseField(ErrConflict, PointLacksVolume, "volume_id", from.VolumeID, p.ID, h.Set)
+		case !source.Follows():
+			return refuseField(ErrConflict, VolumeLost, "volume_id", source.ID)
+		case !p.UsableAt(source.Site) || source.Site != s.activeSiteOf(v):
+			return refuseField(ErrConflict, PointNotAtSite, "point", p.ID, s.activeSiteOf(v), h.Set)
+		case source.Status == StatusDeleting || source.Status == StatusUnmanaging || source.Status == StatusRetyping:
+			return refuseField(ErrConflict, VolumeBusy, "volume_id", source.ID)
+		}
+		return cmp.Or(s.RefuseBlocked(source.ID), s.refuseMigrating(&source))
+	}
+	return refuseField(ErrNotFound, PointNotFound, "point", from.ID, from.VolumeID)
+}

@@ -1,0 +1,300 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// MaxPointDisks is how many disks a point can have.
+const MaxPointDisks = 64
+
+// PointSet is the replicated disks in one cluster that must recover to one moment: those of an instance, or the
+// volumes of a group whose type demands [ConsistentReplication]. Instances and groups that share a volume are one set.
+// Sets are derived from attachments, disks and groups.
+type PointSet struct {
+	Cluster   string
+	ID        string   // the least of Instances and Groups
+	Instances []string // sorted, like the following
+	Groups    []string
+	Volumes   []string
+	Site      string // where the volumes are
+
+	// Choice is that of the owners, or else that of the cluster's policy. It is never empty.
+	Choice RecoveryChoice
+	// Split says that further disks of the instances are in another cluster, or at another site.
+	Split bool
+	// Atomic says that the storage itself replicates the volumes as one.
+	Atomic bool
+}
+
+// CanTear reports whether the disks of the set can recover to different moments without a point.
+func (set *PointSet) CanTear() bool { return set.Split || (len(set.Volumes) > 1 && !set.Atomic) }
+
+// WantsPoints reports whether a set gets recovery points, if its cluster can take them.
+func (s *State) WantsPoints(set *PointSet) bool {
+	forFailover := len(set.Volumes) > 1 && !set.Atomic && set.Choice != RecoverNewest
+	return len(set.Volumes) <= MaxPointDisks && (forFailover || s.ClusterPoints(set.Cluster).Policy.History > 0)
+}
+
+// MayHavePoints reports in constant time whether any cluster may have a [PointSet] or a [PointHistory].
+func (s *State) MayHavePoints() bool {
+	return s.attachments.Len()+s.disks.Len()+s.groups.Len()+s.clusterPoints.Len() > 0
+}
+
+// PointSets returns the sets of a cluster, by ID. It reads all attachments and disks, so call it on a clone.
+func (s *State) PointSets(cluster string) []PointSet {
+	uses := s.diskUses()
+	split := map[string]bool{} // by user
+	for _, use := range uses {
+		if use.cluster != cluster {
+			split[use.user] = true
+		}
+	}
+	uses = slices.DeleteFunc(uses, func(use diskUse) bool { return use.cluster != cluster })
+
+	// Join the users that share a volume.
+	users := userUnion{}
+	firstUser := map[string]string{} // by volume
+	for _, use := range uses {
+		firstUser[use.volume] = cmp.Or(firstUser[use.volume], use.user)
+		users.join(use.user, firstUser[use.volume])
+	}
+	for i := range uses {
+		uses[i].set = users.leader(uses[i].user)
+	}
+	slices.SortStableFunc(uses, func(a, b diskUse) int { return strings.Compare(a.set, b.set) })
+
+	var sets []PointSet
+	for len(uses) > 0 {
+		end := 1
+		for end < len(uses) && uses[end].set == uses[0].set {
+			end++
+		}
+		sets = append(sets, s.pointSetOf(uses[:end], split))
+		uses = uses[end:]
+	}
+	return sets
+}
+
+// PointSetOf returns the set of an instance or a group in a cluster. It costs as much as [State.PointSets].
+func (s *State) PointSetOf(cluster, instanceOrGroup string) (PointSet, bool) {
+	for _, set := range s.PointSets(cluster) {
+		if slices.Contains(set.Instances, strings.ToLower(instanceOrGroup)) || slices.Contains(set.Groups, instanceOrGroup) {
+			return set, true
+		}
+	}
+	return PointSet{}, false
+}
+
+// diskUse says that an instance or a group, its user, writes to a replicated volume.
+type diskUse struct {
+	user    string
+	isGroup bool
+	set     string
+
+	volume  string
+	cluster string
+	site    string
+	group   string // its replication group
+	choice  RecoveryChoice
+}
+
+// diskUses returns the uses of all replicated volumes and disks.
+func (s *State) diskUses() (uses []diskUse) {
+	add := func(use diskUse, v *Volume) {
+		if !v.Follows() || !v.HasTenantData() {
+			return
+		}
+		use.volume = v.ID
+		use.cluster = v.clusterName()
+		use.site = v.Site
+		use.group = v.ReplicaGroup
+		use.choice = v.recoveryChoice()
+		uses = append(uses, use)
+	}
+
+	for a := range values(s.attachments) {
+		if a.Instance != "" && a.Mode != ModeReadOnly {
+			v, _ := s.Volume(a.VolumeID)
+			add(diskUse{user: strings.ToLower(a.Instance)}, &v)
+		}
+	}
+	for v := range s.Disks() {
+		// A reboot discards the swap space, and a guest never writes to its config drive.
+		if !strings.HasSuffix(v.Name, ".swap") && !strings.HasSuffix(v.Name, ".config") {
+			add(diskUse{user: strings.ToLower(v.Disk.Owner.ID)}, &v)
+		}
+	}
+	for g := range values(s.groups) {
+		if !s.demandsConsistency(&g) {
+			continue
+		}
+		for _, id := range s.GroupVolumes(g.ID) {
+			v, _ := s.Volume(id)
+			add(diskUse{user: g.ID, isGroup: true}, &v)
+		}
+	}
+	return uses
+}
+
+// recoveryChoice returns what the owner has written under [RecoveryKey], which may be no valid choice.
+func (v *Volume) recoveryChoice() RecoveryChoice {
+	if v.Disk != nil {
+		return v.Disk.Owner.Recovery
+	}
+	if at, ok := findPair(v.Metadata, RecoveryKey); ok {
+		return RecoveryChoice(v.Metadata[at].Value)
+	}
+	return ""
+}
+
+// userUnion is a disjoint-set forest of users. It maps each to a lesser one of its set.
+type userUnion map[string]string
+
+// leader returns the least user of a set.
+func (u userUnion) leader(user string) string {
+	for u[user] != "" {
+		user = u[user]
+	}
+	return user
+}
+
+func (u userUnion) join(one, other string) {
+	one = u.leader(one)
+	other = u.leader(other)
+	if one != other {
+		u[max(one, other)] = min(one, other)
+	}
+}
+
+// pointSetOf returns the set that has some uses. Split has the users with disks in another cluster.
+func (s *State) pointSetOf(uses []diskUse, split map[string]bool) PointSet {
+	first := uses[0]
+	set := PointSet{Cluster: first.cluster, ID: first.set, Site: first.site}
+	inOneGroup := true
+	for _, use := range uses {
+		if use.isGroup {
+			set.Groups = append(set.Groups, use.user)
+		} else {
+			set.Instances = append(set.Instances, use.user)
+		}
+		if use.site == set.Site {
+			set.Volumes = append(set.Volumes, use.volume)
+		}
+		set.Split = set.Split || split[use.user] || use.site != set.Site
+		inOneGroup = inOneGroup && use.group == first.group
+	}
+	set.Instances = sortedSet(set.Instances)
+	set.Groups = sortedSet(set.Groups)
+	set.Volumes = sortedSet(set.Volumes)
+
+	if g, ok := s.groups.Get(first.group); ok && inOneGroup {
+		set.Atomic = g.ReplicationStatus == ReplicationEnabled && s.demandsConsistency(g) && s.replicatesConsistently(set.Cluster)
+	}
+
+	// Of several choices, the most consistent one counts.
+	set.Choice = cmp.Or(s.ClusterPoints(set.Cluster).Policy.Recovery, RecoverConsistent)
+	for _, choice := range RecoveryChoices() {
+		if slices.ContainsFunc(uses, func(use diskUse) bool { return use.choice == choice }) {
+			set.Choice = choice
+			break
+		}
+	}
+	return set
+}
+
+func sortedSet(ids []string) []string {
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// RecoveryMoment is an operator's choice for one forced failover. The zero value leaves each set its own choice.
+type RecoveryMoment struct {
+	Choice RecoveryChoice `cbor:"1,keyasint,omitempty" json:"choice,omitempty"`
+	// Before returns each set to its last point up to this time. A set without one follows its choice.
+	Before Time `cbor:"2,keyasint,omitempty" json:"before,omitempty"`
+}
+
+// PointGap is why a forced failover can leave the disks of a set at different moments, although nobody chose that.
+type PointGap string
+
+// The gaps. The API shows them.
+const (
+	GapDriver  PointGap = "driver"         // the driver takes no points, see also [Abilities].NoPoints
+	GapSplit   PointGap = "split"          // see [PointSet].Split
+	GapTooMany PointGap = "too_many_disks" // more than [MaxPointDisks]
+	GapNoPoint PointGap = "no_point"       // the target has no usable point, see also [PointHistory].Problem
+	GapPartial PointGap = "partial"        // the newest usable point lacks a disk
+)
+
+// PointCover says what a forced failover would do with the disks of a set.
+type PointCover struct {
+	Choice  RecoveryChoice
+	Point   *Point   // nil if the disks keep their newest writes
+	Volumes []string // those of the set that return to the point
+	Earlier bool     // [RecoveryMoment].Before has selected the point
+	Gap     PointGap // empty if the disks recover to one moment, or the newest writes were chosen
+}
+
+// PointCover returns the point that a forced failover to a site would use for a set.
+func (s *State) PointCover(set *PointSet, target string, moment RecoveryMoment) PointCover {
+	cover := PointCover{Choice: cmp.Or(moment.Choice, set.Choice)}
+	h := s.PointHistory(set.Cluster, set.ID)
+	if moment.Before != 0 {
+		isEarlier := func(p *Point) bool { return p.At <= moment.Before && p.UsableAt(target) }
+		cover.Point, cover.Volumes = h.newestWith(set, 1, isEarlier, s.canReturn)
+		cover.Earlier = cover.Point != nil
+	}
+	if !cover.Earlier {
+		if cover.Choice == RecoverNewest || !set.CanTear() {
+			return cover
+		}
+		isUsable := func(p *Point) bool { return p.UsableAt(target) } //mutant:unconfirmed-point-is-used
+		cover.Point, cover.Volumes = h.newestWith(set, 2, isUsable, s.isCurrent)
+	}
+
+	switch {
+	case set.Split:
+		cover.Gap = GapSplit
+	case len(cover.Volumes) == len(set.Volumes):
+	case cover.Point != nil:
+		cover.Gap = GapPartial
+	case !s.TakesPoints(set.Cluster):
+		cover.Gap = GapDriver
+	case len(set.Volumes) > MaxPointDisks:
+		cover.Gap = GapTooMany
+	default:
+		cover.Gap = GapNoPoint
+	}
+	return cover
+}
+
+// newestWith returns the newest wanted point that has at least some disks of a set which pass a test, and
+// those disks. Kept writes are no state to which anything returns unasked.
+func (h *PointHistory) newestWith(set *PointSet, least int, wanted func(*Point) bool, passes func(PointDisk) bool) (*Point, []string) {
+	for _, p := range slices.Backward(h.Points) {
+		if p.Kept || !wanted(&p) {
+			continue
+		}
+		if volumes := p.volumesOf(set, passes); len(volumes) >= least {
+			return &p, volumes
+		}
+	}
+	return nil, nil
+}
+
+// volumesOf returns the volumes of a set whose disk in the point passes a test.
+func (p *Point) volumesOf(set *PointSet, passes func(PointDisk) bool) (volumes []string) {
+	for _, d := range p.Disks {
+		if slices.Contains(set.Volumes, d.VolumeID) && passes(d) {
+			volumes = append(volumes, d.VolumeID)
+		}
+	}
+	return volumes
+}
+
+// ReturnableVolumes returns the volumes of a set that an operator can return to a point.
+func (s *State) ReturnableVolumes(set *PointSet, p *Point) []string {
+	return p.volumesOf(set, s.canReturn)
+}

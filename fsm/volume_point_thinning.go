@@ -1,0 +1,122 @@
+package fsm
+
+import (
+	"slices"
+	"time"
+)
+
+// recentPoints is how many of the newest points a history keeps, whatever their distance.
+const recentPoints = 12
+
+// pointSpacing returns the time between the points that a history keeps of an age. Each spacing is a multiple of
+// the one before, so a point that stays for long has been kept all along.
+func pointSpacing(age time.Duration) time.Duration {
+	const day = 24 * time.Hour
+	switch {
+	case age < time.Hour:
+		return 5 * time.Minute
+	case age < day:
+		return time.Hour
+	}
+	return day
+}
+
+// HasSurplusPoints reports whether a [PointReport] would drop points of a history.
+func (s *State) HasSurplusPoints(h *PointHistory) bool { return len(s.neededPoints(h)) < len(h.Points) }
+
+// ServesFailovers reports whether a history has a point that is not outdated.
+func (h *PointHistory) ServesFailovers() bool {
+	return slices.ContainsFunc(h.Points, func(p Point) bool {
+		return !p.Kept && slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !d.Outdated })
+	})
+}
+
+// neededPoints returns the points of a history that stay. Without kept writes, that is fewer than 100.
+func (s *State) neededPoints(h *PointHistory) (needed []Point) {
+	stays := make([]bool, len(h.Points))
+	s.markForFailovers(h, stays)
+	s.markForHistory(h, stays)
+
+	for i, p := range h.Points {
+		isWanted := stays[i] || p.Kept || p.IsUntaken()
+		if (isWanted && s.isOnStorage(&p)) || s.isPointInUse(h, &p) {
+			needed = append(needed, p)
+		}
+	}
+	return needed
+}
+
+// isOnStorage reports whether any volume still has its snapshot of a point.
+func (s *State) isOnStorage(p *Point) bool {
+	return slices.ContainsFunc(p.Disks, func(d PointDisk) bool {
+		_, exists := s.pointVolume(d)
+		return exists
+	})
+}
+
+// isPointInUse reports whether a rollback or a new volume needs a point.
+func (s *State) isPointInUse(h *PointHistory, p *Point) bool {
+	if r := h.Rollback; r.IsOpen() && (r.Point == p.ID || r.KeepAs == p.ID) {
+		return true
+	}
+	for op := range values(s.readers) {
+		if op.Point.ID == p.ID {
+			return true
+		}
+	}
+	return false
+}
+
+// markForFailovers marks the newest point that is usable at each site, and the next one, which is on its way
+// there. If that had to yield to newer points, a slow site would never get any.
+func (s *State) markForFailovers(h *PointHistory, stays []bool) {
+	var current []int
+	for i, p := range h.Points {
+		if !p.Kept && !p.IsUntaken() && s.currentDisks(&p) > 1 {
+			current = append(current, i)
+		}
+	}
+
+	for _, site := range s.replicaSites(h.Cluster) {
+		next := len(current)
+		for next > 0 && !h.Points[current[next-1]].UsableAt(site) {
+			next--
+		}
+		if next > 0 {
+			stays[current[next-1]] = true //mutant:newest-usable-point-pruned
+		}
+		if next < len(current) {
+			stays[current[next]] = true
+		}
+	}
+}
+
+// markForHistory marks the points that the policy's history keeps: the recent ones, and the first of each
+// period of [pointSpacing].
+func (s *State) markForHistory(h *PointHistory, stays []bool) {
+	policy := s.ClusterPoints(h.Cluster).Policy
+	now := s.RetentionClock()
+	var candidates []int
+	for i, p := range h.Points {
+		isYoung := policy.History > 0 && now-p.Clock <= policy.History+maxClockStep
+		if !p.Kept && !p.Transient && !p.IsUntaken() && (isYoung || policy.Hold) {
+			candidates = append(candidates, i)
+		}
+	}
+
+	var last *Point
+	for n, i := range candidates {
+		p := &h.Points[i]
+		spacing := pointSpacing(now - p.Clock)
+		beginsPeriod := last == nil || p.Clock/spacing != last.Clock/spacing
+		if beginsPeriod || policy.Hold || len(candidates)-n <= recentPoints {
+			stays[i] = true
+			last = p
+		}
+	}
+
+	// The newest point tells when the next one is due, even if it does not join the history.
+	if newest := len(h.Points) - 1; newest >= 0 && policy.History > 0 && s.currentDisks(&h.Points[newest]) > 0 {
+		stays[newest] = true
+	}
+}
