@@ -32,5 +32,6 @@
 //	health_       measurements, replication lag, and the driver's condition
 //	verification  the background comparison of replicas with their volumes
 //	replica_      the confirmation that replicas have a transfer, a restore or a similar change
+//	point_        recovery points: taking, confirming and pruning them, and rollbacks
 //	import_       the move from Cinder
 package driverhost

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // PointKeeper is a driver with the capability Points. A recovery point is a hidden snapshot of each of
@@ -61,7 +63,7 @@ type PointRequest struct {
 }
 
 // KeptPrefix begins the ID of each point that holds the data from before a [PointKeeper].ReturnToPoint.
-const KeptPrefix = "kept-"
+const KeptPrefix = fsm.KeptPrefix
 
 // PointCheck is the result of [PointKeeper].CheckPoint.
 type PointCheck struct {

@@ -146,7 +146,7 @@ func (o *outcomeReporter) commitSwitch(ctx context.Context, a claimedAttempt, ou
 	}
 	return o.report(ctx, fsm.FailoverCompleted{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
-		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: o.recoveryOf(a, out.result),
+		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: o.recoveryOf(a, out),
 	})
 }
 

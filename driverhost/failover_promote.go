@@ -32,6 +32,7 @@ type promotionOutcome struct {
 	leaseLost bool             // the call failed when its lease ended, and the log format can say so
 	reopened  bool             // the driver promoted nothing, and reopened the demoted site under the same claim
 	oldSite   fsm.OldSiteState // state of the site that was left; empty if none was
+	points    pointOutcome
 }
 
 // promoter executes the attempts of a failover that the leader assigns to this member.
@@ -189,6 +190,9 @@ func (p *promoter) executeAttempt(ctx context.Context, driver Driver, a claimedA
 	p.gate.ungated.Add(1)
 	defer p.gate.ungated.Add(-1)
 	out := p.failOver(ctx, driver, a)
+	if out.err == nil && a.task.Mode == fsm.Forced {
+		out.points, out.err = p.returnToPoints(ctx, driver, a, out.result)
+	}
 
 	// Record the state of the site that the cluster has left, for a later reprotect.
 	has := driver.Capabilities()

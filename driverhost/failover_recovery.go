@@ -9,7 +9,7 @@ import (
 
 // recoveryOf tells how old the data are that an attempt has promoted. It returns nil if that adds
 // nothing to the failover's record, or if the log format cannot hold it.
-func (o *outcomeReporter) recoveryOf(a claimedAttempt, result FailoverResult) *fsm.FailoverRecovery {
+func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fsm.FailoverRecovery {
 	if a.task.Mode != fsm.Forced || !o.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{}}) {
 		return nil
 	}
@@ -17,15 +17,18 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, result FailoverResult) *f
 	recovery := &fsm.FailoverRecovery{}
 	if !a.completes { // a completion only names its volumes, as exceptions
 		recovery.Unmeasured = a.contact == nil
-		recovery.InconsistentServers = s.InconsistentServers(a.task.Cluster, a.task.Group)
-		recovery.InconsistentGroups = uint64(len(s.InconsistentGroups(a.task.Cluster, a.task.Group)))
+		recovery.InconsistentServers = out.points.inconsistentServers
+		recovery.InconsistentGroups = out.points.inconsistentGroups
+	}
+	if o.supports(fsm.BeginRollbacks{}) {
+		recovery.Points = out.points.FailoverPoints
 	}
 
 	// The contact is about the volumes at the cluster's active site, and not about a group elsewhere.
 	report := &preflight.ReplicaReport{Lag: -1}
 	cl, _ := s.Cluster(a.task.Cluster)
 	if a.contact != nil && a.task.From == cl.ActiveBackendID && a.contact.Replicas[a.task.Target] != nil {
-		report = a.contact.Replicas[a.task.Target]
+		report = a.contact.Replicas[a.task.Target].NewestWrites()
 	}
 
 	// Late and faulty volumes are named, and the recovery point covers the rest.
@@ -44,14 +47,17 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, result FailoverResult) *f
 	if lag >= 0 {
 		recovery.MeasuredAt = fsm.TimeOf(report.At)
 		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-lag))
+		if oldest := recovery.Points.OldestAt; oldest != 0 {
+			recovery.RecoveryPoint = min(recovery.RecoveryPoint, oldest)
+		}
 	}
 
-	exceptions := a.recoveryExceptions(report, causes, result)
+	exceptions := a.recoveryExceptions(report, causes, out.result)
 	recovery.ExceptionCount = uint64(len(exceptions))
 	recovery.Exceptions = exceptions[:min(len(exceptions), fsm.MaxRecoveryExceptions)]
 
 	inconsistent := recovery.InconsistentServers+recovery.InconsistentGroups > 0
-	if report.Lag < 0 && len(exceptions) == 0 && !inconsistent && !recovery.Unmeasured {
+	if report.Lag < 0 && len(exceptions) == 0 && !inconsistent && !recovery.Unmeasured && recovery.Points == (fsm.FailoverPoints{}) {
 		return nil
 	}
 	return recovery

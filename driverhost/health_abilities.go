@@ -53,7 +53,12 @@ func (pr *placementReporter) noteAbilities(driver Driver, stats *Stats, pools []
 		now.Disks = can.Disks && s.Supports(fsm.RecordDisks{}) == nil
 		now.AtRisk = stats.AtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
 		now.FirstCopyAtRisk = stats.FirstCopyAtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
+		if can.Points && s.Supports(fsm.BeginPoints{}) == nil {
+			now.Points = true
+			now.NoPoints = sanitizeText(stats.NoPoints)
+		}
 		if svc, _ := s.Service(pr.svc.Host); problem != nil && svc.Abilities != nil {
+			now.NoPoints = svc.Abilities.NoPoints
 			now.Capabilities = svc.Abilities.Capabilities
 			now.Pools = svc.Abilities.Pools
 		}

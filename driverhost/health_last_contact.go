@@ -34,6 +34,9 @@ type keptContact struct {
 
 	// Replicas is by target. With a report, the target's entry in Lags is the report's WorstLag.
 	Replicas map[string]*preflight.ReplicaReport `json:"replicas,omitempty"`
+
+	// Uneven has, by target, the IDs of the point sets whose replicas were not equally recent, sorted.
+	Uneven map[string][]string `json:"uneven,omitempty"`
 }
 
 // contactKeeper keeps the last measurement in which the active site worked, in memory and in
@@ -100,16 +103,21 @@ func (c keptContact) bounded(failed *keptContact) *keptContact {
 	}
 
 	// The recovery points stay, and the time up to which writes may be lost moves on.
+	agedReport := func(report preflight.ReplicaReport) *preflight.ReplicaReport {
+		report.At = report.At.Add(gap)
+		report.Lag = aged(report.Lag)
+		report.WorstLag = aged(report.WorstLag)
+		return &report
+	}
 	replicas := map[string]*preflight.ReplicaReport{}
 	for id, kept := range c.Replicas {
 		if kept == nil {
 			continue // the file is damaged
 		}
-		report := *kept
-		report.At = report.At.Add(gap)
-		report.Lag = aged(report.Lag)
-		report.WorstLag = aged(report.WorstLag)
-		replicas[id] = &report
+		replicas[id] = agedReport(*kept)
+		if kept.Newest != nil {
+			replicas[id].Newest = agedReport(*kept.Newest)
+		}
 	}
 	c.Lags = lags
 	c.Replicas = replicas
@@ -118,10 +126,11 @@ func (c keptContact) bounded(failed *keptContact) *keptContact {
 }
 
 // coveredByTargetLag reports whether a later lag of a target can replace that of the contact. Without
-// the active site, a driver may no longer see the replicas that were broken or being copied again.
+// the active site, a driver may no longer see the replicas that were broken or being copied again. It
+// never sees the age of recovery points.
 func (c keptContact) coveredByTargetLag(backendID string) bool {
 	report := c.Replicas[backendID]
-	return report == nil || report.Excluded() == report.New
+	return report == nil || (report.Excluded() == report.New && report.Newest == nil)
 }
 
 // stats returns the contact as a measurement that knows only when it was made.

@@ -46,7 +46,10 @@ type replicaTracker struct {
 }
 
 // reports sums up a measurement of a cluster's backend.
-func (t *replicaTracker) reports(s *fsm.State, cluster string, stats *Stats) replicaReports {
+func (t *replicaTracker) reports(s *fsm.State, cluster string, stats *Stats, points pointAges) replicaReports {
+	if len(stats.Replicas) == 0 && len(points) > 0 {
+		stats = withEveryReplica(s, cluster, stats)
+	}
 	if len(stats.Replicas) == 0 {
 		return nil
 	}
@@ -63,8 +66,14 @@ func (t *replicaTracker) reports(s *fsm.State, cluster string, stats *Stats) rep
 	reports := replicaReports{}
 	for _, target := range slices.Concat(stats.Targets, stats.Groups) {
 		l := link{target.BackendID, target.Group}
-		if len(byLink[l]) > 0 {
-			reports[l] = census.report(byLink[l], target.Lag)
+		if len(byLink[l]) == 0 {
+			continue
+		}
+		reports[l] = census.report(byLink[l], target.Lag)
+		if atPoints, differ := points.apply(byLink[l]); differ {
+			newest := reports[l]
+			reports[l] = census.report(atPoints, target.Lag)
+			reports[l].Newest = newest
 		}
 	}
 	t.newUntil = census.next

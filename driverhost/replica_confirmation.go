@@ -102,11 +102,7 @@ func (c *replicaConfirmer) arrived(s *fsm.State) (arrived []*awaitedReplica) {
 
 	for _, r := range c.awaited {
 		v, _ := s.Volume(r.id.volume)
-		l := link{backendID: r.id.site}
-		if v.Site != cl.ActiveBackendID {
-			l.group = v.ReplicaGroup
-		}
-		point, isUnreported := points.of(cmp.Or(v.NameID, v.ID), l)
+		point, isUnreported := points.of(cmp.Or(v.NameID, v.ID), linkOf(s, &v, r.id.site))
 
 		// Without a lag, only time without a fault counts. A lost site replicates nothing.
 		if !isUnreported || !isSiteUp { //mutant:outage-counts-as-replication

@@ -97,6 +97,8 @@ func createVolume(ctx context.Context, driver Driver, s describer, op fsm.Operat
 	switch {
 	case op.Lost.Site != "":
 		return rescue(ctx, driver, RescueRequest{Token: req.Token, Volume: req.Volume, BackendID: op.Lost.Site, Reference: op.Lost.Reference})
+	case op.Point.ID != "":
+		return copyPoint(ctx, driver, s, op.Point, req)
 	case v.SnapshotID != "":
 		from.Snapshot = new(s.snapshot(v.SnapshotID))
 		source = from.Snapshot.Volume.ID

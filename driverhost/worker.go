@@ -319,6 +319,8 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 		confirmer.comparer = &changeComparer{member: w.member, status: w.status, records: w.records, process: driver, driver: compares}
 	}
 
+	points := &pointRunner{member: w.member, status: w.status, measurements: w.measurements}
+
 	// These loops run beside the failover tasks, and end with this driver.
 	wg.Go(func() { w.awaitLoss(ctx, driver, cancel) })
 	wg.Go(func() { w.watchdog.killHungDriver(ctx, driver) })
@@ -329,6 +331,7 @@ func (w *worker) serveDriver(ctx context.Context, driver Process) error {
 	wg.Go(func() { w.periodicWork.run(ctx, driver) })
 	wg.Go(func() { verifier.run(ctx) })
 	wg.Go(func() { confirmer.run(ctx) })
+	wg.Go(func() { points.run(ctx, driver) })
 	wg.Go(func() { w.importChecker.run(ctx, driver) })
 	wg.Go(func() { w.requests.run(ctx, driver) })
 	return w.taskRunner.run(ctx, driver)
