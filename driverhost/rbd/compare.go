@@ -53,6 +53,7 @@ type comparison struct {
 	maxWork     int64 // stop after about so many bytes
 	skipBefore  int64 // leave objects alone that were last written before this Unix time, and never compared
 	comesAgain  bool  // another comparison follows the demotion, and decides about objects that differ now
+	recent      bool  // the compared snapshot is so new that its objects are worth remembering, as the volume's are
 
 	// These are the results so far.
 

@@ -23,6 +23,7 @@ const (
 	snapshotsKey   = comparedPrefix + "snapshots"
 	demotionKey    = comparedPrefix + "demotion"
 	quickKey       = comparedPrefix + "quick"
+	pointsKey      = comparedPrefix + "points"
 )
 
 const (

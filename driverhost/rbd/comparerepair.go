@@ -54,7 +54,7 @@ func (c *comparison) acceptEqual(ctx context.Context, pt point, pair objectPair,
 		}
 		c.repaired += int64(pair.Source.Size)
 	}
-	if !pt.ofSnapshot {
+	if !pt.ofSnapshot || c.recent {
 		known.add(pair)
 	}
 	return nil

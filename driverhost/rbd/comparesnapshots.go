@@ -35,7 +35,7 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 			continue
 		}
 		key := c.record.pairKey(original.ID, copied.ID)
-		state, err := c.compareSnapshot(ctx, original, copied, c.record.snapshots[key])
+		state, err := c.compareSnapshot(ctx, original, copied, c.record.snapshots[key], func(point) (selection, error) { return allObjects, nil })
 		switch {
 		case errors.Is(err, errAwaitsRepair):
 			c.incomplete = true
@@ -72,8 +72,10 @@ func (c *comparison) copiedSnapshots(snapshots []cls.Snapshot) []cls.Snapshot {
 	return arrived
 }
 
-// compareSnapshot continues the comparison of one snapshot.
-func (c *comparison) compareSnapshot(ctx context.Context, original, copied cls.Snapshot, state snapshotProgress) (snapshotProgress, error) {
+// compareSnapshot continues the comparison of one snapshot, in the objects that choose returns.
+func (c *comparison) compareSnapshot(
+	ctx context.Context, original, copied cls.Snapshot, state snapshotProgress, choose func(point) (selection, error),
+) (snapshotProgress, error) {
 	if state.Next == volumeDone || c.work >= c.maxWork {
 		return state, nil
 	}
@@ -82,8 +84,12 @@ func (c *comparison) compareSnapshot(ctx context.Context, original, copied cls.S
 		return state, err
 	}
 	pt.ofSnapshot = true
+	selected, err := choose(pt)
+	if err != nil {
+		return state, err
+	}
 	c.snapshotDiffers = state.Changed
-	state.Next, err = c.compareFrom(ctx, pt, state.Next, allObjects)
+	state.Next, err = c.compareFrom(ctx, pt, state.Next, selected)
 	state.Changed = c.snapshotDiffers
 	if state.Next >= pt.source.Layout.Objects {
 		state.Next = volumeDone

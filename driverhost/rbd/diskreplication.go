@@ -143,7 +143,7 @@ func dropReplicaAfterRollback(image *rbd.Image, req driverhost.DisksRequest) err
 		return err
 	}
 	if mode == Snapshot {
-		if err := stopMirroring(image); err != nil {
+		if err := disableMirroring(image); err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,7 @@ func (t *twoPools) cleanUpDeletedDisks(ctx context.Context, token driverhost.Tok
 	if checkReachable(ctx, active) != nil {
 		return nil // Stats reports the pool
 	}
-	err := t.disks.withToken(ctx, token, driverhost.Volume{}, func(p *pool) error { return c.dropResizeSnapshots(ctx, p) })
+	err := t.disks.withToken(ctx, token, driverhost.Volume{}, func(p *pool) error { return c.dropLeftSnapshots(ctx, p) })
 	other := t.disks.otherSite(active.id)
 	if checkReachable(ctx, other) != nil {
 		return err
@@ -47,9 +47,9 @@ func (t *twoPools) cleanUpDeletedDisks(ctx context.Context, token driverhost.Tok
 	return errors.Join(err, withBothPools(ctx, active, other, func(a, b *pool) error { return dropUnusedClaims(ctx, a, b) }))
 }
 
-// dropResizeSnapshots removes [resizeSnapshot] from the disks in the trash. Nova removes it only if Ceph refuses
-// to delete the disk, which a move to the trash never does. No purge removes an image with a snapshot.
-func (c *diskCleanup) dropResizeSnapshots(ctx context.Context, p *pool) error {
+// dropLeftSnapshots removes recovery points and [resizeSnapshot] from the disks in the trash. Nova removes snapshots only if
+// Ceph refuses to delete the disk, which a move to the trash never does. No purge removes an image with a snapshot.
+func (c *diskCleanup) dropLeftSnapshots(ctx context.Context, p *pool) error {
 	trash, err := rbd.GetTrashList(p.io)
 	if err != nil {
 		return fmt.Errorf("list the trash: %w", err)
@@ -57,14 +57,14 @@ func (c *diskCleanup) dropResizeSnapshots(ctx context.Context, p *pool) error {
 	cleaned := map[string]bool{}
 	var firstErr error
 	for _, entry := range trash {
-		if c.cleaned[entry.Id] || entry.Name != rootDiskOf(instanceOfDisk(entry.Name)) {
+		if c.cleaned[entry.Id] || !p.isVolume(entry.Name) {
 			cleaned[entry.Id] = true
 			continue
 		}
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		err := p.dropSnapshotsByID(entry.Id, func(s rbd.SnapInfo) bool { return s.Name == resizeSnapshot })
+		err := p.dropSnapshotsByID(entry.Id, func(s rbd.SnapInfo) bool { return s.Name == resizeSnapshot || isPoint(s) })
 		cleaned[entry.Id] = err == nil || cephCode(err) == codeNotFound
 		if !cleaned[entry.Id] && firstErr == nil {
 			firstErr = fmt.Errorf("clean up %s in the trash: %w", entry.Name, err)

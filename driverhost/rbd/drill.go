@@ -47,6 +47,7 @@ type drillVolume struct {
 	driverhost.DrillCopy
 
 	volume driverhost.Volume
+	point  string // the snapshot of a recovery point, which replaces the drill's own; or empty
 	mode   Mirroring
 	at     time.Time     // of the snapshot
 	unsent time.Duration // for how long the writes before it had waited for a mirror snapshot
@@ -104,6 +105,9 @@ func (o *drillRun) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	entries := drillLedger{}
 	for i, v := range o.req.Volumes {
 		byImage[images[i]] = &drillVolume{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}
+		if id := o.req.Points[v.ID]; id != "" {
+			byImage[images[i]].point = pointSnapshot(id)
+		}
 		entries[o.req.NameOf(v)] = images[i]
 	}
 
@@ -142,7 +146,7 @@ func (o *drillRun) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	return copies, driverhost.Allowed(ctx)
 }
 
-// takeDrillSnapshot takes the snapshot of a volume, and sets [drillKey] after it.
+// takeDrillSnapshot takes the snapshot of a volume, and sets [drillKey] after it. A recovery point needs neither.
 func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error {
 	name := o.imageOf(m.volume)
 	err := o.from.viewImage(name, func(i *rbd.Image) error {
@@ -150,17 +154,21 @@ func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error 
 		if err != nil || mode == "" {
 			return cmp.Or(err, errNotMirrored)
 		}
+		m.mode = mode
+		if m.point != "" {
+			m.at, err = snapshotTime(i, m.point)
+			return err
+		}
 		if err := o.ledger.refuseSilentServer(o.from, i); err != nil {
 			return err
 		}
-		m.mode = mode
 		m.at = time.Now()
 		if mode == Snapshot {
 			m.unsent = sinceMirrorSnapshot(i)
 		}
 		return nil
 	})
-	if err != nil {
+	if err != nil || m.point != "" {
 		return err
 	}
 	setKey := func(i *rbd.Image) error { return i.SetMetadata(drillKey, o.snapshot) }
@@ -205,7 +213,8 @@ func (o *drillRun) testCopy(ctx context.Context, m *drillVolume) error {
 
 	name := o.imageOf(m.volume)
 	copyName := o.req.NameOf(m.volume)
-	if err := cloneSnapshot(ctx, o.to, name, o.snapshot, copyName); err != nil {
+	snapshot := cmp.Or(m.point, o.snapshot)
+	if err := cloneSnapshot(ctx, o.to, name, snapshot, copyName); err != nil {
 		return err
 	}
 	poolName, err := o.to.io.GetPoolName()
@@ -216,12 +225,12 @@ func (o *drillRun) testCopy(ctx context.Context, m *drillVolume) error {
 
 	// Compare samples with the same snapshot at the source.
 	var offsets []int64
-	err = viewSnapshot(o.from.io, name, o.snapshot, func(source disk) (err error) {
+	err = viewSnapshot(o.from.io, name, snapshot, func(source disk) (err error) {
 		if offsets, err = source.sampleOffsets(ctx); err != nil {
 			return fmt.Errorf("choose samples: %w", err)
 		}
 		return o.to.withImage(copyName, func(i *rbd.Image) error {
-			return testClone(ctx, i, source, offsets, o.raceCheckFor(name), &m.DrillCopy)
+			return testClone(ctx, i, source, offsets, o.raceCheckFor(m), &m.DrillCopy)
 		})
 	})
 	if err != nil || m.mode != Snapshot {
@@ -244,6 +253,10 @@ func (o *drillRun) checkReplica(replica *rbd.Image, m *drillVolume) error {
 		return err
 	}
 	m.Follows = info.State == rbd.MirrorImageEnabled
+	if m.point != "" {
+		_, err := snapshotTime(replica, m.point)
+		return err
+	}
 	if arrived, _ := replica.GetMetadata(drillKey); arrived != o.snapshot {
 		return fmt.Errorf("its replica has not followed within %s: see rbd mirror image status", o.req.Within)
 	}

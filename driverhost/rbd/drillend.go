@@ -72,7 +72,7 @@ func (l drillLedger) copies() (copies, images []string) {
 // refuseSilentServer returns an error if a server has locked an image and does not answer, because librbd
 // would blocklist it. A driver that was killed in a drill may be blocklisted.
 func (l drillLedger) refuseSilentServer(p *pool, image *rbd.Image) error {
-	_, silent, err := p.lockOwners(image)
+	silent, err := p.unknownSilentOwners(image)
 	for _, client := range silent {
 		if !l.has(client) {
 			return fmt.Errorf("it %w", errSilentOwner)

@@ -27,9 +27,13 @@ const (
 type raceCheck func(at int64, want []byte) (bool, error)
 
 // raceCheckFor returns the [raceCheck] of an image. A write has raced if the volume no longer has the
-// sample's bytes, or if the replica has them by now.
-func (o *drillRun) raceCheckFor(name string) raceCheck {
+// sample's bytes, or if the replica has them by now. No write races with a recovery point.
+func (o *drillRun) raceCheckFor(m *drillVolume) raceCheck {
+	name := o.imageOf(m.volume)
 	return func(at int64, want []byte) (bool, error) {
+		if m.point != "" {
+			return false, nil
+		}
 		unchanged, err := o.from.hasBytesAt(name, at, want)
 		if err != nil {
 			return false, err

@@ -26,6 +26,8 @@ type Driver struct {
 	log   hclog.Logger
 	sites map[string]*site // by backend id
 
+	novaPool *Driver // of Nova's disks, or nil; a recovery point spans both pools
+
 	// The progress of the latest failover.
 	marksArrived     stepProgress    // images whose marks have arrived at the target
 	verifiedWritable stepProgress    // images that are promoted, and verified as writable
@@ -110,7 +112,7 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 		Failover: true, ActiveActive: true, Demote: true, Copy: true, Manage: true, Retype: true, Connect: true, Reprotect: true, Find: true,
 		Groups: true, Tend: true, Discard: true, Images: true, CloneImage: true, Revert: true, ManageSnapshots: true, Inherit: true, NameID: true, Drill: true,
 		Prepare: true, DeleteByID: true, Ancestry: true, Settle: true, Rescue: true, Owners: true, Blocks: true, Drafts: true, Testify: true,
-		Verify: true,
+		Verify: true, Points: true,
 	}
 }
 
@@ -152,6 +154,11 @@ func (d *Driver) withToken(ctx context.Context, token driverhost.Token, v driver
 	if err != nil {
 		return err
 	}
+	return s.withToken(ctx, token, do)
+}
+
+// withToken calls do with the site's pool, after the site has admitted the token.
+func (s *site) withToken(ctx context.Context, token driverhost.Token, do func(*pool) error) error {
 	return s.withPool(ctx, func(p *pool) error {
 		if err := p.checkIdentity(s.boundIdentity()); err != nil {
 			return err

@@ -8,6 +8,8 @@ import (
 
 	"github.com/ceph/go-ceph/rados"
 	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
 // SilentOwners returns the clients that have locked an image, and that Ceph does not hear from.
@@ -35,4 +37,13 @@ func (d *Driver) TimeRollback(ctx context.Context, site, name string) (took time
 		})
 	})
 	return took, err
+}
+
+// OpenPools opens the driver that [Serve] would.
+func OpenPools(options []byte, req driverhost.OpenRequest) (driverhost.Driver, error) {
+	cfg, sites, err := (&sharedSites{parse: ParseConfig}).sitesOf(options)
+	if err != nil {
+		return nil, err
+	}
+	return openPools(cfg, sites.volumes, sites.disks, req)
 }

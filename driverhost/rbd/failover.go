@@ -37,6 +37,7 @@ type poolPromotion struct {
 	allVolumes []driverhost.Volume          // with the volumes of stayingAway
 	volumes    map[string]driverhost.Volume // those of req, by image name
 	rolledBack sync.Map                     // its keys are the images for [driverhost.VolumeResult].RolledBack
+	allWrites  sync.Map                     // its keys are the images that were promoted after their last writes
 
 	// Groups fail over on their own, so some of them may not move with this failover.
 	alreadyAtTarget []string // images of the groups that are active at the target already
@@ -284,6 +285,7 @@ func (o *poolPromotion) volumeResults(failed map[string]error) []driverhost.Volu
 		name := o.d.imageOf(v)
 		all[i].VolumeID = v.ID
 		_, all[i].RolledBack = o.rolledBack.Load(name)
+		all[i].HasAllWrites = failed[name] == nil && o.hasAllWrites(name)
 		if err := failed[name]; err != nil {
 			all[i].Failed = true
 			all[i].Pending = !isBeyondRepair(err)
@@ -291,6 +293,13 @@ func (o *poolPromotion) volumeResults(failed map[string]error) []driverhost.Volu
 		}
 	}
 	return all
+}
+
+// hasAllWrites reports whether a promoted image lacks no write. One whose own site is opened again lacks none.
+func (o *poolPromotion) hasAllWrites(name string) bool {
+	_, afterLastWrites := o.allWrites.Load(name)
+	reopens := o.req.From == o.req.Target && !o.req.Completes
+	return afterLastWrites || reopens || o.returnsToItsSite(name)
 }
 
 // failedVolumes tells by volume id whether a volume has failed.

@@ -218,7 +218,7 @@ func (l *lab) create(d *rbd.Driver, token driverhost.Token, all []driverhost.Vol
 }
 
 func imageName(v driverhost.Volume) string {
-	if v.Disk {
+	if v.Disk || v.ID == "" {
 		return v.Name
 	}
 	return "volume-" + v.ID

@@ -166,8 +166,17 @@ func dropSnapshots(image *rbd.Image, chosen func(rbd.SnapInfo) bool) error {
 	return err
 }
 
-// stopMirroring also drops the journal, which would slow down every write.
+// stopMirroring ends the replication of an image. Its recovery points go first, because a repeated call
+// skips an image that is not mirrored.
 func stopMirroring(image *rbd.Image) error {
+	if err := dropSnapshots(image, isPoint); err != nil {
+		return err
+	}
+	return disableMirroring(image)
+}
+
+// disableMirroring also drops the journal, which would slow down every write.
+func disableMirroring(image *rbd.Image) error {
 	if err := image.MirrorDisable(false); err != nil {
 		return err
 	}

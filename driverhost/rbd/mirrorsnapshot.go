@@ -101,12 +101,9 @@ func keepNextMirrorSnapshots(image *rbd.Image) error {
 // awaitOtherSnapshots returns when no other client has the image open, or its snapshots have stopped
 // changing. Ceph does not tell whether a client is ceph-mgr or an instance.
 func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error {
-	daemons, err := p.daemonsWatching(cls.MirroringObject)
+	mayTakeSnapshot, err := p.otherClients()
 	if err != nil {
 		return err
-	}
-	mayTakeSnapshot := func(w rbd.ImageWatcher) bool {
-		return uint64(w.Id) != p.conn.GetInstanceID() && !daemons[uint64(w.Id)]
 	}
 	return replica.AwaitQuiet(ctx, func() (poll replica.SnapshotPoll, err error) {
 		watchers, err := image.ListWatchers()
@@ -123,4 +120,12 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 		}
 		return poll, err
 	})
+}
+
+// otherClients returns the test for a watcher that is neither this connection nor a mirror daemon.
+func (p *pool) otherClients() (func(rbd.ImageWatcher) bool, error) {
+	daemons, err := p.daemonsWatching(cls.MirroringObject)
+	return func(w rbd.ImageWatcher) bool {
+		return uint64(w.Id) != p.conn.GetInstanceID() && !daemons[uint64(w.Id)]
+	}, err
 }

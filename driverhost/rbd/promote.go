@@ -153,10 +153,13 @@ func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) er
 		return err
 	}
 
-	// Report a rollback to an older state, even if an earlier call of this failover has done it.
-	rolledBackIn, err := o.p.headerAttribute(image, olderAttribute)
-	if rolledBackIn == o.req.ID {
+	// Report how the image was promoted, even if an earlier call of this failover has done it.
+	attributes, err := o.p.headerAttributes(image)
+	if string(attributes[olderAttribute]) == o.req.ID {
 		o.rolledBack.Store(name, true)
+	}
+	if string(attributes[allWritesAttribute]) == o.req.ID {
+		o.allWrites.Store(name, true)
 	}
 	return err
 }
@@ -203,8 +206,24 @@ func (o *poolPromotion) unforcedPromotion(ctx context.Context) promoteFunc {
 		if err := o.repairLastChanges(ctx, image); err != nil {
 			return err
 		}
-		return image.MirrorPromote(false)
+		if err := image.MirrorPromote(false); err != nil {
+			return err
+		}
+		return o.noteAllWrites(image)
 	}
+}
+
+// noteAllWrites records that a forced failover has needed no force. A crash before it only costs a return to a
+// recovery point. A volume that has missed a failover has no mark that would prove the arrival of its writes.
+func (o *poolPromotion) noteAllWrites(image *rbd.Image) error {
+	if o.req.Planned || (o.volumes[image.GetName()].Missed && checkMarkArrived(image, o.req.ID) != nil) {
+		return nil
+	}
+	id, err := image.GetId()
+	if err != nil {
+		return err
+	}
+	return native.Write(o.p.io, cls.Header(id), map[string]string{allWritesAttribute: o.req.ID})
 }
 
 // checkLastWritesArrived returns an error unless the replica has this failover's mark. A volume that

@@ -24,16 +24,24 @@ const (
 	rollbackAttribute = "lockstep.rollback"
 	// olderAttribute holds the id of the last failover that had to use [replica.Rollback].Older.
 	olderAttribute = "lockstep.rolled_back"
+	// allWritesAttribute holds the id of the last forced failover that has promoted the image without force.
+	allWritesAttribute = "lockstep.has_all_writes"
+	// orphanAttribute holds the id of the snapshot with which the last rollback began.
+	orphanAttribute = "lockstep.orphan"
 )
 
 // headerAttribute reads an extended attribute of an image's header. A missing one is empty.
 func (p *pool) headerAttribute(image *rbd.Image, name string) (string, error) {
+	all, err := p.headerAttributes(image)
+	return string(all[name]), err
+}
+
+func (p *pool) headerAttributes(image *rbd.Image) (map[string][]byte, error) {
 	id, err := image.GetId()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	all, err := p.io.ListXattrs(cls.Header(id))
-	return string(all[name]), err
+	return p.io.ListXattrs(cls.Header(id))
 }
 
 // planRollback returns what a forced promotion would do to a replica with snapshot mirroring.
@@ -189,7 +197,7 @@ func (r rollback) begin(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("allocate a snapshot id: %w", err)
 	}
-	attributes := map[string]string{rollbackAttribute: strconv.FormatUint(r.plan.To, 10)}
+	attributes := map[string]string{rollbackAttribute: strconv.FormatUint(r.plan.To, 10), orphanAttribute: strconv.FormatUint(orphan, 10)}
 	if r.plan.Older {
 		attributes[olderAttribute] = r.failover
 	}

@@ -94,7 +94,7 @@ func adoptSnapshot(ctx context.Context, image *rbd.Image, reference, name string
 
 // isInternal reports whether Cinder or the driver has taken a snapshot for its own use.
 func isInternal(s rbd.SnapInfo) bool {
-	return isCinderSnapshot(s) || isDrillSnapshot(s) || isDeferred(s) || strings.HasPrefix(s.Name, copyPrefix)
+	return isCinderSnapshot(s) || isDrillSnapshot(s) || isDeferred(s) || isPoint(s) || strings.HasPrefix(s.Name, copyPrefix)
 }
 
 // userSnapshots returns the sizes in GiB of an image's snapshots by name, except for those that

@@ -39,6 +39,9 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	stats.AtRisk = d.usesSnapshotMirroring()
 	stats.FirstCopyAtRisk = true // see [removeSnapshot]
 	here := m.here
+	if full := here.space.blocksData(); full != nil {
+		stats.NoPoints = full.Error()
+	}
 
 	// A role that a monitor remembers may be outdated, so a stray is confirmed by reading it again.
 	strays := d.straysOfBoth(here, there, completed)

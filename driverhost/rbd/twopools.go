@@ -18,7 +18,8 @@ import (
 // twoPools is the driver of a backend that also replicates Nova's disks. It has one [Driver] for the pool of
 // the volumes, and one for Nova's pool. Both get the same tokens. This file divides the calls between them.
 //
-// A method of Driver that twoPools lacks skips Nova's pool. TestEachCallSaysWhetherItConcernsNovasPool lists those.
+// A method of Driver that twoPools lacks skips Nova's pool, unless it concerns recovery points.
+// TestEachCallSaysWhetherItConcernsNovasPool lists those.
 type twoPools struct {
 	*Driver // of the volumes
 
@@ -48,6 +49,7 @@ func openPools(cfg Config, sites, diskSites map[string]*site, req driverhost.Ope
 	if err != nil {
 		return nil, err
 	}
+	volumes.novaPool = disks
 	return &twoPools{Driver: volumes, disks: disks}, nil
 }
 

@@ -18,10 +18,14 @@ const onlyForVolumes = `
 	ManageableVolumes OpenBlocks PublishBlocks ReadBlocks ReadImage RecordOwner RetypeVolume RevertVolume
 	TerminateConnection UnmanageSnapshot UnmanageVolume WriteBlocks WriteImage ZeroBlocks`
 
+// forBothPools are inherited too, and find the pool of each volume themselves.
+const forBothPools = `
+	CheckPoint CopyPoint InspectPoint PrunePoints ReturnToPoint TakePoint`
+
 // The test reads the source, so that it runs without Ceph's libraries.
 func TestEachCallSaysWhetherItConcernsNovasPool(t *testing.T) {
 	methods := exportedMethods(t)
-	inherited := strings.Fields(onlyForVolumes)
+	inherited := strings.Fields(onlyForVolumes + forBothPools)
 	for _, name := range methods["*Driver"] {
 		if slices.Contains(methods["*twoPools"], name) == slices.Contains(inherited, name) {
 			t.Errorf("%s must be either a method of twoPools, or listed in onlyForVolumes", name)

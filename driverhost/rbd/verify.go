@@ -41,15 +41,8 @@ func (d *Driver) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest
 }
 
 func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (result driverhost.VerifyResult, err error) {
-	// Only a failover may raise the token at the target, so the call reads the tokens and leaves them.
-	for _, p := range []*pool{c.source.p, c.replica.p} {
-		site, _, err := p.readRecord()
-		if err != nil {
-			return result, err
-		}
-		if err := site.refuseLower(req.Token); err != nil {
-			return result, err
-		}
+	if err := c.checkToken(req.Token); err != nil {
+		return result, err
 	}
 	c.full = req.Full
 	c.repair = req.Repair
@@ -86,6 +79,20 @@ func (c *comparison) verify(ctx context.Context, req driverhost.VerifyRequest) (
 		result.Problem = c.damage.Error()
 	}
 	return result, nil
+}
+
+// checkToken reads the tokens of both sites, and leaves them. Only a failover may raise the one at the target.
+func (c *comparison) checkToken(token driverhost.Token) error {
+	for _, p := range []*pool{c.source.p, c.replica.p} {
+		site, _, err := p.readRecord()
+		if err != nil {
+			return err
+		}
+		if err := site.refuseLower(token); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // compareWithSnapshots asks about every object of the volume from first on, and then compares the snapshots.

@@ -106,14 +106,22 @@ func (p *pool) createImage(name string, sizeGiB int64) error {
 // lacksHeader reports whether the pool's directory lists an image that has no header. librbd writes
 // the header after the name, so that is what a driver leaves if it is killed during a creation.
 func (p *pool) lacksHeader(name string) bool {
-	key := "name_" + name
-	entries, err := p.io.GetOmapValues(directoryObject, "", key, 1)
-	id := cls.String(entries[key])
+	id, err := p.imageID(name)
 	if err != nil || id == "" {
 		return false
 	}
 	_, err = p.io.Stat(cls.Header(id))
 	return cephCode(err) == codeNotFound
+}
+
+// imageID looks an image up in the pool's directory. It returns "" if there is none.
+func (p *pool) imageID(name string) (string, error) {
+	key := "name_" + name
+	entries, err := p.io.GetOmapValues(directoryObject, "", key, 1)
+	if cephCode(err) == codeNotFound {
+		return "", nil
+	}
+	return cls.String(entries[key]), err
 }
 
 // newOptions returns the options of a new image. The caller destroys them.
@@ -212,7 +220,7 @@ func (p *pool) removeImage(ctx context.Context, name string, within time.Duratio
 }
 
 // removeInternalSnapshots removes the snapshots that no user sees, and that keep an image from being deleted:
-// that of the mirror daemon's first copy, and those of drills, clones and backups.
+// that of the mirror daemon's first copy, and those of drills, clones, backups and recovery points.
 // An image with other snapshots stays as it is, and the error names them.
 func (d *Driver) removeInternalSnapshots(ctx context.Context, p *pool, v driverhost.Volume) error {
 	v.Replicated = false

@@ -12,11 +12,11 @@ static int lock_transiently(rbd_image_t image) { return rbd_lock_acquire(image, 
 
 static int ignore_snapshot_progress(uint64_t done, uint64_t total, void *unused) { return 0; }
 
-static int create_snapshot(rbd_image_t image, const char *name) {
-	return rbd_snap_create2(image, name, RBD_SNAP_CREATE_SKIP_QUIESCE, ignore_snapshot_progress, NULL);
+static int create_snapshot(rbd_image_t image, const char *name, uint32_t flags) {
+	return rbd_snap_create2(image, name, flags, ignore_snapshot_progress, NULL);
 }
 
-static int create_snapshot_behind_flush(rbd_image_t image, const char *name, int *flush_result) {
+static int create_snapshot_behind_flush(rbd_image_t image, const char *name, uint32_t flags, int *flush_result) {
 	rbd_completion_t flush;
 	int result = rbd_aio_create_completion(NULL, NULL, &flush);
 	if (result < 0) {
@@ -24,7 +24,7 @@ static int create_snapshot_behind_flush(rbd_image_t image, const char *name, int
 	}
 	result = rbd_aio_flush(image, flush);
 	if (result >= 0) {
-		result = create_snapshot(image, name);
+		result = create_snapshot(image, name, flags);
 		rbd_aio_wait_for_complete(flush);
 		*flush_result = rbd_aio_get_return_value(flush);
 	}
@@ -45,11 +45,15 @@ import (
 func CreateSnapshot(image *rbd.Image, name string) error {
 	var s cStrings
 	defer s.free()
-	return errorOf(C.create_snapshot(imageHandle(image), s.add(name)))
+	return errorOf(C.create_snapshot(imageHandle(image), s.add(name), C.RBD_SNAP_CREATE_SKIP_QUIESCE))
 }
 
 // CreateMirrorSnapshot takes a mirror snapshot of the image that the guard protects.
 func (*SnapshotGuard) CreateMirrorSnapshot(image *rbd.Image) error {
+	return createMirrorSnapshot(image)
+}
+
+func createMirrorSnapshot(image *rbd.Image) error {
 	var snapshotID C.uint64_t
 	return errorOf(C.rbd_mirror_image_create_snapshot2(imageHandle(image), C.RBD_SNAP_CREATE_SKIP_QUIESCE, &snapshotID))
 }
@@ -70,13 +74,21 @@ func PauseWriters(image *rbd.Image) error {
 // the writer asks before the snapshot has started. The writer then takes the snapshot, and overtaken
 // is true. An owner that keeps the lock takes it too, but another attempt would not change that.
 func CreateSnapshotAsOwner(io *rados.IOContext, image *rbd.Image, name string) (overtaken bool, err error) {
+	var keptLock bool
+	forwarded, err := detectForwarding(io, image, func() (err error) {
+		keptLock, err = createBehindFlush(image, name, C.RBD_SNAP_CREATE_SKIP_QUIESCE)
+		return err
+	})
+	return forwarded && !keptLock, err
+}
+
+// createBehindFlush takes a snapshot, and reports whether another client has refused to give up the lock.
+func createBehindFlush(image *rbd.Image, name string, flags C.uint32_t) (keptLock bool, err error) {
 	var s cStrings
 	defer s.free()
 	var flushResult C.int
-	forwarded, err := detectForwarding(io, image, func() error {
-		return errorOf(C.create_snapshot_behind_flush(imageHandle(image), s.add(name), &flushResult))
-	})
-	return forwarded && flushResult != -C.EROFS, err
+	err = errorOf(C.create_snapshot_behind_flush(imageHandle(image), s.add(name), flags, &flushResult))
+	return flushResult == -C.EROFS, err
 }
 
 // imageHandle reads a private field, because go-ceph has no accessor. A second handle would

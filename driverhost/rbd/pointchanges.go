@@ -1,0 +1,189 @@
+//go:build ceph
+
+package rbd
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
+)
+
+// This file finds what has changed in an image since a recovery point.
+
+// imageHistory is an image with its snapshots.
+type imageHistory struct {
+	imageCopy
+
+	all []cls.Snapshot
+	// rolledBack says that Nova may have rolled the image back. librbd then restores an older object map.
+	rolledBack bool
+	// orphan is the snapshot of the last [rollback], or 0. It has no object map, so the marks of the snapshot
+	// before it are lost with that one.
+	orphan uint64
+}
+
+func (p *pool) readHistory(image *rbd.Image) (h imageHistory, err error) {
+	if h.imageCopy, err = p.copyOf(image); err != nil {
+		return h, err
+	}
+	if h.all, err = h.settledSnapshots(); err != nil {
+		return h, err
+	}
+	orphan, err := p.headerAttribute(image, orphanAttribute)
+	h.orphan, _ = strconv.ParseUint(orphan, 10, 64) // most images have none
+	if err != nil || !p.isNovaPool {
+		return h, err
+	}
+	rollback, err := metadataOrEmpty(image, rollbackKey)
+	_, resizing := userSnapshot(h.all, resizeSnapshot)
+	h.rolledBack = rollback != "" || resizing
+	return h, err
+}
+
+// listTries is how often a series of requests is repeated because Ceph has added or removed a snapshot meanwhile.
+const listTries = 5
+
+// settledSnapshots is [imageCopy.snapshots] for an image from which Ceph may remove one at any time.
+func (c imageCopy) settledSnapshots() (all []cls.Snapshot, err error) {
+	for range listTries {
+		if all, err = c.snapshots(); cephCode(err) != codeNotFound {
+			break
+		}
+	}
+	return all, err
+}
+
+// errMapsMoved means that marks may have moved to another object map while the maps were read.
+var errMapsMoved = errors.New("the snapshots have changed")
+
+// mapsBetween returns the object maps from one snapshot to another, or to [cls.Head]. It returns nil if they
+// do not tell the changes.
+func (h imageHistory) mapsBetween(ctx context.Context, first, last uint64) ([]cls.ObjectMap, error) {
+	if h.rolledBack || h.hasLostMarks(first) {
+		return nil, nil
+	}
+	snapshots := h.all
+	for range listTries {
+		maps, later, err := h.readMaps(ctx, snapshots, first, last)
+		if errors.Is(err, errMapsMoved) {
+			snapshots = later
+			continue
+		}
+		if err != nil || slices.ContainsFunc(maps, func(m cls.ObjectMap) bool { return !m.Valid() }) {
+			return nil, err
+		}
+		return maps, nil
+	}
+	return nil, nil
+}
+
+// hasLostMarks reports whether a snapshot after first was removed right before the orphan.
+func (h imageHistory) hasLostMarks(first uint64) bool {
+	if h.orphan < first {
+		return false
+	}
+	i := slices.IndexFunc(h.all, func(s cls.Snapshot) bool { return s.ID == h.orphan })
+	return i < 1 || h.all[i-1].Namespace != cls.NamespaceMirror
+}
+
+// readMaps reads the oldest map first, because the next one takes over the marks of a removed snapshot. It also
+// returns the snapshots as they are afterwards.
+func (h imageHistory) readMaps(ctx context.Context, snapshots []cls.Snapshot, first, last uint64) (maps []cls.ObjectMap, later []cls.Snapshot, err error) {
+	var ids, missing []uint64
+	for _, s := range snapshots {
+		if s.ID >= first && s.ID < last && !s.DriversOrphan() {
+			ids = append(ids, s.ID)
+		}
+	}
+	for _, id := range append(ids, last) {
+		m, err := h.p.classes().ObjectMap(h.id, id)
+		switch {
+		case err == nil:
+			maps = append(maps, m)
+			driverhost.ReportProgress(ctx)
+		case cephCode(err) == codeNotFound:
+			missing = append(missing, id)
+		case cephCode(err) == codeInvalid: // the map is corrupt
+			maps = append(maps, cls.ObjectMap{})
+		default:
+			return nil, nil, err
+		}
+	}
+
+	// A new snapshot takes over the marks of the image. It is listed before it has its map.
+	if later, err = h.settledSnapshots(); err != nil {
+		return nil, nil, err
+	}
+	isNeeded := func(id uint64) bool { return id == first || id == last || isIntact(later, id) }
+	if slices.ContainsFunc(missing, isNeeded) || !isIntact(later, first) || (last == cls.Head && newestID(later) > newestID(snapshots)) {
+		return nil, later, errMapsMoved
+	}
+	return maps, later, nil
+}
+
+// changedObject is an object of an image that may differ from a snapshot.
+type changedObject struct {
+	number uint64
+	hidden bool // it has data that librbd does not read, until a write enters it into the object map
+}
+
+// forEachChange calls do with batches of the objects that may differ from a snapshot, until do returns false.
+//
+// The object maps give the candidates, and the objects' versions decide. At a replica, the maps alone would
+// also name the objects that were written just before the snapshot.
+func (h imageHistory) forEachChange(ctx context.Context, snapshot uint64, do func([]changedObject) (more bool, err error)) (err error) {
+	var pt point // its source is the snapshot, and its replica is the image
+	if pt.source, err = h.contentAt(snapshot); err != nil {
+		return err
+	}
+	if pt.replica, err = h.contentAt(cls.Head); err != nil {
+		return err
+	}
+	maps, err := h.mapsBetween(ctx, snapshot, cls.Head)
+	if err != nil {
+		return err
+	}
+	pt.source.Layout.Objects = max(pt.source.Layout.Objects, pt.replica.Layout.Objects)
+	selected := selection(allObjects)
+	if maps != nil {
+		selected = someObjects(replica.ChangedObjects(maps))
+	}
+
+	for first := uint64(0); first < pt.source.Layout.Objects; {
+		var objects []uint64
+		objects, first = selected(pt, first)
+		changed, err := changedAmong(pt, objects)
+		if err := errors.Join(err, driverhost.Allowed(ctx)); err != nil {
+			return err
+		}
+		driverhost.ReportProgress(ctx)
+		if len(changed) == 0 {
+			continue
+		}
+		if more, err := do(changed); err != nil || !more {
+			return err
+		}
+	}
+	return nil
+}
+
+func changedAmong(pt point, objects []uint64) (changed []changedObject, err error) {
+	pairs, err := statPairs(pt, objects)
+	for _, pair := range pairs {
+		hidden := pair.Replica.Exists && !pt.replica.objectMap.MayExist(pair.number)
+		if hidden {
+			pair.Replica = replica.Object{}
+		}
+		if pair.Source.Exists != pair.Replica.Exists || pair.Source.Version != pair.Replica.Version {
+			changed = append(changed, changedObject{number: pair.number, hidden: hidden})
+		}
+	}
+	return changed, err
+}
