@@ -85,6 +85,9 @@ func bounds() map[string]int {
 		"Exceptions": fsm.MaxRecoveryExceptions, "Exempt": 4096, "RecordRunningServers.Servers": fsm.MaxRunningBatch,
 		"DiskOwner.Problem": 1024, "LocateDisks.Problem": 1024, "RecordDisks.Disks": fsm.MaxInstanceDisks,
 		"RecordUnselected.Instances": fsm.MaxUnselectedOfHost, "DiskSelection.Projects": 1000, "DiskSelection.Property": 511,
+		"NewPoint.Volumes": fsm.MaxPointDisks, "SetRollback.Volumes": fsm.MaxPointDisks, "RequestRollback.Volumes": fsm.MaxPointDisks,
+		"ReportRollback.Volumes": fsm.MaxPointDisks, "ReportRollback.Problem": 1024, "PointReport.Problem": 1024, "NoPoints": 1024,
+		"ReportPoints.Reports": 1000, "Rollbacks": 1000,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,
 	}
 }

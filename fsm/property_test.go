@@ -344,6 +344,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 	blocked := settled(t) // a history seldom transfers a volume just before a forced failover
 	blocked.seen = moved.seen
 	blocked.blocksVolumes()
+	blocked.keepsPoints()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}
