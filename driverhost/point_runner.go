@@ -51,13 +51,19 @@ func (r *pointRunner) run(ctx context.Context, driver Driver) {
 	if !ok || !driver.Capabilities().Points || len(r.svc.Targets) == 0 {
 		return
 	}
-	for ctx.Err() == nil && r.state.waitUntil(ctx, r.mayWork) {
+	var idleAt uint64 // the log index of a state without work
+	isWorthALook := func(s *fsm.State) bool { return s.Index() != idleAt && r.mayWork(s) }
+	for ctx.Err() == nil && r.state.waitUntil(ctx, isWorthALook) {
 		began := time.Now()
-		if r.hasWork(r.cfg.State.Applied()) {
+		s := r.cfg.State.Applied()
+		hasWork := r.hasWork(s)
+		planning := time.Since(began)
+		if hasWork {
 			r.runWithLock(ctx, keeper)
-			began = time.Now()
+		} else {
+			idleAt = s.Index()
 		}
-		r.rest(ctx, time.Since(began))
+		r.rest(ctx, planning)
 	}
 }
 

@@ -152,6 +152,7 @@ func (s *State) switchRollback(h *PointHistory, f *Failover, moves func(volume s
 	if r.StagedAt == f.Target { //mutant:rollback-at-another-site-counts
 		h = s.finishRollback(h, r.Staged, f.Target)
 	}
+	h.Rollback.Needed = true // the replicas are not from one moment
 	h.Rollback.Staged = nil
 	h.Rollback.StagedAt = ""
 	return h

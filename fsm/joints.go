@@ -5,6 +5,7 @@ import (
 	"io"
 	"reflect"
 	"slices"
+	"time"
 )
 
 // A layer uses only the layers below it, see doc.go. Where it must ask or tell a higher one, it
@@ -238,4 +239,10 @@ func (s *State) admitsLook(host string, epoch uint64) bool {
 func (s *State) preparesFailover(cluster string) bool {
 	r, _ := s.OpenRun(cluster)
 	return r.Kind == RunFailover && r.State == RunRunning && r.Failover == ""
+}
+
+// rpoTarget returns the longest span of writes that a forced failover of a cluster may lose, or zero.
+func (s *State) rpoTarget(cluster string) time.Duration {
+	cl, _ := s.Cluster(cluster)
+	return cl.Promise.MaxLoss
 }

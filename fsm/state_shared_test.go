@@ -71,7 +71,7 @@ func callReader(call reflect.Value, given ...string) {
 			arg.Set(reflect.ValueOf(&fsm.Cluster{Name: dev, ActiveBackendID: "site-b"}))
 		case reflect.TypeFor[*fsm.Volume](), reflect.TypeFor[*fsm.Group](), reflect.TypeFor[*fsm.VolumeType](), reflect.TypeFor[*fsm.VolumeBackup](),
 			reflect.TypeFor[*fsm.AutoPolicy](), reflect.TypeFor[*fsm.AutoTerms](), reflect.TypeFor[*fsm.BackupSchedule](), reflect.TypeFor[*fsm.Run](),
-			reflect.TypeFor[*fsm.Failover]():
+			reflect.TypeFor[*fsm.Failover](), reflect.TypeFor[*fsm.Point](), reflect.TypeFor[*fsm.PointSet](), reflect.TypeFor[*fsm.PointHistory]():
 			arg.Set(reflect.New(in.Elem()))
 		case reflect.TypeFor[fsm.Command]():
 			arg.Set(reflect.ValueOf(fsm.SetFrozen{Cluster: given[0]}))

@@ -96,11 +96,11 @@ func (s *State) PointInterval(cluster string) time.Duration {
 	if interval := s.ClusterPoints(cluster).Policy.Interval; interval != 0 {
 		return interval
 	}
-	cl, _ := s.Cluster(cluster)
-	if cl.Promise.MaxLoss == 0 {
+	target := s.rpoTarget(cluster)
+	if target == 0 {
 		return DefaultPointInterval
 	}
-	return min(max(cl.Promise.MaxLoss/2, MinPointInterval), maxPointInterval)
+	return min(max(target/2, MinPointInterval), maxPointInterval)
 }
 
 // TakesPoints reports whether the members of a cluster can take recovery points.

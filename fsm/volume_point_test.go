@@ -195,12 +195,6 @@ func TestG27_AFailoverUndoesOnlyTheWritesOfTheInstance(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*log){
 		"a detach": func(l *log) { l.do(detach("db", "log"), attachTo("db", "log")) },
-		"a revert": func(l *log) {
-			l.snapshot("s", "log")
-			l.do(detach("db", "log"))
-			l.takesPoint("alone", "default", "site-b")
-			l.done(fsm.RevertVolume{ID: "log", SnapshotID: "s"}, attachTo("db", "log"))
-		},
 		"a switchover and a failback": func(l *log) {
 			for i, target := range []string{"site-b", "default"} {
 				id := fmt.Sprint("f", i)
@@ -224,6 +218,18 @@ func TestG27_AFailoverUndoesOnlyTheWritesOfTheInstance(t *testing.T) {
 	l := withPoint(t)
 	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "migrated", VolumeID: "log", Instance: "db"}}, detach("db", "log"))
 	equal(t, "after a live migration", l.coverOfDB(fsm.RecoveryMoment{}), "p1[data log]")
+}
+
+func TestG27_AFailoverUndoesNoRevertInAGroup(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(takesPoints(n1))
+	l.replicationGroup("db", "data", "log")
+	l.snapshot("s", "log")
+	l.takesPoint("p1", "default", "site-b")
+	equal(t, "before the revert", l.coverOfDB(fsm.RecoveryMoment{}), "p1[data log]")
+	l.done(fsm.RevertVolume{ID: "log", SnapshotID: "s"})
+	equal(t, "after it", l.coverOfDB(fsm.RecoveryMoment{}), "no_point")
 }
 
 func TestG27_APointNeverCrossesATransfer(t *testing.T) {
@@ -281,7 +287,7 @@ func TestG27_AFailedRollbackEndsOnlyIfItHasChangedNothing(t *testing.T) {
 	l.index++
 	l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now}, fsm.Directory{})
 	equal(t, "open after a recovery", l.s.PointHistory(dev, "db").Rollback.IsOpen(), false)
-	equal(t, "blocks after a recovery", l.blocksOfDB(), "in-use, error rollback")
+	equal(t, "blocks after a recovery", l.blocksOfDB(), "error rollback, in-use")
 }
 
 func TestG27_TheRollbackOfAFailoverCountsWithItsSwitch(t *testing.T) {
