@@ -102,7 +102,7 @@ func (c RequestFailover) admit(s *State, cl *Cluster) error {
 	if err := s.refuseAhead(cl.Name); err != nil { //mutant:ahead-fails-over
 		return err
 	}
-	return cmp.Or(c.checkCompletes(s, cl), c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s), c.checkMoment())
+	return cmp.Or(c.checkCompletes(s, cl), c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s), c.checkMoment(), c.checkStranded(s, cl))
 }
 
 // newRecord returns the failover in its first phase, without storing it.

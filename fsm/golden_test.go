@@ -89,6 +89,7 @@ func (l *log) everything(format uint8) {
 	if format > 6 {
 		l.blocksVolumes()
 		l.keepsPoints()
+		l.replicatesDefault()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

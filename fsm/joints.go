@@ -46,6 +46,9 @@ func (s *State) firstRegistration(c RegisterService, m Meta) {
 	}
 }
 
+// firstTarget says that a deployment has got its first replication target.
+func (s *State) firstTarget(m Meta) { s.protectByDefault(m) }
+
 // MeansToStop reports whether the request's run would stop an instance, provided that Nova knows it.
 func (c RequestFailover) MeansToStop(instance string) bool {
 	return c.Run != nil && c.Run.Servers && !slices.Contains(c.Run.Leave, instance)

@@ -490,6 +490,12 @@ const (
 	ReplicaDiffers    Reason = "replica_differs"
 	SnapshotChanged   Reason = "snapshot_changed"
 
+	// Protection by default.
+	DefaultTypeWithoutTarget Reason = "default_type_without_target"
+	DefaultTypeCopyExists    Reason = "default_type_copy_exists"
+	ScheduleCopyExists       Reason = "schedule_copy_exists"
+	FailbackStrands          Reason = "failback_strands"
+
 	// Blocked volumes.
 	VolumeBlocked        Reason = "volume_blocked"
 	VolumeNotBlocked     Reason = "volume_not_blocked"

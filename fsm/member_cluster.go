@@ -127,6 +127,15 @@ func (s *State) hasTargets(cluster string) bool {
 	return false
 }
 
+func (s *State) hasAnyTarget() bool {
+	for svc := range values(s.services) {
+		if len(svc.Targets) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // BackendIDs returns the names of all sites of a cluster: the primary, and then its targets.
 func (s *State) BackendIDs(cluster string) []string {
 	return append([]string{DefaultBackendID}, s.Targets(cluster)...)

@@ -151,7 +151,11 @@ func (c RegisterService) apply(s *State, m Meta) error {
 	}
 	svc.Node = intern(c.Node)
 	svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets))) //mutant:registration-rewrites-the-cluster
+	isFirstTarget := len(svc.Targets) > 0 && !s.hasAnyTarget()
 	s.putService(svc, m)
+	if isFirstTarget {
+		s.firstTarget(m)
+	}
 	return nil
 }
 

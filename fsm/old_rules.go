@@ -80,6 +80,8 @@ const (
 	asksAboutWriters  rule = 7 // see failover_writers.go; before, only [State.Screen] asks for consent
 	namesUnverified   rule = 7 // see [UnverifiedChanges]
 	keepsConnections  rule = 7 // an attachment stays current when its volume gains or loses its replica
+	protectsByDefault rule = 7 // see volume_type_replicated.go, failover_stranded.go and volume_superseded.go
+	schedulesAll      rule = 7 // a backup schedule without a selection takes every volume
 )
 
 // has reports whether a rule applies.

@@ -345,6 +345,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 	blocked.seen = moved.seen
 	blocked.blocksVolumes()
 	blocked.keepsPoints()
+	blocked.replicatesDefault()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}

@@ -228,6 +228,8 @@ var commands = [...]declaration{
 	205: bounded(aUser[DiscardKeptWrites]).since(7),
 	206: bounded(theExecutor[BeginRollbacks]).since(7),
 	207: bounded(theExecutor[StageRollbacks]).since(7),
+	208: bounded(aUser[SetDeploymentDefault]).since(7),
+	209: grows(aUser[ReplicateDefaultType]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -140,6 +140,7 @@ func endRestore(e *ending) {
 		e.v.Metadata = setPairs(e.v.Metadata, []KeyValue{{Key: SourceBackupKey, Value: b.ID}})
 	}
 	e.restores.Set(e.v.ID, &VolumeRestore{VolumeID: e.v.ID, BackupID: e.op.Job.BackupID, At: e.m.At, Epoch: e.report.Epoch})
+	e.supersedeOriginal(e.v, e.op.Job.BackupID, e.m)
 	if e.op.Job.BackupID == e.v.CatalogBackupID() {
 		e.inheritBackups(e.v)
 	}

@@ -12,7 +12,7 @@ import (
 type BackupSchedule struct {
 	Name string `cbor:"1,keyasint"`
 
-	// A volume must match each of these that is set. At least one is.
+	// A volume must match each of these that is set. If none is, every volume matches.
 	VolumeID  string `cbor:"2,keyasint,omitempty"`
 	ProjectID string `cbor:"3,keyasint,omitempty"`
 	TypeID    string `cbor:"4,keyasint,omitempty"`
@@ -210,7 +210,7 @@ func (sc *BackupSchedule) checkRanges() error {
 }
 
 func (sc *BackupSchedule) checkSelection(s *State) error {
-	if cmp.Or(sc.VolumeID, sc.ProjectID, sc.TypeID) == "" {
+	if cmp.Or(sc.VolumeID, sc.ProjectID, sc.TypeID) == "" && !s.has(schedulesAll) {
 		return refuseField(ErrInvalid, ScheduleSelectsNothing, "name", sc.Name)
 	}
 	if _, exists := s.usersVolume(sc.VolumeID); sc.VolumeID != "" && !exists {

@@ -216,7 +216,7 @@ func TestAnInvalidScheduleIsRefused(t *testing.T) {
 	t.Parallel()
 	l := backedUp(t)
 	for field, spoil := range map[string]func(*fsm.BackupSchedule){
-		"name":       func(s *fsm.BackupSchedule) { s.TypeID = "" },
+		"name":       func(s *fsm.BackupSchedule) { s.Name = "" },
 		"every":      func(s *fsm.BackupSchedule) { s.Every = 0 },
 		"at":         func(s *fsm.BackupSchedule) { s.Offset = -1 },
 		"keep":       func(s *fsm.BackupSchedule) { s.Keep = 0 },

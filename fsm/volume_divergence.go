@@ -36,15 +36,16 @@ type DivergenceCauses uint16
 
 // The causes. Values are stored: append only.
 const (
-	CauseTransfer  DivergenceCauses = 1 << iota // another project has accepted the volume
-	CauseOffer                                  // a transfer waits to be accepted
-	CauseDamage                                 // a drill or the verification has found the replica faulty
-	CauseRestore                                // a backup has overwritten the volume
-	CauseReimage                                // an image has
-	CauseRevert                                 // a snapshot or a recovery point has
-	CauseNewKey                                 // one of these three has also replaced the encryption key
-	CauseFirstCopy                              // the storage may promote a part of the volume's first data
-	CauseRollback                               // the volume has yet to return to a recovery point
+	CauseTransfer   DivergenceCauses = 1 << iota // another project has accepted the volume
+	CauseOffer                                   // a transfer waits to be accepted
+	CauseDamage                                  // a drill or the verification has found the replica faulty
+	CauseRestore                                 // a backup has overwritten the volume
+	CauseReimage                                 // an image has
+	CauseRevert                                  // a snapshot or a recovery point has
+	CauseNewKey                                  // one of these three has also replaced the encryption key
+	CauseFirstCopy                               // the storage may promote a part of the volume's first data
+	CauseRollback                                // the volume has yet to return to a recovery point
+	CauseSuperseded                              // a rescue has replaced the volume while it was out of reach
 )
 
 // Has reports whether the set has one of some causes.
@@ -53,7 +54,7 @@ func (c DivergenceCauses) Has(some DivergenceCauses) bool { return c&some != 0 }
 // Names returns the names that the API has for the causes.
 func (c DivergenceCauses) Names() []string {
 	var names []string
-	for bit, name := range [...]string{"transfer", "offer", "damage", "restore", "reimage", "revert", "new_key", "first_copy", "rollback"} {
+	for bit, name := range [...]string{"transfer", "offer", "damage", "restore", "reimage", "revert", "new_key", "first_copy", "rollback", "superseded"} {
 		if c.Has(1 << bit) {
 			names = append(names, name)
 		}

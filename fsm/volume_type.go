@@ -23,7 +23,15 @@ type VolumeType struct {
 }
 
 // Replicated reports whether volumes of the type are replicated.
-func (t *VolumeType) Replicated() bool { return t.is("replication_enabled") }
+func (t *VolumeType) Replicated() bool { return t.is(specReplicated) }
+
+// ForbidsReplication reports whether the type has the extra spec for replication with another value than true.
+func (t *VolumeType) ForbidsReplication() bool {
+	_, hasSpec := findPair(t.ExtraSpecs, specReplicated)
+	return hasSpec && !t.Replicated()
+}
+
+const specReplicated = "replication_enabled"
 
 // Multiattach reports whether several servers can use a volume of the type at a time.
 func (t *VolumeType) Multiattach() bool { return t.is("multiattach") }
@@ -263,7 +271,7 @@ func (s *State) typeWithID(id string) (VolumeType, error) {
 	return t, nil
 }
 
-// The default type is that of every volume that was created without one. It exists unless an
+// The built-in type is the default, unless the deployment or the project has another. It exists unless an
 // administrator creates a type with its name.
 const (
 	DefaultTypeName = "__DEFAULT__"

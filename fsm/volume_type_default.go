@@ -34,12 +34,31 @@ func (s *State) ProjectDefault(project string) (ProjectDefault, bool) {
 func (s *State) DefaultTypeOf(project string) string {
 	d, ok := s.defaults.Get(project)
 	if !ok {
-		d, ok = s.defaults.Get(DefaultQuota) // only an import sets it
+		d, ok = s.defaults.Get(DefaultQuota)
 	}
 	if ok && d.TypeID != DefaultTypeID { // a stored type can take that one's place
 		return d.TypeID
 	}
 	return DefaultTypeName
+}
+
+// DeploymentDefault returns the default type of the projects that have none of their own.
+func (s *State) DeploymentDefault() VolumeType {
+	t, _ := s.TypeNamed(s.DefaultTypeOf(DefaultQuota))
+	return t
+}
+
+// SetDeploymentDefault sets the default type of the projects that have none of their own.
+type SetDeploymentDefault struct {
+	TypeID string `cbor:"1,keyasint"`
+}
+
+func (c SetDeploymentDefault) apply(s *State, _ Meta) error {
+	if _, err := s.typeWithID(c.TypeID); err != nil {
+		return err
+	}
+	s.defaults.Set(DefaultQuota, &ProjectDefault{ProjectID: DefaultQuota, TypeID: c.TypeID})
+	return nil
 }
 
 // SetDefaultType sets the default type of a project. Without a type, it removes the setting.
@@ -63,8 +82,11 @@ func (c SetDefaultType) apply(s *State, _ Meta) error {
 	return nil
 }
 
-// refuseDefault returns an error if a type is the default of a project.
+// refuseDefault returns an error if a type is the default of a project, or of the deployment.
 func (s *State) refuseDefault(typeID string) error {
+	if d, _ := s.ProjectDefault(DefaultQuota); d.TypeID == typeID && s.has(protectsByDefault) {
+		return refuseField(ErrConflict, VolumeTypeIsDefault, "volume_type_id", typeID)
+	}
 	for d := range s.ProjectDefaults() {
 		if d.TypeID == typeID {
 			return refuseField(ErrConflict, VolumeTypeIsDefault, "volume_type_id", typeID)

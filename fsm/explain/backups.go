@@ -33,7 +33,7 @@ func backups(b preflight.Backups) Words {
 	}
 	if len(b.Rescued) > 0 {
 		parts = append(parts, fmt.Sprintf(
-			"%s would stay (%s), while an original may return with outdated data: first give each a replicated type",
+			"%s would stay (%s): first give each a replicated type",
 			Count(len(b.Rescued), "rescued volume"), strings.Join(b.Rescued[:min(len(b.Rescued), maxFallbacks)], ", ")))
 	}
 	if b.Doubted > 0 {

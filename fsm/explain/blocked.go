@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,6 +22,15 @@ func BlockCauses(names []string) string {
 		"first_copy": "may have only a part of its first copy",
 		"rollback":   "has yet to return to a recovery point",
 	}
+	const superseded = "a rescue has replaced it, and the rescued volume may have newer data"
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "superseded" })
+	if len(others) == 0 && len(names) > 0 {
+		return superseded
+	}
+	if len(others) < len(names) {
+		return superseded + ", and " + BlockCauses(others)
+	}
+
 	var parts []string
 	for _, name := range names {
 		if text, known := texts[name]; known {

@@ -391,6 +391,14 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
 	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
 	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
+	fsm.DefaultTypeWithoutTarget: "no backend of the default type {value} has a replication target: " +
+		"add a target, or choose another type with: lockstep volume type default TYPE",
+	fsm.DefaultTypeCopyExists: "the volume type {value} exists already; to make it the default, type: lockstep volume type default {value}",
+	fsm.ScheduleCopyExists: "the replicated type needs a backup schedule {value}, and that name is in use: " +
+		"create a type and its schedule yourself, and type: lockstep volume type default TYPE",
+	fsm.FailbackStrands: "volume {value} exists only at {1}, so a failback would leave it behind: " +
+		"delete it, or retype it to a type that replicates or opts out of protection; " +
+		"to list all such volumes, type: lockstep protection {2} --cause unreplicated",
 	fsm.VolumeBlocked: "volume {value} is blocked since a failover to {1}, because {2 causes}; " +
 		"an operator can type: lockstep volume accept {value}",
 	fsm.VolumeNotBlocked: "volume {value} is not blocked; to see its status, type: lockstep volume show {value}",

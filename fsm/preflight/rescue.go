@@ -175,7 +175,7 @@ func (r backupFinder) sourceOf(restore fsm.VolumeRestore) []fsm.VolumeBackup {
 }
 
 func (r backupFinder) fallback(v *fsm.Volume, scope RescueScope) (_ Fallback, needed bool) {
-	if v.Role != "" {
+	if v.Role != "" || (scope == RescueStranded && r.state.WasSuperseded(v)) {
 		return Fallback{}, false
 	}
 	if site, lost := r.state.LostAt(v.ID); lost || (scope == RescueAll && !v.Uncreated) {

@@ -1843,6 +1843,18 @@
   new: 'if c.Attached || c.Run == nil {'
   tests: [./fsm SwitchoverWithAttachedClientsNeedsConsent]
 
+- name: failback-strands-a-volume
+  guarantee: G17
+  rule: a planned failback leaves no volume behind that exists only at the active site
+  new: 'if !v.unmade() && t.OptsOut() {'
+  tests: [./fsm FailbackStrandsNoVolume]
+
+- name: superseded-original-returns
+  guarantee: G26
+  rule: a volume that a rescue has replaced returns blocked
+  new: 'd.Causes &^= CauseSuperseded'
+  tests: [./fsm SupersededOriginalReturnsBlocked]
+
 - name: left-server-counts-as-stopped
   guarantee: G17
   rule: an instance that a run leaves behind may still write

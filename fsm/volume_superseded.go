@@ -1,0 +1,32 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Once a rescue has replaced a volume that stayed behind, the owner works with the new volume. The original
+// returns with its site, and lacks all those writes. So it returns blocked (G26).
+
+const backupSourcePrefix = "backup/"
+
+// BackupSource returns the [Volume].RescuedFrom of a volume that is restored from a backup in place of another.
+func BackupSource(backup, original string) string {
+	return fmt.Sprintf("%s%.100s/%.100s", backupSourcePrefix, backup, original)
+}
+
+// supersedeOriginal follows the restore of a backup into a volume. If that completes a rescue of a volume which
+// is out of reach, it blocks that volume at its site.
+func (s *State) supersedeOriginal(rescued *Volume, backup string, m Meta) {
+	original, isRescue := strings.CutPrefix(rescued.RescuedFrom, BackupSource(backup, ""))
+	site, isLost := s.LostAt(original)
+	if !isRescue || !isLost || !s.has(protectsByDefault) {
+		return
+	}
+	d, _ := s.Divergence(original, site)
+	d.VolumeID = original
+	d.Site = site
+	d.Index = m.Index
+	d.Causes |= CauseSuperseded //mutant:superseded-original-returns
+	s.putDivergence(&d)
+}
