@@ -10,7 +10,7 @@ import (
 type BlockedVolume struct {
 	ID     string   `json:"id"`
 	Name   string   `json:"name,omitempty"`
-	Causes []string `json:"causes"` // transfer, offer, damage, restore, reimage, revert, new_key or first_copy
+	Causes []string `json:"causes"` // transfer, offer, damage, restore, reimage, revert, new_key, first_copy or superseded
 }
 
 // BlockedVolumes are those of a cluster, or of a failover.

@@ -49,6 +49,9 @@ type Status struct {
 
 	UnavailableStores []string `json:"unavailable_stores,omitempty"` // backup stores that some member cannot use
 
+	// UnreplicatedDefaultType names the default volume type, if that should be replicated and is not.
+	UnreplicatedDefaultType string `json:"unreplicated_default_type,omitempty"`
+
 	Retention RetentionStatus `json:"retention,omitzero"`
 
 	Guards GuardCounts `json:"guards,omitzero"`

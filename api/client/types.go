@@ -43,3 +43,30 @@ func (c *Client) CreateVolumeType(ctx context.Context, r VolumeTypeRequest) (Vol
 func (c *Client) VolumeTypes(ctx context.Context) iter.Seq2[VolumeType, error] {
 	return cinderList(ctx, c, "/v3/types", "volume_types", "volume_type_links", func(r VolumeType) string { return r.ID })
 }
+
+// DefaultType is the type of the volumes that are created without one, in projects without a default of their own.
+type DefaultType struct {
+	ID         string `json:"id"`
+	Name       string `json:"name"`
+	Replicated bool   `json:"replicated"`
+}
+
+// DefaultTypeRequest chooses the [DefaultType]. Set exactly one field.
+type DefaultTypeRequest struct {
+	VolumeType string `json:"volume_type,omitempty"` // an ID or a name
+	Replicated bool   `json:"replicated,omitempty"`  // take a replicated copy of the present default type
+}
+
+const defaultTypePath = "/v1/default-type"
+
+// DefaultType returns the deployment's default volume type.
+func (c *Client) DefaultType(ctx context.Context) (DefaultType, error) {
+	var t DefaultType
+	err := c.do(ctx, request{method: http.MethodGet, path: defaultTypePath}, &t)
+	return t, err
+}
+
+// SetDefaultType changes the deployment's default volume type. Existing volumes keep their type.
+func (c *Client) SetDefaultType(ctx context.Context, r DefaultTypeRequest) error {
+	return c.do(ctx, request{method: http.MethodPut, path: defaultTypePath, body: r}, nil)
+}

@@ -8,7 +8,7 @@ paths:
   /v1/backup-schedules/{name}:
     put:
       summary: Create or replace a backup schedule
-      description: A volume must match each of `volume_id`, `project_id` and `volume_type` that is set. A lower `keep` or a shorter `every` deletes backups, and waits for the retention lock. Without `expire_orphaned`, a schedule keeps that setting, and a new one has it unless backups with its name exist.
+      description: A volume must match each of `volume_id`, `project_id` and `volume_type` that is set. Without any, the schedule takes every volume. A lower `keep` or a shorter `every` deletes backups, and waits for the retention lock. Without `expire_orphaned`, a schedule keeps that setting, and a new one has it unless backups with its name exist.
       body: backup_schedule
       answers: {204: }
     delete:

@@ -271,6 +271,7 @@ components:
         requests_expire_in?: {is: duration, description: "How long a failover or run may still begin after its caller has given up. Absent before log format 4."}
         auto?: {is: [auto_policy], description: The policies for automatic failovers without their checks.}
         unavailable_stores?: [text]
+        unreplicated_default_type?: {is: text, description: "The default volume type, if it neither replicates nor opts out although a cluster has a replication target."}
         retention?: {record: {delayed_changes: number, size_in_full_pools: {is: number, description: GiB of retained volumes in pools that are nearly full.}}}
         guards?: {record: {enforcing: {type: integer}, fenced: {type: integer}, faulty: {type: integer}}}
         stalled_jobs?: {is: number, description: Jobs that wait for a store or a service.}

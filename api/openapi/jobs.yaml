@@ -63,7 +63,7 @@ components:
       record:
         id: text
         name?: text
-        causes: [{type: string, enum: [transfer, offer, damage, restore, reimage, revert, new_key, first_copy]}]
+        causes: [{type: string, enum: [transfer, offer, damage, restore, reimage, revert, new_key, first_copy, superseded]}]
         cluster: text
         site: text
         project_id: {is: text, description: Its present owner.}

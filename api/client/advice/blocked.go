@@ -3,6 +3,7 @@ package advice
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -59,6 +60,9 @@ func Acceptance(b client.VolumeBlock) []string {
 	} else {
 		lines = append(lines, fmt.Sprintf("This takes it and its snapshots from project %s, and returns them to project %s as they are.",
 			b.ProjectID, b.Recipient))
+	}
+	if slices.Contains(b.Causes, "superseded") {
+		return append(lines, "The rescued volume stays. Neither volume gets what was written to the other.")
 	}
 	intact := "The former primary may have"
 	if b.IntactAt != "" {

@@ -85,6 +85,7 @@ func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
 	needs = append(needs, rankUpkeep.each(BackupStores(q.status.UnavailableStores)...)...)
 	needs = append(needs, rankUpkeep.each(Retention(q.status.Retention)...)...)
+	needs = append(needs, rankUpkeep.each(DefaultType(q.status.UnreplicatedDefaultType)...)...)
 	needs = append(needs, guardNeeds(q.status.Guards)...)
 	needs = append(needs, autoNeeds(q.status.Auto)...)
 	for _, cl := range clusters {

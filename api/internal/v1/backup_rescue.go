@@ -211,6 +211,9 @@ func (r *backupRescue) commit(id string) error {
 	sourceOfBackup(f.Volume.ID, f.Backup.ID).recordIn(r.x.State, &v)
 	v.ID = id
 	v.Cluster = r.destination()
+	if r.Type == "" {
+		replicateRescued(r.x.State, &v)
+	}
 	v.Size = max(v.Size, f.Backup.Size)
 	v.Metadata = []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
 	v.KeyID = f.Backup.KeyID // an operator could not copy it
@@ -251,7 +254,7 @@ func typeToRestore(state *fsm.State, v *fsm.Volume, b *fsm.VolumeBackup) string 
 // may serve several volumes.
 func sourceOfBackup(volume, backup string) rescueSource {
 	return rescueSource{
-		id:          fmt.Sprintf("backup/%.100s/%.100s", backup, volume),
+		id:          fsm.BackupSource(backup, volume),
 		description: "from a backup, in place of " + volume,
 	}
 }
@@ -281,7 +284,7 @@ func countRescuable(state *fsm.State, cl *fsm.Cluster) (count int) {
 		v, _ := state.Volume(left.ID)
 		backups := state.BackupsProtecting(&v)
 		backups = slices.DeleteFunc(backups, func(b fsm.VolumeBackup) bool { return !state.Restorable(&b) })
-		if len(backups) == 0 {
+		if len(backups) == 0 || state.WasSuperseded(&v) {
 			continue
 		}
 		if rescues == nil {

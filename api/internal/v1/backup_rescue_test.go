@@ -96,6 +96,25 @@ func TestARescueIntoAnotherClusterIsForTheOwner(t *testing.T) {
 	}
 }
 
+func TestARescuedVolumeIsReplicatedUnlessTheRequestNamesAType(t *testing.T) {
+	t.Parallel()
+	for volumeType, want := range map[string]bool{"": true, fsm.DefaultTypeName: false} {
+		n := nodeWithBackups(t, "third")
+		able, _ := n.Known().Abilities(apitest.ClusterAA)
+		able.Ancestry = true
+		n.Report(t, apitest.ClusterAA, able)
+		c := apitest.NewClient(t, apitest.NewServer(t, n))
+		request := obj{"volume_id": ledger, "scope": "all"}
+		if volumeType != "" {
+			request["volume_type"] = volumeType
+		}
+		id := c.Do(http.MethodPost, fallbacksPath, request).At(t, "volume_id")
+		if v, _ := n.Known().Volume(fmt.Sprint(id)); v.ID == "" || v.Replicated != want {
+			t.Errorf("type %q: got %+v", volumeType, v)
+		}
+	}
+}
+
 func TestAFaultyBackupIsShownEverywhere(t *testing.T) {
 	t.Parallel()
 	n := nodeWithBackups(t, "third")

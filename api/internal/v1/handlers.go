@@ -195,6 +195,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: "/v1/backup-schedules", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listBackupSchedules)},
 		{Method: put, Path: "/v1/backup-schedules/:name", Access: web.Needs("lockstep:backups:schedule"), Done: gone, Handle: h.setBackupSchedule},
 		{Method: del, Path: "/v1/backup-schedules/:name", Access: web.Needs("lockstep:backups:schedule"), Done: gone, Handle: deleteBackupSchedule},
+		{Method: get, Path: "/v1/default-type", Access: web.Needs("lockstep:clusters:get"), Handle: shown(showDefaultType)},
+		{Method: put, Path: "/v1/default-type", Access: web.Needs("volume_extension:type_update"), Done: gone, Handle: h.setDefaultType},
 		{Method: get, Path: "/v1/volumes/:id/block", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(showBlock)},
 		{Method: post, Path: "/v1/volumes/:id/accept", Access: web.Needs("lockstep:volumes:accept"), Done: gone, Handle: h.acceptVolume},
 		{Method: put, Path: "/v1/volumes/:id/key", Access: web.Needs("lockstep:volumes:set_key"), Done: gone, Handle: h.setVolumeKey},

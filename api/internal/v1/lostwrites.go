@@ -182,6 +182,7 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 	v.ProjectID = project
 	v.Size = lost.Size
 	v.Name = cmp.Or(asked.Name, v.Name)
+	replicateRescued(x.State, &v)
 	sourceOfCopy(x, lost).recordIn(x.State, &v)
 	return v, nil
 }

@@ -42,6 +42,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if stores := cover.UnavailableStores(state); len(stores) > 0 {
 		answer["unavailable_stores"] = stores
 	}
+	if name := unreplicatedDefault(state); name != "" {
+		answer["unreplicated_default_type"] = name
+	}
 	if retention := retentionStatus(state); retention != (client.RetentionStatus{}) {
 		answer["retention"] = retention
 	}

@@ -60,8 +60,19 @@ func (index rescueIndex) volumesFrom(source rescueSource) []fsm.Volume {
 	return found
 }
 
-// replicatedTypeFor returns the name of a type that keeps a project's rescued data from staying behind in the
-// failback, or "". It prefers the project's default type.
+// replicateRescued requests a replica for the new volume of a rescue, so that it follows the failback. The volume
+// keeps its type, on which its encryption, its limits and its backup schedules depend. Only a driver with the
+// capability Ancestry is known to create such a volume while a site is lost. With any other, the type decides.
+func replicateRescued(state *fsm.State, v *fsm.Volume) {
+	t, _ := state.TypeNamed(v.VolumeType)
+	able, _ := state.Abilities(v.Cluster)
+	if able.Ancestry && len(state.Targets(v.Cluster)) > 0 && !t.ForbidsReplication() {
+		v.Replicated = true
+	}
+}
+
+// replicatedTypeFor returns the name of a replicated type for a project's rescued data that had no type, or "".
+// It prefers the project's default type.
 func replicatedTypeFor(state *fsm.State, cluster, project string) string {
 	if len(state.Targets(cluster)) == 0 {
 		return ""

@@ -84,6 +84,8 @@ func blockedText(causes fsm.DivergenceCauses) string {
 	switch {
 	case causes.Has(fsm.CauseTransfer):
 		return text + " An operator can recover it from the former site, or return it to its former owner if you have not used it."
+	case causes.Has(fsm.CauseSuperseded):
+		return text + " Use the rescued volume. Delete this one, or ask an operator to accept it if you need its last writes."
 	case causes == fsm.CauseOffer:
 		return text + " Delete the transfer, check your data, and offer the volume again."
 	}

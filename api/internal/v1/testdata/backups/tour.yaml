@@ -18,3 +18,5 @@
 - {request: "GET /v1/backup-schedules"}
 - {request: "DELETE /v1/backup-schedules/nightly", then: encrypt}
 - {request: "PUT /v1/volumes/encrypted/key", body: '{"encryption_key_id": "00000000-0000-4000-8000-000000000001"}'}
+- {request: "PUT /v1/default-type", body: '{"replicated": true}'}
+- {request: "GET /v1/default-type"}

@@ -1,0 +1,13 @@
+package advice
+
+// DefaultType returns the step for a default volume type that is not replicated. The name is empty if there is none.
+func DefaultType(unreplicated string) []Step {
+	if unreplicated == "" {
+		return nil
+	}
+	return []Step{{
+		Level:   Warn,
+		Problem: "new volumes are not replicated unless they name a type, because the default type is " + unreplicated,
+		Command: "lockstep volume type default --replicated",
+	}}
+}
