@@ -24,12 +24,12 @@ type VolumeBackups struct {
 const maxStores = 16
 
 // complete fills in the defaults. A relative directory starts at that of the file.
-func (b VolumeBackups) complete(file string) (err error) {
+func (b VolumeBackups) complete(file string, sites []string) (err error) {
 	for i := range b.Stores {
 		s := &b.Stores[i]
 		s.Site = cmp.Or(s.Site, "default")
 		if s.For == nil { // an empty list makes a store take no new backups
-			s.For = []string{s.Site}
+			s.For = sitesToBackUp(s.Site, sites)
 		}
 		if s.Directory, err = beside(file, s.Directory); err != nil {
 			return err
@@ -38,13 +38,30 @@ func (b VolumeBackups) complete(file string) (err error) {
 	return nil
 }
 
+// sitesToBackUp returns the sites whose volumes a store takes by default: all but its own, with which their
+// backups would be lost. The store of a deployment with only one site takes that site's volumes.
+func sitesToBackUp(own string, sites []string) []string {
+	others := slices.DeleteFunc(slices.Clone(sites), func(site string) bool { return site == own })
+	if len(others) == 0 {
+		return []string{own}
+	}
+	return others
+}
+
+// storageSites returns the primary site, and the replication targets of all backends.
+func (c Config) storageSites() []string {
+	sites := []string{fsm.DefaultBackendID}
+	for _, b := range c.Backends {
+		targets, _ := b.ReplicationTargets() // the validation reports the error
+		sites = append(sites, targets...)
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
 // storeWarnings names the sites of stores that no backend has. Such a site may be a third one, or another node's.
 func (c Config) storeWarnings() (warnings []string) {
-	known := []string{"default"}
-	for _, b := range c.Backends {
-		targets, _ := b.ReplicationTargets() // validated
-		known = append(known, targets...)
-	}
+	known := c.storageSites()
 	for i, s := range c.VolumeBackups.Stores {
 		for _, site := range s.For {
 			if len(c.Backends) > 0 && !slices.Contains(known, site) {
@@ -66,7 +83,7 @@ func (c Config) sameSiteWarnings(sites []string) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("backup store %q is at the primary site, so its backups would be lost with their volumes: "+
-		"correct its site, or list a store at another site first, with for: [default]", candidates[0].Name)}
+		"correct its site, or add a store at another site and omit the key for", candidates[0].Name)}
 }
 
 func (v *validation) volumeBackups(b VolumeBackups) {

@@ -8,9 +8,10 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 )
 
-func TestAStoreTakesTheVolumesOfItsOwnSiteByDefault(t *testing.T) {
+func TestAStoreTakesTheVolumesOfOtherSitesByDefault(t *testing.T) {
 	t.Parallel()
-	cfg, err := config.Parse("/etc/n.yaml", []byte(minimal+`volume_backups:
+	cfg, err := config.Parse("/etc/n.yaml", []byte(minimal+`backends: [{name: f, driver: file, options: {sites: {default: /a, site-b: /b}}}]
+volume_backups:
   stores:
     - {name: a, directory: here}
     - {name: b, site: far, swift: {url: "https://swift.example.org/v1/AUTH_{project}"}}
@@ -20,8 +21,8 @@ func TestAStoreTakesTheVolumesOfItsOwnSiteByDefault(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, want := range []string{
-		"default [default] /etc/here cinder.backup.drivers.posix.PosixBackupDriver",
-		"far [far]  cinder.backup.drivers.swift.SwiftBackupDriver",
+		"default [site-b] /etc/here cinder.backup.drivers.posix.PosixBackupDriver",
+		"far [default site-b]  cinder.backup.drivers.swift.SwiftBackupDriver",
 		"default [] /old cinder.backup.drivers.nfs.NFSBackupDriver",
 	} {
 		s := cfg.VolumeBackups.Stores[i]
@@ -60,7 +61,7 @@ func TestMistakesInStoresAreNamedWithoutSecrets(t *testing.T) {
 func TestAStoreForAnUnknownOrItsOwnSiteIsAWarning(t *testing.T) {
 	t.Parallel()
 	const backends = "backends: [{name: f, driver: file, options: {sites: {default: /a, site-b: /b}}}]\n"
-	for keys, want := range map[string]int{"site: site-b": 0, "site: third, for: [default]": 0, "site: siteb": 1, "for: [default, siteb]": 2, "site: default": 1} {
+	for keys, want := range map[string]int{"site: site-b": 0, "site: third, for: [default]": 0, "site: third": 0, "for: [default, siteb]": 2, "site: default": 1} {
 		cfg, err := config.Parse("/etc/n.yaml", []byte(minimal+backends+"volume_backups: {stores: [{name: a, directory: /d, "+keys+"}]}"))
 		if err != nil || len(cfg.Warnings()) != want {
 			t.Errorf("%s: got %q, %v", keys, cfg.Warnings(), err)

@@ -283,8 +283,8 @@ backends:
 #
 #     - name: vault         # its name in the records of backups
 #       site: default       # backend id of the site where the store stands
-#       # Sites whose volumes it takes; default: its own site.
-#       for: [default]
+#       # Sites whose volumes it takes; default: all but its own, so that backups go to another site.
+#       for: [site-b]
 #       availability_zone: offsite # a backup that names this zone goes to this store; default: none
 #       compression: zlib   # zlib, zstd or none; omit it with ceph
 #       # Keep exactly one of directory, s3, swift and ceph.

@@ -82,7 +82,7 @@ func parseTree(path string, content []byte, root ast.Node) (_ Config, err error)
 			return Config{}, err
 		}
 	}
-	if err := cfg.VolumeBackups.complete(path); err != nil {
+	if err := cfg.VolumeBackups.complete(path, cfg.storageSites()); err != nil {
 		return Config{}, err
 	}
 	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })

@@ -56,6 +56,12 @@ func (d *Deployment) configuration(n Node) []byte {
 	line("api: {listen: %q}", n.api())
 	line("raft: {listen: %q}", n.raft())
 	line("gossip: {listen: %q, key_file: %q, join: [%s]}", n.gossip(), in("gossip.key"), strings.Join(join, ", "))
+	if len(d.Stores) > 0 && !n.Witness {
+		line("volume_backups:\n  stores:")
+		for _, site := range slices.Sorted(maps.Keys(d.Stores)) {
+			line("    - {name: %q, site: %q, directory: %q}", site+storeSuffix, site, d.Stores[site])
+		}
+	}
 	switch {
 	case n.Witness:
 	case d.CephPool != "":

@@ -25,6 +25,9 @@ const (
 	envFile      = "operator.env"
 )
 
+// storeSuffix follows the name of a site in the name of its backup store.
+const storeSuffix = "-backups"
+
 // The names in a node's folder, beside its certificate and keys.
 const (
 	configFile = "lockstep.yaml"
@@ -61,6 +64,10 @@ type Deployment struct {
 	Env       string            `json:"env"`       // file with the operator's variables
 	// Local is set if all nodes have loopback addresses. Each then runs from its folder.
 	Local bool `json:"local"`
+
+	// Stores has the directory of each site's backup store. Only a local deployment with the file driver has
+	// a known place for them.
+	Stores map[string]string `json:"backup_stores,omitempty"`
 
 	dir   string // absolute
 	token string
@@ -159,6 +166,12 @@ func (d *Deployment) placeStorage() error {
 		d.Storage[site] = filepath.Join(root, site)
 		if d.CephPool != "" {
 			d.Storage[site] = filepath.Join(cephDir, site+".conf")
+		}
+	}
+	if d.Local && d.CephPool == "" {
+		d.Stores = map[string]string{}
+		for site, dir := range d.Storage {
+			d.Stores[site] = dir + storeSuffix
 		}
 	}
 	return nil

@@ -103,7 +103,26 @@ func (w *writer) all() error {
 			return err
 		}
 	}
+	if err := w.stores(); err != nil {
+		return err
+	}
 	return secretfile.Create(w.Env, w.environment(), 0o600)
+}
+
+// stores creates the directories of the backup stores, which an agent never does.
+func (w *writer) stores() error {
+	if len(w.Stores) == 0 {
+		return nil
+	}
+	if err := w.mkdir(filepath.Join(w.dir, sitesDir)); err != nil {
+		return err
+	}
+	for _, dir := range w.Stores {
+		if err := w.mkdir(dir); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // node writes the folder of a node: a new key, its certificate, and further files by name.

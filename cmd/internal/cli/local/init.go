@@ -28,7 +28,7 @@ the primary storage is called "default".
 
 The nodes use the Ceph driver with --ceph, and otherwise the file driver. For other storage,
 edit "backends" before the first start. Each node saves scheduled state backups. If all
-addresses are loopback, data and storage stay in DIR, and no node needs root.
+addresses are loopback, data, storage and backup stores stay in DIR, and no node needs root.
 
 Keep DIR: certificate renewals and restores need its keys. With --add, the command adds nodes
 to an existing DIR, and copies the settings and tokens of a similar node.`,
@@ -114,6 +114,9 @@ func printNewDeployment(w *term.Screen, d *setup.Deployment) {
 		w.Printf("The storage is in %s.\n", storage)
 	default:
 		w.Printf("All nodes but witnesses must share these directories, owned by the user lockstep:\n  %s\n", storage)
+	}
+	if len(d.Stores) == 0 {
+		w.Line("To back up volumes, add a store for each site under volume_backups.stores.")
 	}
 	printStart(w, d)
 }
