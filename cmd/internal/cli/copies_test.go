@@ -86,12 +86,11 @@ func TestALastWriteAfterTheFailoverIsExplained(t *testing.T) {
 
 func TestARescueWarnsOfAVolumeThatIsNotReplicated(t *testing.T) {
 	t.Parallel()
-	for status, want := range map[string]int{"enabled": 0, "not-capable": 1, "": 1} {
+	for status, want := range map[string]int{"enabled": 0, "not-capable": 1} {
 		newScreens(t, nil, map[string]any{
 			"GET /v1/clusters/c/sites/default/lost-writes":  client.LostWrites{Copies: []client.LostCopy{{BackendID: "default", Name: "web_disk"}}},
 			"POST /v1/clusters/c/sites/default/lost-writes": jsonObject{"volume_id": "v2"},
 			"/v3/volumes/v2": jsonObject{"volume": client.Volume{ID: "v2", Status: "available", VolumeType: "plain", ReplicationStatus: status}},
-			"/v3/types":      jsonObject{"volume_types": []client.VolumeType{{ID: "t1", Name: "plain"}}},
 		}).expect("lost-writes rescue c web_disk --site default --wait", term.ExitDone, map[string]int{"lockstep volume retype v2 TYPE": want})
 	}
 }

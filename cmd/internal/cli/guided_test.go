@@ -94,7 +94,7 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	if r.URL.Query().Has("dry_run") {
 		stranded := client.Check{Name: "volumes", Result: "warning", Message: "not replicated: db-rescued"}
-		_ = json.NewEncoder(w).Encode(client.Plan{Checks: []client.Check{stranded}})
+		_ = json.NewEncoder(w).Encode(client.Plan{Possible: true, Checks: []client.Check{stranded}})
 		return
 	}
 	if r.Method == http.MethodGet && r.URL.Path == "/v1/failovers" {

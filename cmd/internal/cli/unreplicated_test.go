@@ -23,7 +23,7 @@ func TestAWarningBeforeAVolumeIsLeftBehind(t *testing.T) {
 		targets    []string // of the cluster
 		want       string   // on standard error; empty: nothing
 	}{
-		"and no type replicates":            {"__DEFAULT__", "", []m{ordinary}, []string{"site-b"}, "lockstep volume type create replicated --replicated"},
+		"and no type replicates":            {"__DEFAULT__", "", []m{ordinary}, []string{"site-b"}, "lockstep volume type default --replicated"},
 		"and a type replicates":             {"__DEFAULT__", "node1@files#files", []m{ordinary, replicated}, []string{"site-b"}, "pass --type gold"},
 		"but not for a replicated one":      {"gold", "node1@files#files", []m{ordinary, replicated}, []string{"site-b"}, ""},
 		"but not without another site":      {"__DEFAULT__", "node1@files#files", []m{ordinary}, nil, ""},

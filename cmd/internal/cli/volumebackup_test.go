@@ -29,7 +29,7 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) {
 			t.Errorf("the volume begins with %q, want %q", got, want)
 		}
 	}
-	logs := filepath.Join(n.dir, "site-a/volumes/volume-"+idOf("volume create --size 1 --name logs --wait"))
+	logs := filepath.Join(n.dir, "site-a/volumes/volume-"+idOf("volume create --size 1 --type __DEFAULT__ --name logs --wait"))
 	n.write(logs, 0, "monday")
 	oldest := idOf("volume backup create logs --name monday --wait")
 	n.write(logs, 0, "tuesday")

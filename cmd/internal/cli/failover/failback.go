@@ -36,8 +36,8 @@ wait. --yes accepts every step, except that discarding writes needs --discard-un
 --guided is the default if you type the command at a terminal without a name, --site or --yes.
 
 Otherwise the command only switches the site. Unless forced, it first replicates all data
-back, and is rejected if data would be lost. With --instances, each instance returns to
-its original availability zone.`,
+back, and is rejected if data would be lost or an unreplicated volume would stay behind.
+With --instances, each instance returns to its original availability zone.`,
 		Example: `  lockstep failback prod@files --guided
   lockstep failback --site site-b --guided
   lockstep failback prod@files --instances --wait`,

@@ -145,7 +145,7 @@ func warnOfStrandedVolumes(a *term.App, cmd *cobra.Command, name string, f failo
 	}
 	defer cancel()
 	p, _ := planOf(ctx, c, name, f) // the request reports any error
-	if i := slices.IndexFunc(p.Checks, client.Check.Strands); i >= 0 {
+	if i := slices.IndexFunc(p.Checks, client.Check.Strands); i >= 0 && p.Possible {
 		a.Err.Say("warning: of the volumes, " + p.Checks[i].Message)
 	}
 }

@@ -46,12 +46,12 @@ func scheduleSetCommand(a *term.App) *cobra.Command {
 	var expireOrphaned bool
 	cmd := &cobra.Command{
 		Use: "set NAME", Short: "Create or change a backup schedule", Args: term.Arguments("NAME"),
-		Long: `Back up the volumes that match all of --type, --project and --volume once in each period.
+		Long: `Back up every volume once in each period, or those that match --type, --project and --volume.
 The first backups start at once. When you change a schedule, omitted settings stay as they are.
 
 Retention deletes only the schedule's own backups, and only after newer ones have succeeded.
 A change that shortens the history asks for confirmation.`,
-		Example: "  lockstep volume backup schedule set nightly --type standard --at 02:00 --keep 14",
+		Example: "  lockstep volume backup schedule set nightly --at 02:00 --keep 14",
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var old client.BackupSchedule
@@ -176,6 +176,9 @@ func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string
 	if schedule.Volumes == 0 && settings.ProjectID != "" {
 		a.Err.Line("warning: no volume matches yet; --project takes the id of a project, not its name")
 	}
+	if stores, err := c.BackupStores(ctx); err == nil && len(stores) == 0 {
+		a.Err.Say("warning: no member has a backup store, so the schedule makes no backups yet: set volume_backups.stores on each node")
+	}
 	return a.Show(schedule, func(w *term.Screen) { printSchedules(w, []client.BackupSchedule{schedule}) })
 }
 
@@ -223,5 +226,5 @@ func selectionOf(s client.BackupSchedule) string {
 			parts = append(parts, part[0]+" "+part[1])
 		}
 	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), "all volumes")
 }

@@ -40,6 +40,9 @@ func backupRescueCommand(a *term.App) *cobra.Command {
 may have torn in a restore. Each becomes a new volume of the same project and type, at the
 active site. No volume is overwritten, and repeating the command restores no backup twice.
 
+The new volume is replicated, so that it follows the failback. With --type or a vendor's
+driver, the type decides. The original returns blocked, until you delete or accept it.
+
 The exit code is 4 if a volume has no restorable backup, or if a newer backup was skipped.`,
 		Example: "  lockstep volume backup rescue prod@ceph --dry-run\n  lockstep volume backup rescue prod@ceph --wait\n" +
 			"  lockstep volume backup rescue lost@lvm --all --into prod@ceph --wait",

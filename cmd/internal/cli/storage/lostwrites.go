@@ -150,7 +150,7 @@ func rescueCommand(a *term.App) *cobra.Command {
 		Long: `Copy the former primary's version of a volume into a new volume of the same project and type.
 VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The original volume
 is not modified. The new volume counts toward the project's quota, and may exceed it.
-The copy of an instance's disk or of a deleted volume gets a replicated type, if one fits.`,
+It is replicated, so that it follows the failback. With a vendor's driver, the type decides.`,
 		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -183,7 +183,7 @@ The copy of an instance's disk or of a deleted volume gets a replicated type, if
 			if err != nil {
 				return err
 			}
-			if isUnreplicated(ctx, c, v) {
+			if v.ReplicationStatus == string(fsm.ReplicationNotCapable) {
 				a.Err.Say("warning: " + advice.UnreplicatedRescue(v))
 			}
 			cl, _ := c.Cluster(ctx, args[0]) // only for advice
@@ -200,19 +200,6 @@ The copy of an instance's disk or of a deleted volume gets a replicated type, if
 	flags.StringVar(&r.ProjectID, "project", "", "id of the project that gets it, if the list knows none; for administrators")
 	flags.BoolVar(&wait, "wait", false, "wait until the new volume is available")
 	return a.TakesReason(cmd)
-}
-
-// isUnreplicated judges by the type while a volume is being created, because it has no replication status then.
-func isUnreplicated(ctx context.Context, c *client.Client, v client.Volume) bool {
-	if v.ReplicationStatus != "" {
-		return v.ReplicationStatus == string(fsm.ReplicationNotCapable)
-	}
-	for t, err := range c.VolumeTypes(ctx) {
-		if err == nil && t.Name == v.VolumeType {
-			return t.ExtraSpecs[client.SpecReplicated] != client.SpecYes
-		}
-	}
-	return false
 }
 
 // findLost returns the one copy that a user means.

@@ -72,7 +72,7 @@ func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v clie
 	}
 	a.Err.Say(fmt.Sprintf("warning: the type %s does not replicate its volumes, so this one cannot be used after a failover of %s", v.VolumeType, clusters[i].Name))
 	if len(replicated) == 0 {
-		a.Err.Say("hint: an admin can create a type that does: lockstep volume type create replicated --replicated")
+		a.Err.Say("hint: an admin can have new volumes replicated: lockstep volume type default --replicated")
 		return
 	}
 	a.Err.Say("hint: for a volume that fails over, pass --type " + replicated[0])

@@ -14,13 +14,58 @@ import (
 )
 
 func volumeTypeCommand(a *term.App) *cobra.Command {
-	return term.Parent("type", "List and create volume types",
+	return term.Parent("type", "List and create volume types, and choose the default",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the volume types, newest first", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return typeList(ctx, a, c) }),
 		}),
 		typeCreateCommand(a),
+		typeDefaultCommand(a),
 	)
+}
+
+func typeDefaultCommand(a *term.App) *cobra.Command {
+	var r client.DefaultTypeRequest
+	cmd := &cobra.Command{
+		Use: "default [TYPE]", Short: "Show or choose the default volume type", Args: term.Arguments("[TYPE]"),
+		Long: `Show the type of the volumes that are created without one, or make TYPE that type. Existing
+volumes keep their type, and a project's own default type takes precedence.
+
+With --replicated, a replicated copy of the default type becomes the default. The copy has
+the same extra specs, encryption, QoS, projects, quota limits and backup schedules.`,
+		Example: "  lockstep volume type default --replicated\n  lockstep volume type default gold",
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			if len(args) > 0 {
+				r.VolumeType = args[0]
+			}
+			if r.Replicated && len(args) > 0 {
+				return term.Usage("--replicated copies the present default type: leave out either TYPE or --replicated")
+			}
+			if r.Replicated || len(args) > 0 {
+				if err := c.SetDefaultType(ctx, r); err != nil {
+					return err
+				}
+			}
+			t, err := c.DefaultType(ctx)
+			if err != nil {
+				return err
+			}
+			return a.Show(t, func(w *term.Screen) {
+				printDefaultType(w, t)
+				if r.Replicated {
+					w.Say("Existing volumes keep their type. To list the unreplicated ones, type: lockstep protection")
+				}
+			})
+		}),
+	}
+	cmd.Flags().BoolVar(&r.Replicated, "replicated", false, "make a replicated copy of the default type the default")
+	return a.TakesReason(cmd)
+}
+
+func printDefaultType(w *term.Screen, t client.DefaultType) {
+	table := term.Table{Header: []string{"DEFAULT TYPE", "REPLICATED", "ID"}}
+	table.Add(t.Name, term.YesNo(t.Replicated), t.ID)
+	w.Table(table)
 }
 
 func typeCreateCommand(a *term.App) *cobra.Command {

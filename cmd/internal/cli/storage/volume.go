@@ -47,7 +47,7 @@ func volumeCreateCommand(a *term.App) *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use: "create --size GIB", Short: "Create a volume", Args: term.Arguments(),
-		Example: "  lockstep volume create --size 1 --type replicated --name db --wait",
+		Example: "  lockstep volume create --size 1 --name db --wait",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.Size < 1 {
 				return term.Usage("--size %d: must be at least 1 GiB", r.Size)

@@ -18,8 +18,9 @@ func volumeAcceptCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "accept VOLUME...", Short: "Use a volume that a failover has blocked", Args: cobra.MinimumNArgs(1),
 		Long: `A failover blocks a volume whose replica was found damaged, or may lack a transfer, restore,
-reimage or revert. This shows the cause, and makes the volume usable as it is. A transferred
-volume returns to its former owner, with its snapshots.`,
+reimage or revert. A volume that a rescue has replaced is blocked too. This shows the cause,
+and makes the volume usable as it is. A transferred volume returns to its former owner, with
+its snapshots.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var failures []error
 			for _, name := range args {
