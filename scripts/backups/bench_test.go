@@ -25,7 +25,7 @@ func BenchmarkBesideCinder(b *testing.B) {
 		b.Run(compression, func(b *testing.B) {
 			l := newLab(b, setup{kind: "directory", compression: compression})
 			cinder := l.startCinder("cinder.backup.drivers.posix.PosixBackupDriver")
-			id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
+			id := l.typed(fmt.Sprint("volume create --wait --type __DEFAULT__ --size ", *gib))
 			source, idle := l.address(id), l.peakMiB()
 			l.fill(id)
 			for b.Loop() {
@@ -44,7 +44,7 @@ func BenchmarkBesideCinder(b *testing.B) {
 // sides then build on the same full backup.
 func BenchmarkIncrementBesideCinder(b *testing.B) {
 	l := newLab(b, setup{kind: "directory", driver: "ceph", compression: "zstd"})
-	id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
+	id := l.typed(fmt.Sprint("volume create --wait --type __DEFAULT__ --size ", *gib))
 	l.fill(id)
 	full, service := l.exported(l.typed("volume backup create --wait " + id))
 	var places []int64

@@ -49,7 +49,7 @@ func BenchmarkRefusedRequests(b *testing.B) {
 			proxy := &refusingProxy{}
 			l := newLab(b, setup{kind: kind, starter: starter, proxy: proxy})
 			l.Pace.For = time.Hour // for one whole job
-			id := l.typed(fmt.Sprint("volume create --wait --size ", *gib))
+			id := l.typed(fmt.Sprint("volume create --wait --type __DEFAULT__ --size ", *gib))
 			idle := l.peakMiB()
 			l.fill(id)
 			for b.Loop() {

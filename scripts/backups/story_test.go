@@ -45,7 +45,8 @@ func TestJobsOfOtherDriversOutliveTheirMember(t *testing.T) {
 	for _, driver := range []string{"ceph", "hosted"} {
 		t.Run(driver, func(t *testing.T) {
 			l := newLab(t, setup{kind: "directory", driver: driver, bandwidth: 1})
-			db, copied := l.typed("volume create --size 1 --wait"), l.typed("volume create --size 1 --wait")
+			db := l.typed("volume create --size 1 --type __DEFAULT__ --wait")
+			copied := l.typed("volume create --size 1 --type __DEFAULT__ --wait")
 			l.write(db, 1, 0, 1)
 			l.write(db, 2, 300, 80)
 			l.write(copied, 3, 900, 1)

@@ -68,7 +68,7 @@ func (d *deployment) createAndList(b *testing.B, project string, volumes int) (c
 	}
 	began := time.Now()
 	d.each(b, volumes, 16, func(i int) error {
-		_, err := member.CreateVolume(b.Context(), client.VolumeRequest{Name: fmt.Sprint("v", i), Size: 1})
+		_, err := member.CreateVolume(b.Context(), client.VolumeRequest{Name: fmt.Sprint("v", i), Size: 1, VolumeType: "__DEFAULT__"})
 		return err
 	})
 	d.Await("all volumes are created", func() error {

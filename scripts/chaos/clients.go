@@ -89,7 +89,7 @@ func (u *user) createVolume(ctx context.Context) {
 		u.deleteVolume(ctx)
 		return
 	}
-	r := client.VolumeRequest{Name: u.name("volume"), Size: 1 + u.rnd.Int64N(2)}
+	r := client.VolumeRequest{Name: u.name("volume"), Size: 1 + u.rnd.Int64N(2), VolumeType: scratchType}
 	if u.rnd.IntN(4) > 0 {
 		r.VolumeType = replicatedType
 	}

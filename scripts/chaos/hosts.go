@@ -27,6 +27,7 @@ const (
 	slotBytes      = 512
 	slotStep       = 100 << 20 // distance between slots, so that each has its own blocks
 	replicatedType = "replicated"
+	scratchType    = "scratch" // opts out of protection, so that its volumes prevent no failback
 )
 
 // host uses some volumes like a machine that has them attached. It attaches to the active

@@ -164,6 +164,9 @@ func (w *world) startAll(ctx context.Context) error {
 	if _, err := w.all.SetRetention(ctx, client.Retention{Scope: "none"}); err != nil {
 		return err
 	}
+	if err := w.all.EnsureVolumeType(ctx, scratchType, map[string]string{client.SpecUnprotected: client.SpecYes}); err != nil {
+		return err
+	}
 	return w.all.EnsureVolumeType(ctx, replicatedType, map[string]string{"replication_enabled": "<is> True"})
 }
 

@@ -16,7 +16,7 @@ func createVolumes() []step {
 			shows(row{"name": "db", "size": "1", "status": "creating", "type": "gold"}).saves("db", "id"),
 		// This client reads the volume again before it prints it, so the status may have
 		// changed.
-		cinder("3.26", "create 1 --name web").shows(row{"name": "web", "size": "1", "volume_type": "__DEFAULT__"}).saves("web", "id"),
+		cinder("3.26", "create 1 --name web --volume-type __DEFAULT__").shows(row{"name": "web", "size": "1", "volume_type": "__DEFAULT__"}).saves("web", "id"),
 		gopher("volumes.Create", createVolume("log", "gold")).shows(row{"name": "log", "size": "1", "status": "creating"}).saves("log", "id").more(),
 		cinder("3.26", "create 0 --name none").refused(400, "Invalid input for field/attribute size. Value: 0. 0 is less than the minimum of 1").more(),
 		openstack("3.26", "volume create --size 1 --type nope none").refused(404, "Volume type with name nope could not be found.").more(),
@@ -86,8 +86,8 @@ func deleteTypes() []step {
 
 func nothingIsLeft() []step {
 	return []step{
-		openstack("3.26", "volume type list -f json").count(2),
+		openstack("3.26", "volume type list -f json").count(3),
 		cinder("3.26", "list").count(0).more(),
-		cinder("3.26", "type-list").count(2).has(row{"Name": "__DEFAULT__"}).has(row{"Name": "replicated"}).more(),
+		cinder("3.26", "type-list").count(3).has(row{"Name": "__DEFAULT__"}).has(row{"Name": "default-replicated"}).has(row{"Name": "replicated"}).more(),
 	}
 }

@@ -86,7 +86,13 @@ func (r *replayer) reset(ctx context.Context) error {
 	if err := r.start(ctx); err != nil {
 		return err
 	}
-	// lockstep dev creates a volume type for convenience, and Cinder does not.
+
+	// A new deployment has replicated types, one of them as its default, and Cinder does not.
+	headers := [][2]string{{"X-Auth-Token", adminToken}, {"Content-Type", "application/json"}}
+	chosen, err := r.d.send(ctx, http.MethodPut, "/v1/default-type", headers, new(`{"volume_type": "__DEFAULT__"}`))
+	if err != nil || chosen.Status/100 != 2 {
+		return fmt.Errorf("choose the default type: %d %s: %w", chosen.Status, chosen.Body, err)
+	}
 	var types struct {
 		All []struct {
 			ID, Name string

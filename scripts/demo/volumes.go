@@ -54,7 +54,7 @@ func (d *demo) createVolumes(ctx context.Context) (string, error) {
 
 // createVolume creates a volume and waits until it is available.
 func (d *demo) createVolume(ctx context.Context, name string, replicated bool) (*volume, error) { //nolint:revive // it is a property
-	r := client.VolumeRequest{Name: name, Size: 1}
+	r := client.VolumeRequest{Name: name, Size: 1, VolumeType: "__DEFAULT__"}
 	if replicated {
 		r.VolumeType = "replicated"
 	}

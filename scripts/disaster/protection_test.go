@@ -40,7 +40,7 @@ func TestProtectionForetellsAForcedFailover(t *testing.T) {
 	first, at := d.Nodes[0], d.Nodes[2]
 	d.volume(at, "db")
 	d.causesAre(at, 0, map[string]string{"db": ""})
-	d.Run(at, "volume", "create", "--size", "1", "--name", "scratch", "--wait")
+	d.Run(at, "volume", "create", "--size", "1", "--type", "__DEFAULT__", "--name", "scratch", "--wait")
 	d.causesAre(at, 10, map[string]string{"db": "", "scratch": "unreplicated"})
 	d.refused(at, 10, "1 volume is not protected.", "protection", cluster)
 

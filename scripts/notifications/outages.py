@@ -25,7 +25,7 @@ class Stream:
         try:
             while not self.ending.is_set():
                 with contextlib.suppress(Unanswered):
-                    self.created.append(self.ask("POST", "/v3/volumes", {"volume": {"size": 1}})["volume"]["id"])
+                    self.created.append(self.ask("POST", "/v3/volumes", {"volume": {"size": 1, "volume_type": "__DEFAULT__"}})["volume"]["id"])
                     if len(self.created) % 2 == 0:
                         self.node.await_volume(id := self.created[-2], "available")
                         self.ask("DELETE", f"/v3/volumes/{id}")
