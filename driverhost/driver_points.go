@@ -35,7 +35,7 @@ type PointKeeper interface {
 	// size, and reads zeros in the added part. The change replicates like a write, and all points stay.
 	//
 	// Before the driver changes a volume, it saves the present data as the point req.KeepAs, unless the volume has
-	// that point already. A call that finds no such point, and a server that has the volume open, returns [ErrBusy].
+	// that point already. If a server has any of the volumes open, the call changes nothing, and returns [ErrBusy].
 	// The call reports progress, and may be repeated with any of the volumes.
 	ReturnToPoint(ctx context.Context, req PointRequest) error
 

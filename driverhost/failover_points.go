@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -15,6 +16,10 @@ import (
 // rollbackAttempts is how many attempts of a failover make rollbacks. Later ones leave them until after the
 // switch, so that a rollback which crashes the driver cannot hold the cluster.
 const rollbackAttempts = 4
+
+// rollbackPhase bounds how long the switch of all volumes waits for rollbacks. So does [pointCallTimeout] without
+// any progress.
+const rollbackPhase = 10 * time.Minute
 
 // pointOutcome is what an attempt has done about recovery points, for the failover's record.
 type pointOutcome struct {
@@ -64,12 +69,18 @@ func (p *promoter) returnToPoints(ctx context.Context, driver Driver, a claimedA
 	f := newPointFailover(p, driver, a, result)
 	f.failover, _ = s.Failover(a.task.Failover)
 
+	// The driver's calls end with the phase. The commits do not.
+	phase, endPhase := context.WithTimeout(ctx, rollbackPhase)
+	defer endPhase()
+	calls, endCalls := WithProgressTimeout(phase, pointCallTimeout)
+	defer endCalls()
+
 	sets := s.PointSets(a.task.Cluster)
-	plans := mapConcurrently(sets, func(set fsm.PointSet) setPlan { return f.plan(ctx, s, &set) })
+	plans := mapConcurrently(sets, func(set fsm.PointSet) setPlan { return f.plan(calls, s, &set) })
 	outcome := f.count(s, sets, plans)
 	err := f.begin(ctx, sets, plans)
 	if err == nil {
-		err = f.finish(ctx, &outcome)
+		err = f.finish(ctx, calls, &outcome)
 	}
 	if err != nil {
 		// Drop the error's type: nothing may take it for a guarantee that nothing is promoted.
@@ -120,7 +131,7 @@ func (f *pointFailover) plan(ctx context.Context, s *fsm.State, set *fsm.PointSe
 	plan.volumes = slices.DeleteFunc(slices.Clone(plan.cover.Volumes), func(id string) bool { return !f.arrives(id) })
 	h := s.PointHistory(set.Cluster, set.ID)
 	hasBegun := slices.ContainsFunc(set.Volumes, func(id string) bool { return s.ContinuesRollback(&h, id, target) })
-	lacksWrites := slices.ContainsFunc(set.Volumes, func(id string) bool { return !f.results[id].HasAllWrites })
+	lacksWrites := slices.ContainsFunc(set.Volumes, func(id string) bool { return f.arrives(id) && !f.results[id].HasAllWrites })
 
 	switch {
 	case !slices.ContainsFunc(set.Volumes, f.arrives):
@@ -144,30 +155,33 @@ func (f *pointFailover) plan(ctx context.Context, s *fsm.State, set *fsm.PointSe
 
 // judge looks at the promoted volumes of a set that has a point. If that fails, they count as changed.
 func (f *pointFailover) judge(ctx context.Context, set *fsm.PointSet, plan *setPlan) setVerdict {
-	bounded, cancel := WithProgressTimeout(ctx, pointCallTimeout)
-	defer cancel()
-	defer ReportProgress(ctx)
 	req := f.request(plan.cover.Point.ID, plan.volumes)
-	if len(req.Volumes) == 0 {
+	if len(req.Volumes) == 0 || ctx.Err() != nil {
 		return setReturns
 	}
-	found, err := inspectPoint(bounded, f.driver, req)
+	found, err := inspectPoint(ctx, f.driver, req)
 	if err != nil {
 		return setReturns
 	}
-	if slices.ContainsFunc(found, isMissing) {
-		f.logger.Warn("recovery point is missing at the target", "set", set.ID, "point", req.ID)
-		return setUncovered
-	}
+	ReportProgress(ctx)
 
+	// A disk that Nova has replaced lacks the point.
 	changed := len(plan.volumes) - len(req.Volumes) // the pending ones
-	for _, v := range found {
-		if v.Changed {
+	for i, v := range found {
+		if v.Missing {
+			f.logger.Warn("recovery point is missing at the target", "volume", req.Volumes[i].ID, "point", req.ID)
+			plan.volumes = slices.DeleteFunc(plan.volumes, func(id string) bool { return id == req.Volumes[i].ID })
+		} else if v.Changed {
 			changed++
 		}
 	}
+
 	switch {
+	case len(plan.volumes) == 0:
+		return setUncovered
 	case plan.cover.Earlier:
+	case slices.ContainsFunc(found, isMissing):
+		return setUncovered
 	case changed == 0:
 		return setOneChanged
 	case changed == 1 && plan.cover.Choice == fsm.RecoverConsistent && f.replicatedEvenly(set): //mutant:two-changed-disks-stay-torn
@@ -208,7 +222,7 @@ func (f *pointFailover) count(s *fsm.State, sets []fsm.PointSet, plans []setPlan
 			outcome.Uncovered++
 			isTorn = set.CanTear()
 		case setReturns, setOneChanged:
-			isTorn = plan.cover.Gap != "" && len(plan.volumes) > 0
+			isTorn = len(plan.volumes) > 0 && (set.Split || len(plan.volumes) < len(set.Volumes))
 			if isTorn {
 				outcome.Uncovered++
 			} else if plan.verdict == setOneChanged {
@@ -249,7 +263,7 @@ func (f *pointFailover) begin(ctx context.Context, sets []fsm.PointSet, plans []
 }
 
 // finish makes all rollbacks that the log has for the promoted volumes, stages them, and counts them.
-func (f *pointFailover) finish(ctx context.Context, outcome *pointOutcome) error {
+func (f *pointFailover) finish(ctx, calls context.Context, outcome *pointOutcome) error {
 	task := f.attempt.task
 	s := f.cfg.State.Applied()
 	var due []fsm.SetRollback
@@ -268,7 +282,7 @@ func (f *pointFailover) finish(ctx context.Context, outcome *pointOutcome) error
 		}
 	}
 
-	errs := mapConcurrently(due, func(r fsm.SetRollback) error { return f.returnSet(ctx, r) })
+	errs := mapConcurrently(due, func(r fsm.SetRollback) error { return f.returnSet(calls, s, r) })
 	if err := f.mayCall(ctx, f.attempt); err != nil {
 		return err
 	}
@@ -290,17 +304,22 @@ func (f *pointFailover) finish(ctx context.Context, outcome *pointOutcome) error
 var errRollbackDeferred = errors.New("it is left until after the switch")
 
 // returnSet makes one rollback.
-func (f *pointFailover) returnSet(ctx context.Context, r fsm.SetRollback) error {
+func (f *pointFailover) returnSet(ctx context.Context, s *fsm.State, r fsm.SetRollback) error {
 	if f.driver == nil || f.failover.Attempt-f.failover.Unclaimed-f.failover.Lapsed > rollbackAttempts {
 		return errRollbackDeferred
 	}
 	if err := f.mayCall(ctx, f.attempt); err != nil {
 		return err
 	}
-	bounded, cancel := WithProgressTimeout(ctx, pointCallTimeout)
-	defer cancel()
-	defer ReportProgress(ctx)
 	req := f.request(r.Point, r.Volumes)
 	req.KeepAs = r.KeepAs
-	return f.driver.ReturnToPoint(bounded, req)
+	h := s.PointHistory(f.attempt.task.Cluster, r.Set)
+	if point, _ := h.Point(r.Point); !point.UsableAt(req.Site) {
+		return errPointUnconfirmed
+	}
+	if err := f.driver.ReturnToPoint(ctx, req); err != nil {
+		return err
+	}
+	ReportProgress(ctx)
+	return nil
 }

@@ -10,8 +10,13 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// longestCheckPause bounds the pause between two checks of a point that has not arrived.
-const longestCheckPause = time.Minute
+const (
+	// longestCheckPause bounds the pause between two checks of a point that has not arrived.
+	longestCheckPause = time.Minute
+
+	// A check that takes longer than comparingCall has compared a part of the point, so the next one follows at once.
+	comparingCall = 2 * time.Second
+)
 
 // pointChecker reports when points have become usable at their targets.
 type pointChecker struct {
@@ -104,9 +109,12 @@ func (c *pointChecker) checkAll(ctx context.Context, points []*awaitedPoint) err
 	type outcome struct {
 		PointCheck
 
-		err error
+		err  error
+		took time.Duration
 	}
 	outcomes := mapConcurrently(points, func(p *awaitedPoint) (o outcome) {
+		began := time.Now()
+		defer func() { o.took = time.Since(began) }()
 		o.err = c.call(ctx, c.hasPoint(p.set, p.request.ID), func(ctx context.Context, token Token) (err error) {
 			req := p.request
 			req.Token = token
@@ -120,6 +128,9 @@ func (c *pointChecker) checkAll(ctx context.Context, points []*awaitedPoint) err
 	var failure error
 	for i, o := range outcomes {
 		p := points[i]
+		if o.err == nil && o.took > comparingCall {
+			p.since = time.Now()
+		}
 		p.dueAt = time.Now().Add(min(time.Since(p.since)/4, longestCheckPause))
 		report := fsm.PointReport{Set: p.set, ID: p.request.ID}
 		switch {

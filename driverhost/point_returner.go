@@ -14,6 +14,8 @@ import (
 // rollbackPause is the time between two tries of a rollback.
 const rollbackPause = 10 * time.Second
 
+var errPointUnconfirmed = errors.New("a failover came before this site had all data of the point: choose another point")
+
 // pointReturner makes the open rollbacks at the active site: those that operators have requested, and those that
 // a failover could not finish. Each has a goroutine, because a large volume may take long.
 type pointReturner struct {
@@ -81,7 +83,8 @@ func (r *pointReturner) release(h *fsm.PointHistory, err error) {
 // try returns the volumes of a rollback that are in reach, and reports the result.
 func (r *pointReturner) try(ctx context.Context, set, keepAs string) error {
 	s := r.cfg.State.Applied()
-	rollback := s.PointHistory(r.cluster, set).Rollback
+	h := s.PointHistory(r.cluster, set)
+	rollback := h.Rollback
 	if !rollback.IsOpen() || rollback.KeepAs != keepAs {
 		return nil
 	}
@@ -109,6 +112,9 @@ func (r *pointReturner) try(ctx context.Context, set, keepAs string) error {
 		return now.IsOpen() && now.KeepAs == keepAs && slices.Equal(now.Volumes, rollback.Volumes)
 	}
 	err := r.call(ctx, isOpen, func(ctx context.Context, token Token) (err error) {
+		if point, _ := h.Point(req.ID); len(req.Volumes) > 0 && !point.UsableAt(req.Site) {
+			return errPointUnconfirmed
+		}
 		req.Token = token
 		report.Unchanged, err = returnOrRefuse(ctx, r.driver, req)
 		return err

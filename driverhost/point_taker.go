@@ -13,8 +13,13 @@ import (
 )
 
 const (
-	// pointBurst is for how long unused snapshots of the rate are saved up.
-	pointBurst = 10 * time.Second
+	// pointBurst is for how long unused snapshots of the rate are saved up. A round that has taken longer
+	// gets those of its whole duration, up to longestRound.
+	pointBurst   = 10 * time.Second
+	longestRound = 2 * time.Minute
+
+	// thinEvery is how often all histories are checked for points that have expired. Each report also thins its own.
+	thinEvery = time.Minute
 
 	// leastFreeShare is the share of the storage below which no further point joins a history.
 	leastFreeShare = 0.1
@@ -34,6 +39,9 @@ type pointTaker struct {
 	budget    float64 // snapshots that the rate allows now
 	budgetAt  time.Time
 	setbackOf map[string]pointSetback // by set
+
+	thinnedFor fsm.PointPolicy
+	thinnedAt  time.Time
 }
 
 // pointSetback delays the next point of a set whose last ones have failed.
@@ -89,6 +97,13 @@ func isShortOfSpace(stats *Stats) bool {
 
 // housekeeping returns the reports that drop points without a call of the driver. Sets are those that want points.
 func (t *pointTaker) housekeeping(s *fsm.State, sets []fsm.PointSet) (reports []fsm.PointReport) {
+	policy := s.ClusterPoints(t.cluster).Policy
+	isThinningDue := policy != t.thinnedFor || time.Since(t.thinnedAt) > thinEvery
+	if isThinningDue {
+		t.thinnedFor = policy
+		t.thinnedAt = time.Now()
+	}
+
 	for h := range s.PointHistories(t.cluster) {
 		_, isWanted := slices.BinarySearchFunc(sets, h.Set, func(set fsm.PointSet, id string) int { return cmp.Compare(set.ID, id) })
 		if !isWanted {
@@ -96,11 +111,12 @@ func (t *pointTaker) housekeeping(s *fsm.State, sets []fsm.PointSet) (reports []
 		}
 
 		// No point is being taken now, so nobody knows whether an untaken one is consistent.
-		report := fsm.PointReport{Set: h.Set, Ended: !isWanted && (h.ServesFailovers() || h.Problem != "")}
-		if at := slices.IndexFunc(h.Points, fsm.Point.IsUntaken); at >= 0 {
+		report := fsm.PointReport{Set: h.Set, Ended: !isWanted && !h.Ended}
+		if at := slices.IndexFunc(h.Points, func(p fsm.Point) bool { return s.IsLeftOver(&h, &p) }); at >= 0 {
 			report.ID = h.Points[at].ID
 		}
-		if report.ID != "" || report.Ended || s.HasSurplusPoints(&h) {
+
+		if report.ID != "" || report.Ended || (isThinningDue && s.HasSurplusPoints(&h)) {
 			reports = append(reports, report)
 		}
 	}
@@ -145,7 +161,8 @@ func volumesForPoint(s *fsm.State, set *fsm.PointSet, replicas recoveryPoints) (
 // withinRate returns the first of the due points, as many as the rate allows.
 func (t *pointTaker) withinRate(s *fsm.State, due []duePoint) []duePoint {
 	rate := float64(s.ClusterPoints(t.cluster).Policy.SnapshotRate())
-	t.budget = min(t.budget+rate*time.Since(t.budgetAt).Seconds(), rate*pointBurst.Seconds())
+	elapsed := time.Since(t.budgetAt)
+	t.budget = min(t.budget+rate*elapsed.Seconds(), rate*min(max(elapsed, pointBurst), longestRound).Seconds())
 	t.budgetAt = time.Now()
 	for i, p := range due {
 		if t.budget <= 0 { //mutant:points-ignore-their-rate

@@ -79,15 +79,17 @@ func (s *State) admitsRollback(h *PointHistory, asked SetRollback, f *Failover) 
 	})
 }
 
-// ContinuesRollback reports whether a failover to a site must continue the rollback of a volume. It need not if an earlier
-// failover has begun the rollback at a third site, and never switched.
+// ContinuesRollback reports whether a failover to a site must continue the rollback of a volume. It must not if the
+// rollback never reached that site: an earlier failover has begun it elsewhere and never switched, or the site is a
+// former primary that has kept the volume as it was.
 func (s *State) ContinuesRollback(h *PointHistory, volume, target string) bool {
 	r := h.Rollback
 	if !r.IsOpen() || !slices.Contains(r.Volumes, volume) {
 		return false
 	}
 	v, _ := s.Volume(volume)
-	return r.Site == target || v.Blocked.Has(CauseRollback)
+	block, _ := s.Divergence(volume, v.Site)
+	return r.Site == target || (v.Blocked.Has(CauseRollback) && block.IntactAt != target) //mutant:intact-copy-is-rolled-back
 }
 
 // StageRollbacks records the volumes that the executor has returned.
@@ -139,7 +141,7 @@ func (s *State) switchPoints(f *Failover) {
 		if next.Rollback.IsOpen() {
 			next = s.switchRollback(next, f, moves)
 		}
-		next.Points = slices.DeleteFunc(next.Points, Point.IsUntaken)
+		next.Points = s.withoutUntaken(next)
 		s.putPointHistory(next)
 	}
 }

@@ -508,15 +508,17 @@ const (
 	SnapshotUncompared   Reason = "snapshot_uncompared"
 
 	// Recovery points.
-	CannotTakePoints  Reason = "cannot_take_points"
-	PointNotFound     Reason = "point_not_found"
-	PointNotAtSite    Reason = "point_not_at_site"
-	PointLacksVolume  Reason = "point_lacks_volume"
-	PointNotKept      Reason = "point_not_kept"
-	PointInUse        Reason = "point_in_use"
-	PointNeedsForce   Reason = "point_needs_force"
-	RollbackUnderWay  Reason = "rollback_under_way"
-	TooManyKeptPoints Reason = "too_many_kept_points"
+	CannotTakePoints    Reason = "cannot_take_points"
+	PointNotFound       Reason = "point_not_found"
+	PointNotAtSite      Reason = "point_not_at_site"
+	PointLacksVolume    Reason = "point_lacks_volume"
+	PointNotKept        Reason = "point_not_kept"
+	PointInUse          Reason = "point_in_use"
+	PointNeedsForce     Reason = "point_needs_force"
+	RollbackUnderWay    Reason = "rollback_under_way"
+	TooManyKeptPoints   Reason = "too_many_kept_points"
+	VolumeHasKeptWrites Reason = "volume_has_kept_writes"
+	VolumeHasHeldPoints Reason = "volume_has_held_points"
 
 	// The disks that Nova keeps itself.
 	CannotReplicateDisks Reason = "cannot_replicate_disks"

@@ -50,7 +50,7 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 	if storageKnowsMore && s.has(recordsSites) {
 		s.endResyncs(cl.Name, m)                      //mutant:resync-outlives-an-adoption
 		s.askSurvey(cl, old.ActiveBackendID, m.Index) //mutant:adoption-without-a-survey
-		s.distrustPoints(cl.Name)
+		s.distrustPoints(cl.Name, true)
 	}
 	s.putCluster(cl, m)
 	s.blockMovedVolumes(doubtful, Forced, m) // the failovers that the log lacks may have been forced

@@ -29,7 +29,7 @@ func Recover(from *State, r Recovery, directory Directory) (*State, Recovery) {
 	// The lost part of the log may have changed the storage, so each cluster must look at it.
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
-		s.distrustPoints(cl.Name)
+		s.distrustPoints(cl.Name, r.Backup)
 		if cl.Survey.AskedIn == r.Index {
 			cl.Index = r.Index // readers that wait for a change must see this one
 			s.clusters.Set(cl.Name, &cl)

@@ -51,7 +51,8 @@ func (s *State) InconsistentServers(cluster, group, target string, moment Recove
 	}
 	for _, set := range s.PointSets(cluster) {
 		cover := s.PointCover(&set, target, moment)
-		isCovered := cover.Point != nil && cover.Gap == ""
+		movesWhole := !slices.ContainsFunc(set.Volumes, func(volume string) bool { return !inGroup(volume) })
+		isCovered := cover.Point != nil && cover.Gap == "" && movesWhole
 		if set.CanTear() && !isCovered && slices.ContainsFunc(set.Volumes, inGroup) {
 			count += uint64(len(set.Instances))
 		}

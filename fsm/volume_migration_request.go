@@ -19,7 +19,7 @@ func (c MigrateVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if err := s.CheckMigration(&seen, c.Type); err != nil {
+	if err := cmp.Or(s.CheckMigration(&seen, c.Type), s.refuseLosingPoints(v.ID)); err != nil {
 		return err
 	}
 	dest, err := c.newCopy(s, v, m)

@@ -214,8 +214,16 @@ func (s *State) admitOperation(v *Volume, op *Operation) error {
 	if err := s.RefuseBlocked(v.ID); err != nil && op.Kind != OpDeleteVolume { //mutant:operation-on-a-blocked-volume
 		return err
 	}
+	if err := s.refuseLosingPoints(v.ID); err != nil && op.deletesPoints() {
+		return err
+	}
 	op.VolumeID, op.Cluster = v.ID, cl.Name
 	return cmp.Or(s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
+}
+
+// deletesPoints reports whether an operation may delete the recovery points of a volume that stays.
+func (op *Operation) deletesPoints() bool {
+	return op.Kind == OpUnmanageVolume || (op.Kind == OpRetypeVolume && (!op.Replicated || op.CopyID != ""))
 }
 
 // oweAs records an admitted operation, and the status of its volume.

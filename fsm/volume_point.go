@@ -24,6 +24,7 @@ type PointHistory struct {
 	Points   []Point   `cbor:"3,keyasint,omitempty"` // oldest first
 	Problem  string    `cbor:"4,keyasint,omitempty"` // why the last point has failed; empty once one is usable
 	Rollback *Rollback `cbor:"5,keyasint,omitempty"` // the last one
+	Ended    bool      `cbor:"6,keyasint,omitempty"` // the set wants no further points
 }
 
 // Point is a recovery point.
@@ -269,14 +270,41 @@ func (s *State) noteDetached(ended *Attachment) {
 	}
 }
 
-// distrustPoints outdates all points of a cluster, because the log has missed a part of their volumes' history. It
-// also gives up each rollback: that may have ended, and a repeat would destroy newer data. Its volumes stay blocked.
-func (s *State) distrustPoints(cluster string) {
+// distrustPoints follows the loss of a part of the log. It gives up each rollback of a cluster: that may have ended,
+// and a repeat would destroy newer data. Its volumes stay blocked.
+//
+// The lost part may also have outdated points. Without a history, a member has then removed them from the storage.
+// So only a history, or a loss of unknown length, outdates all points.
+func (s *State) distrustPoints(cluster string, isLongLoss bool) { //nolint:revive // the flag is data
+	policy := s.ClusterPoints(cluster).Policy
+	isOutdated := isLongLoss || policy.History > 0 || policy.Hold
 	for _, h := range slices.Collect(s.PointHistories(cluster)) {
-		next := h.outdated(everyVolume)
+		next := h.outdated(func(string) bool { return isOutdated || h.Rollback.IsOpen() })
 		next.Rollback = nil //mutant:recovery-repeats-a-rollback
 		s.putPointHistory(next)
 	}
+}
+
+// refuseLosingPoints returns an error if a change that deletes the points of a volume would take kept writes with
+// it, or a history that an operator has locked or put on hold.
+func (s *State) refuseLosingPoints(volume string) error {
+	for _, h := range s.PointHistoriesOf(volume) {
+		policy := s.ClusterPoints(h.Cluster).Policy
+		isGuarded := policy.Hold || (policy.History > 0 && s.isRetentionLocked())
+		for _, p := range h.Points {
+			d, covered := p.Disk(volume)
+			if _, isStored := s.pointVolume(d); !covered || !isStored || p.Discarded {
+				continue
+			}
+			if p.Kept { //mutant:retype-deletes-kept-writes
+				return refuseField(ErrConflict, VolumeHasKeptWrites, "volume_id", volume, h.Set, p.ID)
+			}
+			if isGuarded {
+				return refuseField(ErrConflict, VolumeHasHeldPoints, "volume_id", volume, h.Cluster)
+			}
+		}
+	}
+	return nil
 }
 
 // forgetPoints forgets the points and the policy of a cluster.

@@ -93,7 +93,8 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 
 		// A set has one point at a time that is being taken. An earlier one is left over from a crash.
 		next := h.edit()
-		next.Points = slices.DeleteFunc(next.Points, Point.IsUntaken)
+		next.Points = s.withoutUntaken(next)
+		next.Ended = false
 		next.Points = append(next.Points, Point{
 			ID: asked.ID, At: c.At, Clock: s.RetentionClock(), Disks: disks, Transient: c.ShortOfSpace || record.Policy.Hold,
 		})
@@ -104,6 +105,16 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 
 // IsUntaken reports whether no site is known to have an ordinary point.
 func (p Point) IsUntaken() bool { return len(p.Sites) == 0 && !p.Kept }
+
+// withoutUntaken returns the points of a history that some site has, or that are still needed.
+func (s *State) withoutUntaken(h *PointHistory) []Point {
+	return slices.DeleteFunc(slices.Clone(h.Points), func(p Point) bool { return s.IsLeftOver(h, &p) })
+}
+
+// IsLeftOver reports whether nothing needs an untaken point, unless a member is taking it.
+func (s *State) IsLeftOver(h *PointHistory, p *Point) bool {
+	return p.IsUntaken() && !s.isPointInUse(h, p)
+}
 
 // disksForPoint describes volumes for a new point. It reports false unless all can have one.
 func (s *State) disksForPoint(cluster string, volumes []string) (disks []PointDisk, ok bool) {
@@ -168,6 +179,7 @@ func (c ReportPoints) apply(s *State, _ Meta) error {
 		if report.Ended {
 			next = h.outdated(everyVolume)
 			next.Problem = ""
+			next.Ended = true
 		}
 		s.recordPointReport(next, report)
 		next.Points = s.neededPoints(next)
@@ -192,11 +204,13 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 		if len(p.Sites) >= len(s.replicaSites(h.Cluster)) && !p.Kept {
 			h.Problem = ""
 		}
-	case p.IsUntaken(), p.Discarded: //mutant:kept-writes-dropped-unasked
+	case s.IsLeftOver(h, p), p.Discarded: //mutant:kept-writes-dropped-unasked
 		h.Points = slices.Delete(h.Points, at, at+1)
 		h.Problem = cmp.Or(report.Problem, h.Problem)
 	case s.currentDisks(p) > 0:
-		*p = p.outdated(everyVolume) // the history may still keep it for its own site
 		h.Problem = cmp.Or(report.Problem, h.Problem)
+		if len(p.Sites) == 1 { // no other target has it either, but the history may keep it for its own site
+			*p = p.outdated(everyVolume)
+		}
 	}
 }

@@ -245,7 +245,7 @@ func TestG27_APointNeverCrossesATransfer(t *testing.T) {
 		return fsm.RescueVolume{Volume: fsm.Volume{ID: "copy", ProjectID: project, Size: 1, Cluster: dev}, Point: fsm.PointSource{VolumeID: "log", ID: "p1"}}
 	}
 	l.conflict(copyFor("new"), fsm.PointLacksVolume)
-	l.do(copyFor("old"), keepHistory(0), fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db"}}})
+	l.do(copyFor("old"), keepHistory(0), fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", Ended: true}}})
 	equal(t, "points while the copy reads one", l.pointsOfDB(), "p1")
 }
 
@@ -329,6 +329,50 @@ func TestG27_TheRollbackOfAFailoverCountsWithItsSwitch(t *testing.T) {
 	l.do(l.ended("f1"), l.giveUp("f1"))
 	l.failsOver("f2", "site-c")
 	equal(t, "at a third site", l.blocksOfDB(), "error rollback, error rollback")
+}
+
+func TestG27_ASecondFailoverMeetsAnOpenRollback(t *testing.T) {
+	t.Parallel()
+	unfinished := func() *log {
+		l := withPoint(t)
+		l.claimed("f1", "site-b")
+		begin, _ := l.executorsRollbacks("f1", "p1", "kept-1", "data", "log")
+		switched := l.completed("f1", 0)
+		switched.OldSite = fsm.OldSiteUnreachable
+		l.do(begin, switched)
+		l.tell()
+		return l
+	}
+
+	l := unfinished()
+	l.failsOver("f2", "default")
+	equal(t, "at the intact primary", fmt.Sprint(l.blocksOfDB(), l.s.PointHistory(dev, "db").Rollback.IsOpen()), "in-use, in-usefalse")
+
+	l = unfinished()
+	l.failsOver("f2", "site-c")
+	equal(t, "at a third site", l.blocksOfDB()+": "+l.pointsOfDB(), "error rollback, error rollback: p1 kept-1")
+}
+
+func TestG27_OnlyAnOperatorGivesUpKeptWrites(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(rollBackDB("p1", "kept-1"))
+	l.do(l.rolledBack("kept-1"), detach("db", "log"), detach("db", "data"))
+	l.conflict(fsm.UnmanageVolume{ID: "log"}, fsm.VolumeHasKeptWrites)
+
+	l.do(fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: "kept-1"}, fsm.SetPointPolicy{Cluster: dev, Policy: fsm.PointPolicy{Hold: true}})
+	l.conflict(fsm.UnmanageVolume{ID: "log"}, fsm.VolumeHasHeldPoints)
+	l.do(keepHistory(time.Hour), fsm.UnmanageVolume{ID: "log"})
+}
+
+func TestG27_PointsOutlastTheLossOfTheMajority(t *testing.T) {
+	t.Parallel()
+	for fromBackup, want := range map[bool]string{false: "p1[data log]", true: "no_point"} {
+		l := withPoint(t)
+		l.index++
+		l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now, Backup: fromBackup}, fsm.Directory{})
+		equal(t, fmt.Sprint("from a backup: ", fromBackup), l.coverOfDB(fsm.RecoveryMoment{}), want)
+	}
 }
 
 func TestAHistoryIsThinnedWithAge(t *testing.T) {

@@ -24,18 +24,12 @@ func pointSpacing(age time.Duration) time.Duration {
 // HasSurplusPoints reports whether a [PointReport] would drop points of a history.
 func (s *State) HasSurplusPoints(h *PointHistory) bool { return len(s.neededPoints(h)) < len(h.Points) }
 
-// ServesFailovers reports whether a history has a point that is not outdated.
-func (h *PointHistory) ServesFailovers() bool {
-	return slices.ContainsFunc(h.Points, func(p Point) bool {
-		return !p.Kept && slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !d.Outdated })
-	})
-}
-
 // neededPoints returns the points of a history that stay. Without kept writes, that is fewer than 100.
 func (s *State) neededPoints(h *PointHistory) (needed []Point) {
 	stays := make([]bool, len(h.Points))
 	s.markForFailovers(h, stays)
 	s.markForHistory(h, stays)
+	h.markBase(stays)
 
 	for i, p := range h.Points {
 		isWanted := stays[i] || p.Kept || p.IsUntaken()
@@ -87,6 +81,17 @@ func (s *State) markForFailovers(h *PointHistory, stays []bool) {
 		}
 		if next < len(current) {
 			stays[current[next]] = true
+		}
+	}
+}
+
+// markBase marks the newest point that two sites have, even if it is outdated. A driver compares the next point by
+// what has changed since, and would otherwise have to read all data.
+func (h *PointHistory) markBase(stays []bool) {
+	for i, p := range slices.Backward(h.Points) {
+		if !p.Kept && len(p.Sites) > 1 {
+			stays[i] = stays[i] || !h.Ended
+			return
 		}
 	}
 }

@@ -148,10 +148,10 @@ func (v pointVolume) checkReturn(req driverhost.PointRequest) (saved bool, err e
 	switch {
 	case err != nil:
 		return false, err
-	case saved: // that call may have been killed before its sync
-		return true, v.store.site.syncDir(v.store.file())
 	case hasWriter(v.path()):
 		return false, fmt.Errorf("%w: a process has %s open for writing: stop it", driverhost.ErrBusy, v.path())
+	case saved: // that call may have been killed before its sync
+		return true, v.store.site.syncDir(v.store.file())
 	}
 	return false, nil
 }

@@ -423,7 +423,11 @@ var sentences = withJobs(map[fsm.Reason]string{
 		"to choose another, type: lockstep points list {2}",
 	fsm.PointNotKept: "the recovery point {value} holds no kept writes, and expires by itself; " +
 		"to shorten the history, type: lockstep points set {1} --history DURATION",
-	fsm.PointInUse:        "a rollback or a new volume needs the recovery point {value}; to see when that has ended, type: lockstep points list {1}",
+	fsm.PointInUse: "a rollback or a new volume needs the recovery point {value}; to see when that has ended, type: lockstep points list {1}",
+	fsm.VolumeHasKeptWrites: "that would delete writes of volume {value} which were kept when it returned to a recovery point; " +
+		"an operator can rescue them, and then type: lockstep points discard {1} {2}",
+	fsm.VolumeHasHeldPoints: "that would delete the recovery points of volume {value}, which are locked or on hold; " +
+		"copy the volume instead, or ask an operator, who can type: lockstep points status {1}",
 	fsm.PointNeedsForce:   "only a forced failover can use recovery points, because a planned one loses no write",
 	fsm.RollbackUnderWay:  "{1} is still returning to the recovery point {value}; to see how far it is, type: lockstep points list {1}",
 	fsm.TooManyKeptPoints: "{1} has kept the writes from before {2} rollbacks; to give some up, type: lockstep points discard {1} POINT",

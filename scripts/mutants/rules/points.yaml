@@ -43,7 +43,7 @@
 - name: kept-writes-dropped-unasked
   guarantee: G27
   rule: kept writes stay until an operator discards them
-  new: 'case p.IsUntaken(), p.Kept:'
+  new: 'case s.IsLeftOver(h, p), p.Kept:'
   tests: [./fsm TestG27_ARollbackBlocks]
 
 - name: newest-usable-point-pruned
@@ -129,3 +129,15 @@
   rule: only a finished rollback opens its volumes
   new: 'if false {'
   tests: [./driverhost TestG27_AnInterrupted]
+
+- name: intact-copy-is-rolled-back
+  guarantee: G27
+  rule: a failback to a former primary that has kept its volumes ends their rollback
+  new: 'return r.Site == target || (v.Blocked.Has(CauseRollback) && block.Site != "")'
+  tests: [./fsm TestG27_ASecondFailover]
+
+- name: retype-deletes-kept-writes
+  guarantee: G17
+  rule: no retype, migration or release deletes kept writes
+  new: 'if false {'
+  tests: [./fsm TestG27_OnlyAnOperator]
