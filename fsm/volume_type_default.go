@@ -42,13 +42,13 @@ func (s *State) DefaultTypeOf(project string) string {
 	return DefaultTypeName
 }
 
-// DeploymentDefault returns the default type of the projects that have none of their own.
+// DeploymentDefault returns the default type of the projects without one of their own.
 func (s *State) DeploymentDefault() VolumeType {
 	t, _ := s.TypeNamed(s.DefaultTypeOf(DefaultQuota))
 	return t
 }
 
-// SetDeploymentDefault sets the default type of the projects that have none of their own.
+// SetDeploymentDefault sets the default type of the projects without one of their own.
 type SetDeploymentDefault struct {
 	TypeID string `cbor:"1,keyasint"`
 }

@@ -1,6 +1,6 @@
 package advice
 
-// DefaultType returns the step for a default volume type that is not replicated. The name is empty if there is none.
+// DefaultType returns the step for a default volume type that is not replicated. An empty name gives no step.
 func DefaultType(unreplicated string) []Step {
 	if unreplicated == "" {
 		return nil
