@@ -76,6 +76,7 @@ type Drill struct {
 	Target  string
 	Volumes []string // ids
 	Within  time.Duration
+	Points  map[string]string // as in [DrillRequest]
 }
 
 const (
@@ -172,8 +173,11 @@ func (rs *requestServer) callDriller(ctx context.Context, d Drill, call drillCal
 		if !ok || !driver.Capabilities().Drill {
 			return fmt.Errorf("the driver of %s cannot drill: %w", rs.svc.Host, errors.ErrUnsupported)
 		}
+		if len(d.Points) > 0 && !driver.Capabilities().Points {
+			return fmt.Errorf("the driver of %s cannot copy recovery points: %w", rs.svc.Host, errors.ErrUnsupported)
+		}
 		s := rs.cfg.State.Applied()
-		req := DrillRequest{Token: token, ID: d.ID, Target: d.Target, Within: d.Within, Reserve: drillReserve}
+		req := DrillRequest{Token: token, ID: d.ID, Target: d.Target, Within: d.Within, Reserve: drillReserve, Points: d.Points}
 		for _, id := range d.Volumes {
 			v, _ := s.Volume(id)
 			v.ID = id // a copy outlives its volume

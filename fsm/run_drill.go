@@ -24,6 +24,10 @@ type DrillOptions struct {
 	Group   string        `cbor:"2,keyasint,omitempty" json:"group,omitempty"`   // only its volumes
 	Sample  int           `cbor:"3,keyasint,omitempty" json:"sample,omitempty"`  // at most so many volumes; 0: all
 	Keep    time.Duration `cbor:"4,keyasint,omitempty" json:"keep,omitempty"`    // how long the copies stay after the tests
+
+	// Before copies the recovery points that a failover with this [RecoveryMoment].Before would use. Such a drill
+	// says nothing about the present replicas, so it counts for no [Standing] and changes no [Suspect].
+	Before Time `cbor:"5,keyasint,omitempty" json:"before,omitempty" since:"7"`
 }
 
 // Drill is the part of a [Run] that only a drill has.
@@ -67,6 +71,8 @@ type DrilledVolume struct {
 	Compared int64         `cbor:"8,keyasint,omitempty" json:"compared,omitempty"` // bytes
 	Age      time.Duration `cbor:"9,keyasint,omitempty" json:"age,omitempty"`      // of the replica's data; negative if unknown
 	Problem  string        `cbor:"10,keyasint,omitempty" json:"problem,omitempty"` // empty exactly if it has passed
+
+	PointAt Time `cbor:"11,keyasint,omitempty" json:"point_at,omitempty" since:"7"` // of the recovery point that was copied, if any
 }
 
 // Stragglers are volumes or servers that would stay behind.

@@ -267,7 +267,7 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	}
 	r.Drill = d
 	s.putRun(r, m)
-	if st.Kind == StepCopy && s.has(drillsEachVolume) {
+	if st.Kind == StepCopy && s.has(drillsEachVolume) && d.Asked.Before == 0 {
 		s.recordSuspects(r, c.Volumes, m)
 	}
 	return nil

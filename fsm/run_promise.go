@@ -145,7 +145,7 @@ func (s *State) Standing(cl *Cluster, target string) Standing {
 }
 
 // drillsThatCount returns the drills of a site since the last switch of the cluster or of a group,
-// newest first, and the time of that switch. Earlier drills have tested other replicas.
+// newest first, and the time of that switch. Earlier drills have tested other replicas, and so have drills of the past.
 func (s *State) drillsThatCount(cl *Cluster, target string) (drills []Run, since Time) {
 	if s.has(drillsEachVolume) {
 		since = cl.SwitchedAt //mutant:drill-outlives-two-failovers
@@ -157,7 +157,7 @@ func (s *State) drillsThatCount(cl *Cluster, target string) (drills []Run, since
 	}
 	drills = slices.DeleteFunc(slices.Collect(s.Drills(cl.Name)), func(r Run) bool {
 		beforeSwitch := since != 0 && r.RequestedAt < since
-		return r.Target != target || r.From != cl.ActiveBackendID || beforeSwitch
+		return r.Target != target || r.From != cl.ActiveBackendID || beforeSwitch || r.Drill.Asked.Before != 0
 	})
 	return drills, since
 }

@@ -34,7 +34,7 @@ func (c DrillCoverage) Outdated() bool { return 2*c.Newer > c.Replicated }
 func DrilledAt(state *fsm.State, cl *fsm.Cluster, volumeID string) fsm.Time {
 	for drill := range state.Drills(cl.Name) {
 		finding, tested := drill.Drill.Finding(volumeID)
-		if !tested {
+		if !tested || drill.Drill.Asked.Before != 0 {
 			continue
 		}
 		if finding.Problem != "" || drill.RequestedAt < cl.SwitchedAt {

@@ -23,13 +23,16 @@ func (a *attempt) copyAll(ctx context.Context) error {
 	if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen}); err != nil {
 		return err
 	}
+	points := a.pointsToCopy()
 	for some := range slices.Chunk(due, fsm.MaxDrillBatch) {
 		before := a.Log.Applied()
-		copies, err := a.Storage.BeginDrill(ctx, a.call(some, min(max(d.MaxLoss, leastPatience), mostPatience)))
+		call := a.call(some, min(max(d.MaxLoss, leastPatience), mostPatience))
+		call.Points = pointIDs(points, some)
+		copies, err := a.Storage.BeginDrill(ctx, call)
 		if err != nil {
 			return fmt.Errorf("copy volumes: %w", err)
 		}
-		found := a.findings(ctx, before, some, copies)
+		found := a.findings(ctx, before, some, copies, points)
 		tested, chosen = tested+len(found), chosen-len(some)+len(found)
 		if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Volumes: found}); err != nil {
 			return err
@@ -78,16 +81,21 @@ func (a *attempt) sample(beside []string) []string {
 
 // findings leaves out a volume that has failed only because its user has deleted, retyped or migrated it,
 // and a disk that Nova has changed since the state before the copy.
-func (a *attempt) findings(ctx context.Context, before *fsm.State, ids []string, copies []driverhost.DrillCopy) (found []fsm.DrilledVolume) {
+func (a *attempt) findings(ctx context.Context, before *fsm.State, ids []string, copies []driverhost.DrillCopy, points map[string]*fsm.Point) (found []fsm.DrilledVolume) {
 	state := a.Log.Applied()
 	for i, c := range copies {
 		v, _ := state.Volume(ids[i])
+		var pointAt fsm.Time
+		if p := points[ids[i]]; p != nil {
+			pointAt = p.At
+			c.Age = -1 // the copy says nothing about the lag
+		}
 		problem := problemOf(c, a.run.Drill.MaxLoss)
 		mustPass := state.Drillable(ids[i]) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster
 		if problem == "" || (mustPass && !a.diskHasChanged(ctx, before, &v)) {
 			found = append(found, fsm.DrilledVolume{
 				ID: ids[i], Name: short(explain.VolumeName(&v)), Location: short(c.Location), Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable,
-				Equal: c.Equal, Compared: c.Compared, Age: c.Age, Problem: short(problem),
+				Equal: c.Equal, Compared: c.Compared, Age: c.Age, Problem: short(problem), PointAt: pointAt,
 			})
 		}
 	}
