@@ -74,7 +74,8 @@ func (ms *measurementStore) noteStats(stats *Stats, told uint64, problem error) 
 		if ms.past[target.BackendID] == nil {
 			ms.past[target.BackendID] = &pastLag{}
 		}
-		ms.past[target.BackendID].note(time.Now(), target.Lag)
+		measured := preflight.Measurement{Lag: target.Lag, Replicas: replicas[link{backendID: target.BackendID}]}
+		ms.past[target.BackendID].note(time.Now(), measured.LossLag())
 	}
 }
 

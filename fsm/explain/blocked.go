@@ -6,8 +6,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
+
+// rollingBack replaces the sentence for [fsm.VolumeBlocked] if only a rollback blocks the volume.
+const rollingBack = "volume {value} is returning to a recovery point; if that lasts, type: lockstep points list {value}"
+
+// OnlyRollback reports whether the names of some [fsm.DivergenceCauses] stand for no damage, but for a
+// rollback that ends by itself.
+func OnlyRollback(names []string) bool { return slices.Equal(names, fsm.CauseRollback.Names()) }
 
 // BlockCauses says what may be wrong with a blocked volume, given the names of its [fsm.DivergenceCauses].
 func BlockCauses(names []string) string {

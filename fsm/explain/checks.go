@@ -31,6 +31,9 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 	case preflight.Replication:
 		w := replicationWords(f, mode)
 		w.Message += excludedNote(f.Replicas)
+		if f.Earlier {
+			w.Message += "; instances that return to an earlier point lose more"
+		}
 		if g := f.Group; g.ID != "" {
 			w.Message = fmt.Sprintf("group %s at %s: %s", cmp.Or(g.Name, g.ID), g.Site, w.Message)
 		}
@@ -41,6 +44,8 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 		return setup(f)
 	case preflight.Consistency:
 		return consistency(f, mode)
+	case preflight.PointForecast:
+		return pointForecast(f)
 	case preflight.ZoneChange:
 		return zoneChangeWords(f)
 	case preflight.Copies:
@@ -115,7 +120,7 @@ func reachWords(r preflight.Reach) Words {
 
 func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	lag := ShownLag(r.Lag)
-	w := Words{Value: cmp.Or(Lag(r.Lag), "unknown"), Threshold: fmt.Sprint("replicating, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
+	w := Words{Value: cmp.Or(Lag(r.LossLag()), "unknown"), Threshold: fmt.Sprint("replicating, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
 	lacks, _ := r.Lacks()
 	switch {
 	case (r.Health == preflight.Unmeasured || r.Health == preflight.Stale) && r.Contact.LagKnown:
@@ -139,6 +144,8 @@ func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 		w.Message = "the target is replicating, but the driver does not know how far it is behind: a forced failover loses that, and a planned one waits for it"
 	case r.Lag >= preflight.LongLag:
 		w.Message = fmt.Sprintf("the target is replicating, but is %s behind: a forced failover loses that, and a planned one waits for it", lag)
+	case mode == fsm.Forced && r.HasPoints():
+		w.Message = fmt.Sprintf("the target is replicating, %s behind; with recovery points, the writes of the last %s may be lost", lag, ShownLag(r.LossLag()))
 	case mode == fsm.Forced:
 		w.Message = fmt.Sprintf("the target is replicating; the writes of the last %s may be lost", lag)
 	default:

@@ -12,7 +12,9 @@ import (
 // same one at the same site. The detail is about this volume, and may be empty.
 func Exposure(e preflight.Exposure) (cause, detail string) {
 	limit := "the RPO target of " + Span(e.MaxLoss)
+	pointLimit := limit
 	if e.MaxLoss == 0 {
+		pointLimit = "its interval explains"
 		limit = Span(preflight.LongLag)
 	}
 	cause = map[preflight.Cause]string{
@@ -34,6 +36,8 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.GroupElsewhere:    "the group is active at another site than its cluster, and does not replicate to SITE",
 		preflight.NotFollowing:      "SITE is not replicating from the active site",
 		preflight.Lagging:           "SITE is further behind than " + limit,
+		preflight.PointLagging:      "the newest recovery point at SITE is older than " + pointLimit,
+		preflight.RollingBack:       "the volume is returning to a recovery point",
 		preflight.SourceLost:        "the active site is lost, and only the replica at SITE is left",
 		preflight.SourceLostUnsure:  "the active site is lost, and it is unknown whether SITE has a replica",
 		preflight.ReplicasMissing:   "the driver replicates fewer volumes to SITE than it should, and reports no replica of these",
@@ -49,7 +53,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 	if e.Cause == preflight.BlockedByFailover {
 		detail = BlockCauses(strings.Split(e.Report, ","))
 	}
-	if e.Lag >= 0 && (e.Cause == preflight.Lagging || e.Cause == preflight.SourceLost) {
+	if e.Lag >= 0 && (e.Cause == preflight.Lagging || e.Cause == preflight.PointLagging || e.Cause == preflight.SourceLost) {
 		detail = "a forced failover loses " + Loss(preflight.Loss{Writes: e.Lag, SourceLost: e.Cause == preflight.SourceLost})
 	}
 	if e.Group.ID != "" {

@@ -44,6 +44,9 @@ func Refusal(r *fsm.Refusal) string {
 	if !ok {
 		return r.Error() // a newer release gave this reason
 	}
+	if r.Reason == fsm.VolumeBlocked && OnlyRollback(strings.Split(fact(r, "2"), ",")) {
+		sentence = rollingBack
+	}
 	text := named.ReplaceAllStringFunc(sentence, func(name string) string {
 		if inner, quoted := strings.CutPrefix(name, `"`); quoted {
 			return strconv.Quote(fact(r, strings.Trim(inner, `{}"`)))

@@ -32,7 +32,7 @@ func DelayedChange(c fsm.DelayedChange) string {
 	case fsm.ChangeDeleteSchedule:
 		return "delete schedule " + c.Subject
 	case fsm.ChangeSetPoints:
-		return fmt.Sprintf("keep the recovery points of %s for %s", c.Subject, RetentionPeriod(c.Points.History))
+		return pointPolicyChange(c.Subject, c.Points)
 	case fsm.ChangePurgeVolume:
 		return "purge volume " + c.Subject
 	case fsm.ChangePurgeBackup:

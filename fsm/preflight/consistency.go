@@ -20,7 +20,7 @@ func (c Consistency) warns() bool       { return len(c.Groups) > 0 }
 func (Consistency) fingerprint() string { return "" }
 
 func (s subject) checkConsistency() Finding {
-	target := s.targetReplication()
+	target := s.newestReplication()
 	skew, _ := target.Lacks() // one replica may be current, and another a whole lag behind
 	found := Consistency{
 		Servers:  s.state.InconsistentServers(s.Cluster, s.Group, s.To, s.Moment),

@@ -31,6 +31,7 @@ const (
 	NotFollowing      Cause = "not_following"      // the driver reports that replication to the target is not working
 	GroupElsewhere    Cause = "group_elsewhere"    // the volume's group is active at another site, and is not replicating to the target
 	Lagging           Cause = "lag"                // the replication lag exceeds the RPO target
+	PointLagging      Cause = "point_lag"          // the recovery point to which the volume would return exceeds the RPO target, or points have stopped
 	SourceLost        Cause = "source_lost"        // the active site is lost, and the volume has a replica
 	SourceLostUnsure  Cause = "source_lost_unsure" // the active site is lost, and the volume may or may not have a replica
 	NeverCopied       Cause = "never_copied"       // the active site has failed, and the volume was created after the last sync
@@ -58,6 +59,9 @@ const (
 
 	// No member has measured replication in the last 30 s.
 	NotMeasured Cause = "not_measured"
+
+	// The volume is returning to a recovery point, and is blocked until it has.
+	RollingBack Cause = "rolling_back"
 
 	// The node cannot reach a leader.
 	NoLeader Cause = "no_leader"
@@ -88,7 +92,7 @@ func (o OptOuts) Has(v *fsm.Volume) bool { return !v.Replicated && o[v.VolumeTyp
 
 // Doubtful reports whether a volume with this cause may be protected after all.
 func (c Cause) Doubtful() bool {
-	return slices.Contains([]Cause{NoLeader, NotMeasured, DriverSilent, SomeReplicas, ReplicasMissing, Unsynced, Syncing}, c)
+	return slices.Contains([]Cause{NoLeader, NotMeasured, DriverSilent, SomeReplicas, ReplicasMissing, Unsynced, Syncing, RollingBack}, c)
 }
 
 // rank orders the targets of a volume: the lowest one protects it best.
@@ -100,7 +104,7 @@ func (c Cause) rank() int {
 		return 1
 	case c.Doubtful(), c == SourceLostUnsure:
 		return 2
-	case c == Lagging:
+	case c == Lagging, c == PointLagging:
 		return 3
 	}
 	return 4
@@ -156,17 +160,18 @@ func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
 
 func newCoverTarget(o Outlook, cl *fsm.Cluster) coverTarget {
 	s := o.forced
+	overdue := OverduePointAge(s.state, cl.Name)
 	to := coverTarget{
 		Site:       o.Site,
 		problem:    o.Problems(fsm.Forced).unprotecting(),
-		fromActive: linkOf(s.replicationTo(o.ID)),
+		fromActive: linkOf(s.replicationTo(o.ID), overdue),
 		fromGroups: map[string]link{},
 	}
 	to.fromActive.SourceLost = s.activeSite(s.state, cl).State == SiteLost
 	to.lacksReplicas = to.fromActive.fallsShort(s.state, cl)
 	for _, r := range GroupReplications(s.state, cl, s.Evidence) {
 		if r.BackendID == o.ID {
-			to.fromGroups[r.Group.ID] = linkOf(r)
+			to.fromGroups[r.Group.ID] = linkOf(r, overdue)
 		}
 	}
 	return to
@@ -214,6 +219,8 @@ func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 	switch {
 	case v.ReplicationStatus == "":
 		e.Cause = NoData
+	case v.Blocked == fsm.CauseRollback:
+		e.Cause = RollingBack
 	case v.Blocked != 0:
 		e.Cause = BlockedByFailover
 		e.Report = strings.Join(v.Blocked.Names(), ",")

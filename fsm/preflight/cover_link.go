@@ -13,10 +13,16 @@ type link struct {
 	Replication
 
 	lookup func(volumeID string) (Replica, bool) // nil without a recent report on single replicas
+	newest func(volumeID string) (Replica, bool) // like lookup without recovery points; nil unless any counts
+
+	overdueAge time.Duration // see [OverduePointAge]
 }
 
-func linkOf(r Replication) link {
-	l := link{Replication: r}
+func linkOf(r Replication, overdueAge time.Duration) link {
+	l := link{Replication: r, overdueAge: overdueAge}
+	if r.HasPoints() {
+		l.newest = r.Replicas.Newest.Lookup()
+	}
 	if r.Replicas != nil && r.isRecent() {
 		l.lookup = r.Replicas.Lookup()
 	}
@@ -66,10 +72,21 @@ func (l *link) exposure(v *fsm.Volume, maxLoss time.Duration) Exposure {
 		e.Cause = DriverSilent
 	case l.SourceLost:
 		e.Cause = SourceLost
-	case e.Lag > cmp.Or(maxLoss, LongLag):
+	case l.replicaLag(v.ID, e.Lag) > cmp.Or(maxLoss, LongLag):
 		e.Cause = Lagging
+	case e.Lag > cmp.Or(maxLoss, l.overdueAge):
+		e.Cause = PointLagging
 	}
 	return e
+}
+
+// replicaLag returns the lag of a volume's replica itself, given a lag that may count from a recovery point.
+func (l *link) replicaLag(volumeID string, lag time.Duration) time.Duration {
+	if l.newest == nil {
+		return lag
+	}
+	replica, _ := l.newest(volumeID)
+	return min(lag, l.Replicas.LagOf(replica.RecoveryPoint))
 }
 
 // faultCause returns why a volume is not replicating, or may not be.

@@ -61,6 +61,37 @@ type Measurement struct {
 	Unreadable  []string     `json:",omitempty"` // storage ids of volumes at the active site, at most [MaxUnreadable]
 }
 
+// HasPoints reports whether a forced failover would return a disk to a recovery point.
+func (m Measurement) HasPoints() bool { return m.Replicas != nil && m.Replicas.Newest != nil }
+
+// LossLag is like Lag, and also covers the recovery points to which a forced failover would return. Lag alone
+// tells how well the link works.
+func (m Measurement) LossLag() time.Duration {
+	if m.Lag < 0 || !m.HasPoints() {
+		return m.Lag
+	}
+	return max(m.Lag, m.Replicas.Lag)
+}
+
+// newestWrites returns the evidence as it counts if no disk returns to a recovery point.
+func (e Evidence) newestWrites() Evidence {
+	e.Measured = slices.Clone(e.Measured)
+	for i := range e.Measured {
+		m := &e.Measured[i]
+		if m.HasPoints() && m.Contact.At != 0 { // the contact is from the same measurement as the report
+			lag := m.Replicas.Newest.WorstLag
+			m.Contact.LagKnown = lag >= 0
+			m.Contact.LagMS = max(lag, 0).Milliseconds()
+		}
+		m.Replicas = m.Replicas.NewestWrites()
+		m.Groups = slices.Clone(m.Groups)
+		for j := range m.Groups {
+			m.Groups[j].Replicas = m.Groups[j].Replicas.NewestWrites()
+		}
+	}
+	return e
+}
+
 // staleAfter is the age at which a measurement no longer counts. A member measures every two
 // seconds, and a driver may take ten.
 const staleAfter = 30 * time.Second

@@ -78,5 +78,5 @@ func (r Replication) worseThan(o Replication) bool {
 	if r.Health != o.Health {
 		return r.Health == Broken || (o.Health == Follows && r.Health != Untold)
 	}
-	return r.Lag > o.Lag
+	return r.LossLag() > o.LossLag()
 }

@@ -63,6 +63,7 @@ func (s subject) planChecks() []planCheck {
 		{name: "quorum", find: subject.checkQuorum},
 		{name: "reach", find: subject.checkReach, needsTarget: true},
 		{name: "replication", find: subject.checkReplication, needsTarget: true},
+		{name: "points", find: subject.checkPoints, needsTarget: true},
 		{name: "copies", find: subject.checkCopies, needsTarget: true},
 		{name: "blocked", find: subject.checkBlocked, needsTarget: true},
 		{name: "members", find: subject.checkMembers},
@@ -92,12 +93,13 @@ func (s subject) planChecks() []planCheck {
 
 // NewPlan runs all checks of a request. It looks at every volume of the cluster.
 func NewPlan(state *fsm.State, r Request, e Evidence) Plan {
-	s := subject{state: state, Request: r, Evidence: e}
+	s := subject{state: state, Request: r, Evidence: r.relevant(e)}
 	problems := s.problems()
 	requestProblems := s.asRequestSeesIt().problems()
 
 	plan := Plan{Request: r, Possible: true}
 	facts := fmt.Appendln(nil, r.Cluster, r.Group, r.From, r.To, r.Mode, s.cluster().Epoch)
+	facts = append(facts, r.Moment.Choice...)
 	for _, declared := range s.planChecks() {
 		c := Check{Name: declared.name, Result: Passed, Finding: declared.find(s)}
 		switch {

@@ -29,12 +29,17 @@ type Replication struct {
 	Age        time.Duration // of the measurement
 	SourceLost bool          // no member reaches the active site
 	Group      Group         // zero unless this is about a group at another site
+	Earlier    bool          // the request asks for earlier recovery points, whose loss this does not cover
 }
 
 func (r Replication) warns() bool       { return r.Health != Follows || r.Lag < 0 || r.Lag >= LongLag }
 func (Replication) fingerprint() string { return "" }
 
-func (s subject) checkReplication() Finding { return s.targetReplication() }
+func (s subject) checkReplication() Finding {
+	r := s.targetReplication()
+	r.Earlier = s.Moment.Before != 0
+	return r
+}
 
 // targetReplication returns the worst replication among the volumes that would fail over.
 func (s subject) targetReplication() Replication {
@@ -82,7 +87,7 @@ func (r Replication) Lacks() (span time.Duration, at time.Time) {
 	case r.Replicas != nil && r.Replicas.Lag < 0:
 		return -1, r.At
 	}
-	return r.Lag, r.At
+	return r.LossLag(), r.At
 }
 
 // worstLag is like Lag, and covers all replicas except the first copies of new volumes.

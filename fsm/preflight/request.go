@@ -74,11 +74,19 @@ func (r Request) NeedsAnswers() bool {
 // unless the log's format cannot hold that. Members do not measure a group's site.
 func (r Request) Command(state *fsm.State, e Evidence) fsm.RequestFailover {
 	cmd := r.RequestFailover
-	cmd.Contact = e.contact(r.To)
+	cmd.Contact = r.relevant(e).contact(r.To)
 	if !r.Starts() || r.Group != "" || state.Supports(cmd) != nil {
 		return r.RequestFailover
 	}
 	return cmd
+}
+
+// relevant leaves the recovery points out of the evidence, if the request does not use the newest ones.
+func (r Request) relevant(e Evidence) Evidence {
+	if r.Mode == fsm.Planned || r.Moment.Choice == fsm.RecoverNewest {
+		return e.newestWrites()
+	}
+	return e
 }
 
 func (Request) warns() bool         { return false }

@@ -1,0 +1,70 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// PointGap says what is wrong with the recovery points of an instance at a site.
+func PointGap(gap fsm.PointGap, site string) string {
+	const torn = "the disks can recover to different moments, because "
+	return map[fsm.PointGap]string{
+		fsm.GapDriver:        torn + "the driver takes no recovery points",
+		fsm.GapSplit:         torn + "they are in several clusters, or active at several sites",
+		fsm.GapTooMany:       torn + fmt.Sprint("a recovery point has at most ", fsm.MaxPointDisks, " disks"),
+		fsm.GapNoPoint:       torn + site + " has no usable recovery point",
+		fsm.GapPartial:       torn + "the newest recovery point at " + site + " lacks a disk",
+		preflight.GapOverdue: "new recovery points have stopped arriving at " + site,
+	}[gap]
+}
+
+// Clock returns a time as commands show and accept it.
+func Clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+
+func pointForecast(f preflight.PointForecast) Words {
+	var parts []string
+	returning := Count(f.Returning, "instance")
+	switch {
+	case f.Returning == 0:
+	case f.Moment.Before != 0 || f.Moment.Choice == fsm.RecoverPoint:
+		parts = append(parts, returning+agree(f.Returning, " returns", " return")+" to a recovery point")
+	default:
+		parts = append(parts, returning+agree(f.Returning, " returns", " return")+" to a recovery point, unless only one disk has changed since")
+	}
+	if f.Returning > 0 {
+		parts = append(parts,
+			"the oldest is from "+Clock(f.OldestAt.Time()),
+			fmt.Sprintf("loss with points: %s, of which the replicated writes are kept", lossBound(f.Loss)),
+			fmt.Sprintf("loss with --recovery newest: %s, but disks may not match", lossBound(f.NewestLoss)))
+	}
+	if f.Overdue {
+		parts = append(parts, "newer points have stopped arriving: see lockstep points status")
+	}
+	if f.NotEarlier > 0 {
+		parts = append(parts, fmt.Sprintf("%s %s no point from before %s, and %s with later data", Count(f.NotEarlier, "instance"),
+			agree(f.NotEarlier, "has", "have"), Clock(f.Moment.Before.Time()), agree(f.NotEarlier, "recovers", "recover")))
+	}
+	return Words{Value: strconv.Itoa(f.Returning), Threshold: "every instance has the requested point", Message: strings.Join(parts, "; ")}
+}
+
+func lossBound(span time.Duration) string {
+	if span < 0 {
+		return "unknown"
+	}
+	return "up to " + LagBound(span)
+}
+
+// pointPolicyChange describes a [fsm.ChangeSetPoints].
+func pointPolicyChange(cluster string, p fsm.PointPolicy) string {
+	text := fmt.Sprintf("set the history of recovery points of %s to %s", cluster, cmp.Or(Span(p.History), "off"))
+	if !p.Hold {
+		text += ", without a hold"
+	}
+	return text
+}

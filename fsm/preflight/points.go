@@ -1,0 +1,159 @@
+package preflight
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// firstPointGrace is how long a set that has changed may wait for a usable recovery point before it is at risk.
+const firstPointGrace = 10 * time.Minute
+
+// GapOverdue says that a set has a usable point, but has received no newer one for [OverduePointAge].
+const GapOverdue fsm.PointGap = "overdue"
+
+// PointGaps returns all values of [SetCover].Gap.
+func PointGaps() []fsm.PointGap {
+	return []fsm.PointGap{fsm.GapDriver, fsm.GapSplit, fsm.GapTooMany, fsm.GapNoPoint, fsm.GapPartial, GapOverdue}
+}
+
+// HasPoints reports whether the log format has recovery points. Before that, an operator could neither close
+// a gap nor accept it, so none is shown.
+func HasPoints(state *fsm.State) bool { return state.Supports(fsm.BeginPoints{}) == nil }
+
+// OverduePointAge returns the age from which a usable point shows that points have stopped. A healthy one is
+// up to an interval old when the next is taken, and that one then has to replicate.
+func OverduePointAge(state *fsm.State, cluster string) time.Duration {
+	return state.PointInterval(cluster) + LongLag
+}
+
+// SetCover judges the recovery points of one set of disks at one target.
+type SetCover struct {
+	fsm.PointCover
+
+	Waiting bool   // the gap is young, and closes by itself
+	Problem string // the driver's words about the gap
+}
+
+// AtRisk reports whether the disks can recover to different moments, and that needs an operator.
+func (c *SetCover) AtRisk() bool { return c.Gap != "" && c.Gap != GapOverdue && !c.Waiting }
+
+// JudgeSet says what a forced failover without options would do with a set.
+func JudgeSet(state *fsm.State, set *fsm.PointSet, target string, now time.Time) SetCover {
+	c := SetCover{PointCover: state.PointCover(set, target, fsm.RecoveryMoment{})}
+	h := state.PointHistory(set.Cluster, set.ID)
+	switch c.Gap {
+	case fsm.GapDriver:
+		can, _ := state.Abilities(set.Cluster)
+		c.Problem = can.NoPoints
+	case fsm.GapNoPoint, fsm.GapPartial:
+		c.Problem = h.Problem
+		c.Waiting = h.Problem == "" && now.Sub(awaitedSince(state, set, &h, target).Time()) < firstPointGrace
+	case fsm.GapSplit, fsm.GapTooMany:
+	default:
+		if c.Point != nil && now.Sub(c.Point.At.Time()) > OverduePointAge(state, set.Cluster) {
+			c.Gap = GapOverdue
+			c.Problem = h.Problem
+		}
+	}
+	return c
+}
+
+// awaitedSince returns since when a set has been waiting for a point of all its disks at a target.
+func awaitedSince(state *fsm.State, set *fsm.PointSet, h *fsm.PointHistory, target string) fsm.Time {
+	cl, _ := state.Cluster(set.Cluster)
+	since := cl.SwitchedAt
+	for _, id := range set.Volumes {
+		v, _ := state.Volume(id)
+		since = max(since, v.CreatedAt)
+		for _, a := range state.Attachments(id) {
+			since = max(since, a.CreatedAt)
+		}
+	}
+
+	// Any other change, such as a restore or an upgrade, shows in the first point that is on its way.
+	for _, p := range h.Points {
+		lacks := func(volume string) bool {
+			d, covered := p.Disk(volume)
+			return !covered || d.Outdated
+		}
+		if p.Kept {
+			since = max(since, p.At)
+		} else if !p.UsableAt(target) && !slices.ContainsFunc(set.Volumes, lacks) {
+			return max(since, p.At)
+		}
+	}
+	return since
+}
+
+// PointForecast counts what a forced failover would do with the sets of disks that belong together.
+type PointForecast struct {
+	Moment fsm.RecoveryMoment
+
+	Returning  int // have a point to return to
+	NotEarlier int // have none from before the requested time
+
+	// Loss is the span of writes that the failover loses, and NewestLoss that if no disk returned to a point.
+	// Each is negative if it is unknown.
+	Loss, NewestLoss time.Duration
+	OldestAt         fsm.Time // of the points
+	Overdue          bool     // newer ones should have arrived long ago
+}
+
+func (f PointForecast) warns() bool { return f.NotEarlier > 0 || f.Overdue }
+
+func (f PointForecast) fingerprint() string { return strconv.FormatBool(f.Moment.Before != 0) }
+
+// checkPoints says nothing about a failover for which no point matters.
+func (s subject) checkPoints() Finding {
+	if s.Mode != fsm.Forced {
+		return nil
+	}
+	found := s.forecastPoints()
+	if found.Returning+found.NotEarlier == 0 {
+		return nil
+	}
+	return found
+}
+
+func (s subject) forecastPoints() PointForecast {
+	found := PointForecast{Moment: s.Moment}
+	if !s.state.ClusterPoints(s.Cluster).Used && s.Moment.Before == 0 {
+		return found
+	}
+	for _, set := range s.state.PointSets(s.Cluster) {
+		if set.Site == s.To || !slices.ContainsFunc(set.Volumes, s.moves) {
+			continue
+		}
+		cover := s.state.PointCover(&set, s.To, s.Moment)
+		if s.Moment.Before != 0 && !cover.Earlier {
+			found.NotEarlier++
+		}
+		if cover.Point == nil {
+			continue
+		}
+		if found.Returning == 0 || cover.Point.At < found.OldestAt {
+			found.OldestAt = cover.Point.At
+		}
+		found.Returning++
+	}
+
+	// Both losses end at the same time, which for a lost site is the last contact.
+	newest, until := s.newestReplication().Lacks()
+	found.NewestLoss = newest
+	found.Loss = newest
+	if newest >= 0 && found.Returning > 0 {
+		age := until.Sub(found.OldestAt.Time())
+		found.Loss = max(newest, age)
+		found.Overdue = s.Moment.Before == 0 && age > OverduePointAge(s.state, s.Cluster)
+	}
+	return found
+}
+
+// newestReplication is like [subject.targetReplication] if no disk returns to a recovery point.
+func (s subject) newestReplication() Replication {
+	s.Evidence = s.newestWrites()
+	return s.targetReplication()
+}
