@@ -119,6 +119,7 @@ func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	c.failovers(out, state)
 	collectBackupHealth(out, state)
 	collectVerification(out, state)
+	collectPoints(out, state)
 	collectGuards(out, c.server.v1.GuardCounts(state))
 }
 
@@ -228,6 +229,8 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, cl *fsm.Cluste
 		if r.Lag >= 0 {
 			gauge(out, "lockstep_replication_lag_seconds", "Age of the oldest write that the target may lack; absent if unknown.",
 				r.Lag.Seconds(), labels...)
+			gauge(out, "lockstep_replication_loss_seconds", "Span of writes that a forced failover would lose: the lag, or the age of the oldest recovery point that it would use; absent if unknown.",
+				preflight.Measurement(r).LossLag().Seconds(), labels...)
 		}
 		report := cmp.Or(r.Replicas, &preflight.ReplicaReport{})
 		gauge(out, "lockstep_replication_replicating_volumes", "Volumes whose replica receives writes. Like the syncing and the broken ones, 0 unless the driver measures single volumes.",

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goccy/go-yaml"
 
@@ -133,6 +134,13 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "given", ProjectID: "old", Size: 1, Host: "vol1@aa", Replicated: true}})
 		n.Locate(t)
 		n.Do(t, fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "given", ProjectID: "old"}}, fsm.AcceptTransfer{ID: "t", ProjectID: "new"})
+	case "point":
+		n.AddTwoDisks(t)
+		n.TakePoint(t, "p1", time.Now())
+		ids["instance"] = apitest.PointInstance
+	case "return": // the rollback ends
+		n.TryRollback(t, "")
+		ids["kept"] = n.Known().PointHistory(apitest.ClusterAA, apitest.PointInstance).Rollback.KeepAs
 	case "work":
 		n.Locate(t)
 	case "fail":

@@ -52,6 +52,7 @@ func operation() []string {
 		"lockstep:guards:set", "lockstep:verification:set", "lockstep:verification:start", "lockstep:volumes:accept",
 		"lockstep:sites:forget", "lockstep:volumes:forget", "lockstep:snapshot", "lockstep:peers:add", "lockstep:peers:vote", "lockstep:peers:lead", "lockstep:upgrade:finalize",
 		"lockstep:deleted_volumes:get", "lockstep:deleted_volumes:restore", "lockstep:deleted_volumes:purge", "lockstep:retention:set",
+		"lockstep:points:get", "lockstep:points:set", "lockstep:points:restore", "lockstep:points:copy", "lockstep:points:discard",
 		"volume_extension:services:update", "volume:failover_host", "volume:freeze_host", "volume:thaw_host",
 		"clusters:update",
 		"group:enable_replication", "group:disable_replication", "group:failover_replication",
@@ -147,15 +148,17 @@ func counterparts(policy string) []string {
 		return []string{admin, "clusters:update"}
 	case "lockstep:services:remove":
 		return []string{admin, update}
-	case "lockstep:attachments:get", "lockstep:snapshot", "lockstep:move", "lockstep:deleted_volumes:get":
+	case "lockstep:attachments:get", "lockstep:snapshot", "lockstep:move", "lockstep:deleted_volumes:get", "lockstep:points:get":
 		return []string{admin, PolicyAllProjects, "volume:get_all"}
-	case "lockstep:lost_writes:rescue", "lockstep:deleted_volumes:restore", "lockstep:volumes:set_key":
+	case "lockstep:lost_writes:rescue", "lockstep:deleted_volumes:restore", "lockstep:volumes:set_key", "lockstep:points:copy":
 		return []string{admin, "volume_extension:volume_manage"}
+	case "lockstep:points:restore":
+		return []string{admin, "volume:revert_to_snapshot"}
 	case "lockstep:volumes:accept":
 		return []string{admin, "volume_extension:volume_admin_actions:reset_status"}
 	case "lockstep:backups:forget", "lockstep:backup_stores:manage", "lockstep:backups:schedule":
 		return []string{admin, "volume_extension:backup_admin_actions:force_delete"}
-	case "lockstep:volumes:forget", "lockstep:sites:forget", "lockstep:deleted_volumes:purge":
+	case "lockstep:volumes:forget", "lockstep:sites:forget", "lockstep:deleted_volumes:purge", "lockstep:points:discard":
 		return []string{admin, "volume:force_delete"}
 	}
 	return []string{admin}

@@ -21,6 +21,8 @@ type Coverage struct {
 	Drills []DrillCoverage `json:"drills,omitempty"` // for each [Standing].Passed
 
 	Changes *ComparedChanges `json:"changes,omitempty"` // as in [Verification]
+
+	Points *PointStatus `json:"points,omitempty"` // nil if no disks of the cluster belong together, and no writes are kept
 }
 
 // DrillCoverage compares a drill with the present volumes of its cluster.

@@ -266,6 +266,10 @@ type Replication struct {
 
 	Untold bool `json:"health_unknown,omitempty"` // the driver cannot tell whether the target follows
 
+	// If a forced failover would return a disk to a recovery point, Lag counts from the oldest such point, and
+	// ReplicaLag is the lag of the replicas themselves. Otherwise it is empty.
+	ReplicaLag string `json:"replica_lag,omitempty"`
+
 	// Replicas is zero unless the driver measures single volumes. Lag covers only the replicating ones.
 	Replicas ReplicaCounts `json:"replicas,omitzero"`
 

@@ -79,6 +79,9 @@ type DrillOptions struct {
 	Group   string `json:"group,omitempty"`   // id
 	Sample  int    `json:"sample,omitempty"`  // at most so many volumes, others each time; 0: all
 	Keep    string `json:"keep,omitempty"`    // how long the copies stay after the tests, such as 2h
+
+	// Point copies the last recovery points up to this time. Such a drill does not count for the drill schedule.
+	Point time.Time `json:"point,omitzero"`
 }
 
 // DrilledVolume is what a drill has found out about one volume.
@@ -93,6 +96,8 @@ type DrilledVolume struct {
 	Compared int64  `json:"compared_bytes"`
 	Age      string `json:"age"`     // how far its replica was behind, at most; empty if unknown
 	Problem  string `json:"problem"` // empty exactly if it has passed
+
+	PointAt time.Time `json:"point_at,omitzero"` // of the recovery point that was copied; zero for the replica
 }
 
 // Stragglers are the volumes or the servers that a forced failover would leave behind.

@@ -247,6 +247,11 @@ type FailoverRequest struct {
 	Mode          string `json:"mode,omitempty"`
 	Reason        string `json:"reason,omitempty"`
 	PlanVersion   string `json:"plan_version,omitempty"` // refuse unless the plan still has this version
+
+	// Only a forced failover takes these two. Recovery is one of the Recover constants, and replaces the choices of
+	// owners and of the cluster. Point returns each instance to its last recovery point up to that time.
+	Recovery string    `json:"recovery,omitempty"`
+	Point    time.Time `json:"point,omitzero"`
 }
 
 // Plan is what a failover would do.

@@ -57,16 +57,21 @@ type Cause struct {
 
 // Causes for which an instance is not protected, besides the obstacles of a [PlannedServer].
 const (
-	CauseOldConnection   = "old_connection"    // the instance is still connected to the former primary
-	CauseComputeHostDown = "compute_host_down" // Nova reports the instance's compute host down, which alone starts no failover
-	CauseDeleted         = "deleted"           // recovery would delete the instance to release its volumes
-	CauseNoVolumes       = "no_volumes"        // the instance has no Lockstep volume
-	CauseDisksUnselected = "disks_unselected"  // the instance has disks in Nova's Ceph pool, and they are not replicated
-	CauseDisksWaiting    = "disks_waiting"     // a problem keeps the instance's disks from being replicated
-	CauseDisksFlattening = "disks_flattening"  // a disk of the instance still shares data with its image, so it has no replica yet
-	CauseDisksCopying    = "disks_copying"     // the first copy of the instance's disks has not ended
-	CauseDisksLeftBehind = "disks_left_behind" // a failover left the instance's current disks at another site
-	CauseImageNotCopied  = "image_not_copied"  // the instance is shelved, and Glance's store at some site lacks its image
+	CausePointsDriver       = "points_driver"         // the instance's disks can recover to different moments, because the driver takes no recovery points
+	CausePointsSplit        = "points_split"          // the instance's disks are in several clusters, or active at several sites
+	CausePointsTooManyDisks = "points_too_many_disks" // the instance has more disks than a recovery point can have
+	CausePointsNoPoint      = "points_no_point"       // the instance has several disks, and the target has no usable recovery point of them
+	CausePointsPartial      = "points_partial"        // the newest usable recovery point lacks one of the instance's disks
+	CauseOldConnection      = "old_connection"        // the instance is still connected to the former primary
+	CauseComputeHostDown    = "compute_host_down"     // Nova reports the instance's compute host down, which alone starts no failover
+	CauseDeleted            = "deleted"               // recovery would delete the instance to release its volumes
+	CauseNoVolumes          = "no_volumes"            // the instance has no Lockstep volume
+	CauseDisksUnselected    = "disks_unselected"      // the instance has disks in Nova's Ceph pool, and they are not replicated
+	CauseDisksWaiting       = "disks_waiting"         // a problem keeps the instance's disks from being replicated
+	CauseDisksFlattening    = "disks_flattening"      // a disk of the instance still shares data with its image, so it has no replica yet
+	CauseDisksCopying       = "disks_copying"         // the first copy of the instance's disks has not ended
+	CauseDisksLeftBehind    = "disks_left_behind"     // a failover left the instance's current disks at another site
+	CauseImageNotCopied     = "image_not_copied"      // the instance is shelved, and Glance's store at some site lacks its image
 )
 
 // Causes for which the protection of instances is unknown, besides the doubts of a [PlannedServer].

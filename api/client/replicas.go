@@ -51,6 +51,8 @@ type FailoverRecovery struct {
 	// The volumes of these servers and groups replicate separately, and could be Lag apart at MeasuredAt.
 	InconsistentServers uint64 `json:"inconsistent_servers"`
 	InconsistentGroups  uint64 `json:"inconsistent_groups"` // only those whose type demands consistent replication
+
+	Points FailoverPoints `json:"points,omitzero"` // RecoveryPoint covers them too
 }
 
 // RecoveryException is a promoted volume that may have lost more writes than the others.

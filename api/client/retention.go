@@ -35,8 +35,8 @@ type RetentionStatus struct {
 
 // DelayedChange is a request that would destroy data or shorten its retention, and waits for the retention lock.
 type DelayedChange struct {
-	Kind        string    `json:"kind"`              // set-retention, set-schedule, delete-schedule, purge-volume, purge-backup or forget-backup
-	Subject     string    `json:"subject,omitempty"` // the name of a schedule, or the id of a volume or backup
+	Kind        string    `json:"kind"`              // set-retention, set-points, set-schedule, delete-schedule, purge-volume, purge-backup or forget-backup
+	Subject     string    `json:"subject,omitempty"` // the name of a schedule or cluster, or the id of a volume or backup
 	Description string    `json:"description"`
 	RequestedBy string    `json:"requested_by"` // empty for a purge that the limit of retained volumes has caused
 	RequestedAt time.Time `json:"requested_at"`

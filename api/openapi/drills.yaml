@@ -31,7 +31,7 @@ components:
   schemas:
     drill:
       record:
-        asked: {record: {project?: text, group?: text, sample?: number, keep?: duration}}
+        asked: {record: {project?: text, group?: text, sample?: number, keep?: duration, point?: {type: string, format: date-time}}}
         from: {is: text, description: The site that was in use.}
         scheduled: {is: boolean, description: The promise has started it.}
         max_loss: {is: duration, description: As promised at its request. Empty if nothing was.}
@@ -73,6 +73,7 @@ components:
         writable: boolean
         equal: boolean
         compared_bytes: number
+        point_at?: {type: string, format: date-time, description: Of the recovery point that was copied. Absent for a copy of the replica.}
         age: {is: duration, description: "How far its replica was behind, at most. Empty if unknown."}
         problem: {is: text, description: Empty exactly if it has passed.}
     stragglers:

@@ -111,6 +111,7 @@ components:
             unmeasured?: {const: true, description: "The executor had no measurement, so exceptions may be missing."}
             inconsistent_servers: {is: number, description: "Servers whose volumes replicate separately, and could be `lag` apart at the measurement."}
             inconsistent_groups: {is: number, description: The same for groups whose type demands consistent replication.}
+            points?: failover_points
         blocked?:
           is: {record: {count: number, volumes: [{record: {id: text, causes: [text]}}]}}
           description: Volumes that the switch has promoted, and blocked until an operator accepts them. It names the first 50.

@@ -37,6 +37,7 @@ components:
         stale_attachments: {type: integer, description: They lead to a former primary.}
         drills?: {is: [drill_coverage], description: For the drill that has passed at each site.}
         changes?: compared_changes
+        points?: point_status
     drill_coverage:
       record:
         drill: text

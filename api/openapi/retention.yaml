@@ -60,8 +60,8 @@ components:
         zone_changed_period?: {is: text, description: The longer period of volumes whose zone has changed.}
     delayed_change:
       record:
-        kind: {type: string, enum: [set-retention, set-schedule, delete-schedule, purge-volume, purge-backup, forget-backup]}
-        subject?: {is: text, description: "The name of a schedule, or the ID of a volume or backup."}
+        kind: {type: string, enum: [set-retention, set-points, set-schedule, delete-schedule, purge-volume, purge-backup, forget-backup]}
+        subject?: {is: text, description: "The name of a schedule or cluster, or the ID of a volume or backup."}
         description: text
         requested_by: {is: text, description: "The user, as in the audit log. Empty for a purge that the limit of retained volumes has caused."}
         requested_at: {type: string, format: date-time}

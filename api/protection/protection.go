@@ -24,13 +24,14 @@ type Input struct {
 // Report lists all volumes and servers with their verdicts. Nova has until ctx ends to answer.
 func Report(ctx context.Context, in Input) client.Protection {
 	census := cover.Census{
-		State:        in.State,
-		Covers:       map[string]*preflight.Cover{},
-		Query:        client.ProtectionQuery{All: true},
-		Sees:         func(string) bool { return true },
-		Led:          true,
-		Unpaged:      true,
-		ServerCauses: in.ServerCauses,
+		State:          in.State,
+		Covers:         map[string]*preflight.Cover{},
+		Query:          client.ProtectionQuery{All: true},
+		Sees:           func(string) bool { return true },
+		Led:            true,
+		Unpaged:        true,
+		WithoutDrivers: true,
+		ServerCauses:   in.ServerCauses,
 	}
 	for cl := range in.State.Clusters() {
 		census.Covers[cl.Name] = preflight.NewCover(in.State, in.State, &cl, in.Evidence[cl.Name])

@@ -95,7 +95,7 @@ func (w *stepWorker) block(t *trackedServer, c *candidate) {
 // isTransient reports whether a blocker may pass without an operator.
 func (w *stepWorker) isTransient(blocker Note, c *candidate) bool {
 	switch blocker.Code {
-	case "unknown", codeGuestMayRun:
+	case "unknown", codeGuestMayRun, codeRollingBack:
 		return true
 	case codeUnplaced:
 		return time.Since(w.began) < placementGrace

@@ -78,7 +78,9 @@ func hasNote(notes []Note, code string) bool {
 }
 
 // AboutVolume reports whether a blocker says that a volume stays behind.
-func (n Note) AboutVolume() bool { return n.Code == "volume_lost" || n.Code == "unreplicated" }
+func (n Note) AboutVolume() bool {
+	return n.Code == "volume_lost" || n.Code == "unreplicated" || n.Code == codeRollingBack
+}
 
 // AboutNovaDisk reports whether a blocker or a doubt says that a disk which Nova keeps lacks a current replica.
 func (n Note) AboutNovaDisk() bool {

@@ -205,6 +205,20 @@ groups:
         annotations:
           summary: "A forced failover of cluster {{ $labels.cluster }} to {{ $labels.backend_id }} would lose the writes of the last {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+      - alert: LockstepPointGap
+        expr: min by (job, cluster, backend_id, cause) (lockstep_points_gaps) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Instances of cluster {{ $labels.cluster }} lack a recent recovery point of all their disks at {{ $labels.backend_id }} ({{ $labels.cause }}). Type: lockstep points status"
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+      - alert: LockstepRollbackStuck
+        expr: min by (job, cluster) (lockstep_points_stuck_rollbacks) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Volumes of cluster {{ $labels.cluster }} are blocked, because they cannot return to their recovery point. Type: lockstep points status"
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepLagUnknown
         expr: time() - max by (job, cluster, backend_id) (lockstep_replication_measured_timestamp_seconds) > 300
         for: 5m

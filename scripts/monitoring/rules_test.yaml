@@ -301,6 +301,32 @@ tests:
             exp_annotations:
               summary: "A forced failover of cluster prod@files to site-b would lose the writes of the last 10m 0s."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+  - name: LockstepPointGap
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_points_gaps{cluster="prod@files", backend_id="site-b", cause="overdue", instance="node1:9776", job="lockstep"}', values: '0+0x10 2+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepPointGap}
+      - eval_time: 17m
+        alertname: LockstepPointGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b, cause: overdue}
+            exp_annotations:
+              summary: "Instances of cluster prod@files lack a recent recovery point of all their disks at site-b (overdue). Type: lockstep points status"
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+  - name: LockstepRollbackStuck
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_points_stuck_rollbacks{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepRollbackStuck}
+      - eval_time: 17m
+        alertname: LockstepRollbackStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files"}
+            exp_annotations:
+              summary: "Volumes of cluster prod@files are blocked, because they cannot return to their recovery point. Type: lockstep points status"
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepLagUnknown
     interval: 1m
     input_series:

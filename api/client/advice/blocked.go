@@ -42,6 +42,10 @@ func describeBlocked(v client.BlockedVolume) string {
 func blockedNotes(f client.Failover) (notes []string) {
 	named := f.Blocked.Volumes[:min(len(f.Blocked.Volumes), namedBlocked)]
 	for _, v := range named {
+		if explain.OnlyRollback(v.Causes) {
+			notes = append(notes, fmt.Sprintf("volume %[1]s was still returning to a recovery point; to check, type: lockstep points list %[1]s", v.ID))
+			continue
+		}
 		notes = append(notes, fmt.Sprintf("volume %[1]s was blocked, because %[2]s; to use it, type: lockstep volume accept %[1]s",
 			v.ID, explain.BlockCauses(v.Causes)))
 	}
@@ -54,6 +58,12 @@ func blockedNotes(f client.Failover) (notes []string) {
 
 // Acceptance says what accepting a blocked volume does.
 func Acceptance(b client.VolumeBlock) []string {
+	if explain.OnlyRollback(b.Causes) {
+		return []string{
+			fmt.Sprintf("Volume %[1]s is returning to a recovery point. To see how far it is, type: lockstep points list %[1]s", b.ID),
+			fmt.Sprintf("This gives that up, and lets project %s use it as it is. It may hold a mixture of two moments.", b.ProjectID),
+		}
+	}
 	lines := []string{fmt.Sprintf("Volume %s is blocked, because %s.", b.ID, explain.BlockCauses(b.Causes))}
 	if b.Recipient == b.ProjectID {
 		lines = append(lines, fmt.Sprintf("This lets project %s use it as it is.", b.ProjectID))

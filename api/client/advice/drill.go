@@ -113,6 +113,9 @@ func Caveat(d *client.Drill) (text string) {
 	if n := d.UnknownServers.Count; n > 0 {
 		text = join(", and ", text, "the readiness of "+explain.Count(n, "instance")+" is unknown")
 	}
+	if caveat := pointDrillCaveat(d); caveat != "" {
+		text = join(", and ", text, caveat)
+	}
 	if len(d.Warnings) > 0 {
 		// The record keeps a warning as one text, which is too long for a summary. Only the display depends on this cut.
 		cause, _, _ := strings.Cut(d.Warnings[0], ": ")
@@ -135,6 +138,9 @@ func DrillScope(o client.DrillOptions) string {
 	}
 	if o.Project != "" {
 		text += " of project " + o.Project
+	}
+	if !o.Point.IsZero() {
+		text += " (as of " + explain.Clock(o.Point) + ")"
 	}
 	return text
 }

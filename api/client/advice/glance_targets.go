@@ -18,7 +18,8 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 	best := targets[0]
 	maxLoss := objectivesOf(cl).MaxLoss
 	fact := Fact{Name: FactLag, Sentence: Sentence{Text: lagWords(best), More: "the RPO target is " + maxLoss}}
-	lag, unmeasured := time.ParseDuration(best.Lag)
+	replicaLag := cmp.Or(best.Measured, &client.Replication{}).ReplicaLag
+	lag, unmeasured := time.ParseDuration(cmp.Or(replicaLag, best.Lag))
 	switch {
 	case best.State == client.SiteUnknown:
 	case best.State != client.SiteFollowing:
@@ -27,7 +28,7 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 		fact.Level = Bad
 		fact.concern = best.Name + " misses the RPO target of " + maxLoss
 	case unmeasured != nil:
-	case maxLoss == "" && lag > preflight.LongLag:
+	case maxLoss == "" && (lag > preflight.LongLag || hasOverduePoints(cl, best.Name)):
 		fact.Level = Warn
 	case maxLoss != "" && best.Ready.Level == Good:
 		fact.Level = Good
@@ -35,6 +36,9 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 	}
 	if maxLoss == "" {
 		fact.More = "no RPO target is set"
+	}
+	if replicaLag != "" && best.State == client.SiteFollowing {
+		fact.More += "; that counts from the oldest recovery point, and the replicas are " + ShownLag(replicaLag) + " behind"
 	}
 	for _, other := range targets[1:] {
 		fact.More += "; " + lagWords(other)

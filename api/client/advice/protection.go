@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -167,6 +168,8 @@ func volumeRemedy(c client.Cause) Step {
 			Action:  "check the link to " + c.Site + " and the load of both sites, and watch the lag",
 			Command: show,
 		},
+		preflight.PointLagging:     {Action: "see what delays the points", Command: "lockstep points status " + c.Cluster},
+		preflight.RollingBack:      {Action: "if this lasts, see why", Command: "lockstep points list VOLUME"},
 		preflight.SourceLost:       failOver,
 		preflight.SourceLostUnsure: failOver,
 		preflight.ReplicasMissing:  {Action: "find them", Command: drill},
@@ -191,6 +194,12 @@ func serverRemedy(c client.Cause) Step {
 			Action:  "fail over to " + c.Site + " when it works; if the site will not return, delete each instance, or see how to start it on other disks",
 			Command: "lockstep instances list " + c.Cluster,
 		},
+
+		client.CausePointsDriver:       pointGapRemedy(fsm.GapDriver, c.Cluster, "INSTANCE"),
+		client.CausePointsSplit:        pointGapRemedy(fsm.GapSplit, c.Cluster, "INSTANCE"),
+		client.CausePointsTooManyDisks: pointGapRemedy(fsm.GapTooMany, c.Cluster, "INSTANCE"),
+		client.CausePointsNoPoint:      pointGapRemedy(fsm.GapNoPoint, c.Cluster, "INSTANCE"),
+		client.CausePointsPartial:      pointGapRemedy(fsm.GapPartial, c.Cluster, "INSTANCE"),
 
 		client.CauseImageNotCopied: {
 			Action: "wait for Glance to copy the image; if this lasts, see the leader's log and the log of glance-api",

@@ -127,6 +127,7 @@ func RecoveryNotes(f client.Failover) []string {
 	if r == nil {
 		return notes
 	}
+	notes = append(notes, pointNotes(f)...)
 	lost := " may have lost more"
 	if f.Completes { // it has no lag to compare with
 		lost = " may have lost writes that had not been replicated"

@@ -56,6 +56,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 		rankFault.each(changedSnapshotSteps(cl)...),
 		recoveryNeeds(cl),
 		rankFault.each(groupReplicationSteps(cl)...),
+		pointNeeds(cl),
 		missingHookNeeds(cl),
 	)
 }

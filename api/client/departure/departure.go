@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -29,6 +30,9 @@ type Order struct {
 	Except   []string // clusters that stay
 
 	AllowAttached bool // as in [client.FailoverRequest]; groups always have it
+
+	Recovery string    // as in [client.FailoverRequest]
+	Point    time.Time // likewise
 
 	// Key identifies one confirmation. An order that is sent again with it repeats no failover,
 	// not even one that has failed. It may be empty.
@@ -165,6 +169,7 @@ func (o Order) Stakes(moves Moves) []string {
 		}
 	}
 	if o.Mode == client.Forced && switching > 0 {
+		lines = append(lines, advice.PointStakes(o.Recovery, o.Point)...)
 		lines = append(lines, fmt.Sprintf("A forced failover of %s presumes site %s lost:",
 			explain.Count(switching, "cluster"), o.Site),
 			"what has not been replicated yet stays behind.")

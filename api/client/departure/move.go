@@ -120,6 +120,8 @@ func (m *Move) runRequest() client.RunRequest {
 			Reason:        m.order.Reason,
 			Group:         m.Group,
 			AllowAttached: m.Group != "" || m.order.AllowAttached,
+			Recovery:      m.order.Recovery,
+			Point:         m.order.Point,
 		},
 	}
 }

@@ -98,6 +98,9 @@ func (m *Move) idempotencyKey(index uint64) string {
 		index = m.Before.Run.Index
 	}
 	request := []string{m.Cluster + m.Group, m.To, m.Mode, m.order.Reason}
+	if m.order.Recovery != "" || !m.order.Point.IsZero() {
+		request = append(request, m.order.Recovery, m.order.Point.String())
+	}
 	name := fmt.Appendf(nil, "lockstep site failover %q %d", request, index)
 	return uuid.NewSHA1(uuid.NameSpaceURL, name).String()
 }

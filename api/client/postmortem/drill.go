@@ -102,6 +102,9 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 		page.WriteString("\n## Volumes\n\n| volume | name | follows | copied | writable | equal | bytes compared | age | problem |\n|---|---|---|---|---|---|---:|---:|---|\n")
 	}
 	for _, v := range d.Volumes {
+		if !d.Asked.Point.IsZero() {
+			v.Age = advice.CopiedMoment(v)
+		}
 		writeRow(&page, v.ID, v.Name, yesOrNo(v.Follows), yesOrNo(v.Copied), yesOrNo(v.Writable), yesOrNo(v.Equal),
 			fmt.Sprint(v.Compared), v.Age, v.Problem)
 	}

@@ -26,8 +26,11 @@ type Census struct {
 	Sees   func(project string) bool // whether the caller may list a project's volumes
 	Led    bool                      // whether the node hears from a leader
 
-	Unpaged      bool                                 // the lists have no limit
-	ServerCauses func(*servers.Server) []client.Cause // adds what the state cannot tell; may be nil
+	Unpaged        bool                                 // the lists have no limit
+	ServerCauses   func(*servers.Server) []client.Cause // adds what the state cannot tell; may be nil
+	WithoutDrivers bool                                 // no driver has told the state whether it takes recovery points
+
+	sets map[string]*clusterSets // by cluster; see [Census.setsOf]
 }
 
 // Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.

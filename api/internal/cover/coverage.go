@@ -17,7 +17,7 @@ func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.
 	f := forecast{verdicts: map[trip]*servers.Verdict{}}
 	for name := range c.Covers {
 		cl, _ := c.State.Cluster(name)
-		all[name] = &client.Coverage{Drills: c.drillCoverage(&cl), Changes: c.changesCoverage(name)}
+		all[name] = &client.Coverage{Drills: c.drillCoverage(&cl), Changes: c.changesCoverage(name), Points: c.pointCoverage(name)}
 		for _, target := range c.targets(name) {
 			f.add(name, target, lastPlan(&cl, target))
 		}

@@ -148,7 +148,8 @@ func (c *Census) novaDiskCauses(cl *fsm.Cluster, v *fsm.Volume, e preflight.Expo
 		cause.Site = e.Site
 		cause.Message = "a failover has left the disks at " + e.Site
 		cause.Detail = owner.Problem
-	case e.Cause == preflight.FailoverPending, e.Cause == preflight.BlockedByFailover, owner.Stage == fsm.DisksReplicated && problem == "":
+	case e.Cause == preflight.FailoverPending, e.Cause == preflight.BlockedByFailover, e.Cause == preflight.RollingBack,
+		owner.Stage == fsm.DisksReplicated && problem == "":
 		if !atRisk(verdictOf(e.Cause)) {
 			return nil
 		}

@@ -135,6 +135,7 @@ func (c *Census) bestTrip(f *forecast, t trip, disks []disk) (best []client.Caus
 	for i, target := range targets {
 		t.target = target
 		causes := c.diskCauses(t, disks)
+		causes = append(causes, c.pointCauses(t, causes)...)
 		if causes = append(causes, f.causes(t, causes)...); i == 0 || cmp.Or(rank(worst(causes))-rank(worst(best)), len(best)-len(causes)) > 0 {
 			best = causes
 		}

@@ -20,8 +20,9 @@ type request struct {
 	card
 	sending
 
-	Asked client.RunRequest
-	Plan  client.Plan
+	Asked  client.RunRequest
+	Moment momentFields
+	Plan   client.Plan
 }
 
 // How long the form waits for a plan. Without a leader, it comes without one.
@@ -32,7 +33,7 @@ const (
 
 // newRequest answers GET /ui/clusters/{name}/failover.
 func (h *Handlers) newRequest(x *web.Exchange) error {
-	return h.askRequest(x, request{sending: sending{Key: uuid.NewString()}, Asked: runRequest(x, x.Query)}, http.StatusOK)
+	return h.askRequest(x, request{sending: sending{Key: uuid.NewString()}, Asked: runRequest(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
 }
 
 func runRequest(x *web.Exchange, form url.Values) client.RunRequest {
@@ -59,9 +60,12 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		r.Asked.Servers = needed.Servers
 		r.Asked.Enable = needed.Enable
 	}
-	r.Plan, err = h.plan(x, l, r.Asked)
-	if err != nil && (r.Asked.Servers || r.Asked.Enable) { // a slow Nova or an old log format must not hide the checks of the storage
-		r.Plan, err = h.plan(x, l, client.RunRequest{FailoverRequest: r.Asked.FailoverRequest})
+	r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode)
+	if err == nil {
+		r.Plan, err = h.plan(x, l, r.Asked)
+		if err != nil && (r.Asked.Servers || r.Asked.Enable) { // a slow Nova or an old log format must not hide the checks of the storage
+			r.Plan, err = h.plan(x, l, client.RunRequest{FailoverRequest: r.Asked.FailoverRequest})
+		}
 	}
 	if err != nil && r.Problem == "" {
 		r.NoPlan = faultOf(err).Error()
@@ -120,7 +124,7 @@ func overdue(ctx context.Context) bool {
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for
 // the cluster's name before a forced failover, and before one that stops servers or leaves clients running.
 func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
-	r := request{sending: sending{Key: form.Get("key")}, Asked: runRequest(x, form)}
+	r := request{sending: sending{Key: form.Get("key")}, Asked: runRequest(x, form), Moment: momentFieldsOf(form)}
 	if (r.Asked.Mode != client.Planned || r.Asked.Servers || r.Asked.AllowAttached) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
@@ -128,7 +132,10 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	if err != nil {
 		return err
 	}
-	f, err := c.RequestRun(x.Context(), r.Asked, r.Key)
+	var f client.Failover
+	if r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode); err == nil {
+		f, err = c.RequestRun(x.Context(), r.Asked, r.Key)
+	}
 	switch {
 	case err == nil && f.Run != "":
 		return redirect(x, root+"/runs/"+url.PathEscape(f.Run))

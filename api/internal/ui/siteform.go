@@ -31,6 +31,7 @@ type leaving struct {
 	sending
 
 	Asked     departure.Order
+	Moment    momentFields
 	Clusters  []client.Cluster // that work at the site
 	Targets   []string         // "" stands for the only other site of each cluster
 	Nova      bool
@@ -74,7 +75,7 @@ func orderOf(x *web.Exchange, form url.Values) departure.Order {
 
 // openSite answers GET /ui/sites/{site}/failover.
 func (h *Handlers) openSite(x *web.Exchange) error {
-	return h.askSite(x, &leaving{sending: sending{Key: uuid.NewString()}, Asked: orderOf(x, x.Query)}, http.StatusOK)
+	return h.askSite(x, &leaving{sending: sending{Key: uuid.NewString()}, Asked: orderOf(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
 }
 
 // askSite answers with the form, and with what the failovers would do.
@@ -94,7 +95,10 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	if proposed := f.survey(l); status == http.StatusOK && !x.Query.Has("chosen") {
 		f.preselect(l, proposed)
 	}
-	if f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters); err != nil {
+	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err == nil {
+		f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters)
+	}
+	if err != nil {
 		f.NoPlan = capital(err.Error())
 	}
 	f.check(x.Context(), c, l)
@@ -167,7 +171,7 @@ func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
 // sendSite answers POST /ui/sites/{site}/failover. Once it has begun to request failovers, it
 // requests them all, even if the browser leaves.
 func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
-	f := &leaving{sending: sending{Key: form.Get("key")}, Asked: orderOf(x, form)}
+	f := &leaving{sending: sending{Key: form.Get("key")}, Asked: orderOf(x, form), Moment: momentFieldsOf(form)}
 	c, _, err := h.connect(x)
 	if err != nil {
 		return err
@@ -192,7 +196,10 @@ func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
 }
 
 // agree finds the moves, and makes sure that they are those that the user has seen and confirmed.
-func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) error {
+func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) (err error) {
+	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err != nil {
+		return err
+	}
 	o := f.Asked
 	if o.Mode != client.Planned && o.Mode != client.Forced {
 		return objection(http.StatusBadRequest, "The mode %q must be planned or forced.", web.Cut(o.Mode))

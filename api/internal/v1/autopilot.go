@@ -3,8 +3,6 @@ package v1
 import (
 	"fmt"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -58,10 +56,7 @@ func durationOf(field, text string) (*time.Duration, error) {
 	if text == "" {
 		return nil, nil //nolint:nilnil // the rule is not set
 	}
-	if days, err := strconv.ParseInt(strings.TrimSuffix(text, "d"), 10, 16); err == nil && strings.HasSuffix(text, "d") {
-		return new(time.Duration(days) * 24 * time.Hour), nil
-	}
-	d, err := time.ParseDuration(text)
+	d, err := client.ParseSpan(text)
 	if err != nil {
 		return nil, web.FieldFault(field, text, fmt.Sprintf("%s %q must be a duration such as 10s, 48h or 7d.", field, web.Cut(text)))
 	}

@@ -17,6 +17,9 @@ const maxNamedBlocked = 50
 // no names that tenants have given to volumes.
 func blockedIn(state *fsm.State, cluster string) (all client.BlockedVolumes) {
 	for d := range state.BlockedVolumes(cluster) {
+		if d.Causes == fsm.CauseRollback {
+			continue // it needs no consent, and the cluster's coverage has its rollback
+		}
 		all.Count++
 		if all.Count <= maxNamedBlocked {
 			all.Volumes = append(all.Volumes, client.BlockedVolume{ID: d.VolumeID, Name: explain.DiskName(state, d.VolumeID), Causes: d.Causes.Names()})

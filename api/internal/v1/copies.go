@@ -18,7 +18,7 @@ func (t viewContext) measured(cluster string) preflight.Evidence {
 func (t viewContext) groupReplication(cl *fsm.Cluster) (all []client.GroupReplication) {
 	for _, r := range preflight.GroupReplications(t.State, cl, t.measured(cl.Name)) {
 		all = append(all, client.GroupReplication{
-			Group: client.GroupSite(r.Group), BackendID: r.BackendID, Health: string(r.Health), Lag: explain.Lag(r.Lag), Error: r.Error,
+			Group: client.GroupSite(r.Group), BackendID: r.BackendID, Health: string(r.Health), Lag: explain.Lag(r.LossLag()), Error: r.Error,
 			Replicas: t.replicaCounts(r.Replicas),
 		})
 	}

@@ -79,8 +79,12 @@ func conditionsOf(state *fsm.State, cl *fsm.Cluster, sites []preflight.Outlook, 
 	for _, site := range sites {
 		fmt.Fprintln(&text, site.ID, site.State, site.NotReady().Code)
 	}
+	longLag := preflight.LongLag
+	if state.ClusterPoints(cl.Name).Used { // healthy points reach that age
+		longLag = preflight.OverduePointAge(state, cl.Name)
+	}
 	for _, c := range preflight.CheckCompliance(state, cl, e) {
-		fmt.Fprintln(&text, c.Passed, c.Failed, c.BrokenReplicas, c.Lag < 0, c.Lag > cmp.Or(c.MaxLoss, preflight.LongLag))
+		fmt.Fprintln(&text, c.Passed, c.Failed, c.BrokenReplicas, c.Lag < 0, c.Lag > cmp.Or(c.MaxLoss, longLag))
 	}
 	return text.String()
 }

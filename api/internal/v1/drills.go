@@ -2,11 +2,13 @@ package v1
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func (h *Handlers) drillRoutes() []web.Route {
@@ -22,7 +24,11 @@ func isDrill(r *fsm.Run) bool { return r.Drill != nil }
 
 // requestDrill answers POST /v1/drills.
 func (h *Handlers) requestDrill(x *web.Exchange) error {
-	var asked client.DrillRequest
+	var asked struct {
+		client.DrillRequest
+
+		Point string `json:"point"` // as text, so that an error can name the field
+	}
 	if err := x.Decode(h.schemas, "drill_request", &asked); err != nil {
 		return err
 	}
@@ -34,12 +40,16 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+	before, err := momentOf(asked.Point)
+	if err != nil {
+		return err
+	}
 	if err := knownCluster(x, asked.Cluster); err != nil {
 		return err
 	}
 	cmd := fsm.RequestDrill{
 		ID: id, Cluster: asked.Cluster, Target: asked.BackendID, Reason: asked.Reason, RequestedBy: x.User, Backups: asked.Backups,
-		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep},
+		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep, Before: before},
 	}
 	if x.State.Supports(fsm.RequestDrill{Operator: x.UserName}) == nil && fsm.CheckText("", x.UserName) == nil {
 		cmd.Operator = x.UserName
@@ -69,8 +79,17 @@ func checkScope(state *fsm.State, cmd fsm.RequestDrill) error {
 		return web.BadRequest("%s has no volume to copy at %s: create one of a replicated type first", cmd.Cluster, target)
 	case len(volumes) > fsm.MaxDrilled && cmd.Options.Sample == 0:
 		return web.BadRequest("a drill can copy at most %d volumes, not %d: add --sample, --project or --group", fsm.MaxDrilled, len(volumes))
+	case cmd.Options.Before != 0 && !hasEarlierPoint(state, cmd.Cluster, target, cmd.Options.Before):
+		return web.BadRequest("%s has no recovery point from before %s at %s: choose a later time, see 'lockstep points list INSTANCE'",
+			cmd.Cluster, explain.Clock(cmd.Options.Before.Time()), target)
 	}
 	return nil
+}
+
+func hasEarlierPoint(state *fsm.State, cluster, target string, before fsm.Time) bool {
+	return slices.ContainsFunc(state.PointSets(cluster), func(set fsm.PointSet) bool {
+		return state.PointCover(&set, target, fsm.RecoveryMoment{Before: before}).Earlier
+	})
 }
 
 func abandonDrill(x *web.Exchange) error {

@@ -20,6 +20,7 @@ func drillView(r *fsm.Run) *client.Drill {
 		Chosen: d.Chosen, Tested: totals.Tested, Failed: totals.Failed, KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
 		Operator: d.Operator, Oldest: explain.Lag(totals.Oldest), Abridged: d.Abridged != nil, Alike: d.Alike,
 	}
+	v.Asked.Point = d.Asked.Before.Time()
 	v.StayingVolumes.Count, v.StayingServers.Count = d.StayingVolumes.Count, d.StayingServers.Count
 	v.UnknownServers.Count, v.Warnings = d.UnknownServers.Count, drillWarnings(r)
 	if b := d.Boot; b != nil {
@@ -68,7 +69,7 @@ func addFindings(v *client.Drill, d *fsm.Drill) {
 			if failed == (one.Problem != "") {
 				v.Volumes = append(v.Volumes, client.DrilledVolume{
 					ID: one.ID, Name: one.Name, Location: one.Location, Follows: one.Follows, Copied: one.Copied, Writable: one.Writable,
-					Equal: one.Equal, Compared: one.Compared, Age: explain.Lag(one.Age), Problem: one.Problem,
+					Equal: one.Equal, Compared: one.Compared, Age: explain.Lag(one.Age), Problem: one.Problem, PointAt: one.PointAt.Time(),
 				})
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 const (
@@ -94,6 +95,8 @@ type failoverRequest struct {
 	Reason               string
 	Attached             bool   `json:"allow_attached_volume"`
 	Plan                 string `json:"plan_version"`
+	Recovery             fsm.RecoveryChoice
+	Point                string
 }
 
 // mode makes a failback planned unless the request says otherwise, because both sites should be up.
@@ -116,6 +119,12 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	cmd := fsm.RequestFailover{
 		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
 	}
+	before, invalid := momentOf(r.Point)
+	cmd.Moment = fsm.RecoveryMoment{Choice: r.Recovery, Before: before}
+	if cmd.Moment == (fsm.RecoveryMoment{Choice: fsm.RecoverNewest}) && !preflight.HasPoints(x.State) {
+		cmd.Moment = fsm.RecoveryMoment{} // an older log format does just that
+	}
+	err = cmp.Or(err, invalid, x.State.Supports(fsm.RequestFailover{Moment: cmd.Moment}))
 	for _, name := range r.With {
 		if _, ok := x.State.Cluster(name); !ok {
 			err = cmp.Or(err, noCluster(x.State, "with", name))

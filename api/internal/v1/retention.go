@@ -143,7 +143,7 @@ func describeChange(x *web.Exchange, c fsm.DelayedChange) string {
 		if name := visibleVolumeName(x, b.VolumeID); name != "" {
 			c.Subject += fmt.Sprintf(" of volume %q", name)
 		}
-	case fsm.ChangeSetRetention, fsm.ChangeSetSchedule, fsm.ChangeDeleteSchedule:
+	case fsm.ChangeSetRetention, fsm.ChangeSetPoints, fsm.ChangeSetSchedule, fsm.ChangeDeleteSchedule:
 	}
 	return explain.DelayedChange(c)
 }

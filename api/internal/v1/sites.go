@@ -104,10 +104,14 @@ func (r Replication) Prevents(state *fsm.State, cluster string, live map[string]
 func (t viewContext) replicationOf(cluster string) []client.Replication {
 	all := []client.Replication{}
 	for _, r := range t.replication(cluster) {
+		m := preflight.Measurement(r)
 		all = append(all, client.Replication{
 			BackendID: r.BackendID, Reachable: r.Reachable, Healthy: r.Healthy, Untold: r.Untold, Error: r.Error, SeenBy: r.Host,
-			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(r.Lag), Replicas: t.replicaCounts(r.Replicas),
+			Age: max(t.now.Sub(r.At), 0).Round(time.Second).String(), Lag: explain.Lag(m.LossLag()), Replicas: t.replicaCounts(r.Replicas),
 		})
+		if m.HasPoints() {
+			all[len(all)-1].ReplicaLag = explain.Lag(r.Lag)
+		}
 	}
 	return all
 }

@@ -22,9 +22,17 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 		InconsistentServers: r.InconsistentServers,
 		InconsistentGroups:  r.InconsistentGroups,
 	}
+	p := r.Points
+	v.Points = client.FailoverPoints{
+		Returned: p.Returned, OldestAt: p.OldestAt.Time(), Complete: p.Complete, OneChanged: p.OneChanged, Newest: p.Newest,
+		Uncovered: p.Uncovered, Unfinished: p.Unfinished, Before: f.Moment.Before.Time(), NotEarlier: p.NotEarlier,
+	}
 	if r.RecoveryPoint == 0 && f.Contact.LagKnown {
 		v.MeasuredAt = f.Contact.At.Time()
 		v.RecoveryPoint = v.MeasuredAt.Add(-time.Duration(f.Contact.LagMS) * time.Millisecond)
+		if p.OldestAt != 0 && v.Points.OldestAt.Before(v.RecoveryPoint) {
+			v.RecoveryPoint = v.Points.OldestAt
+		}
 	}
 	if !v.RecoveryPoint.IsZero() {
 		v.Lag = explain.LagBound(v.MeasuredAt.Sub(v.RecoveryPoint))

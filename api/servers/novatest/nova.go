@@ -56,10 +56,11 @@ type host struct {
 type Guest struct {
 	servers.Server
 
-	Uses     map[string]string // attachments by volume
-	Pin      string            // the zone in which it was created; only [Sites] respects it
-	Accepted []servers.Action
-	Harm     []string // evacuations that overlapped, left a live host, or erased a disk
+	Uses       map[string]string // attachments by volume
+	LockReason string
+	Pin        string // the zone in which it was created; only [Sites] respects it
+	Accepted   []servers.Action
+	Harm       []string // evacuations that overlapped, left a live host, or erased a disk
 
 	Stored           map[string]string // by volume: the attachment whose connection a start would use
 	Port             Port

@@ -98,7 +98,16 @@ func (in *instance) request() driverhost.DisksRequest {
 // owner describes the instance for its records.
 func (in *instance) owner(stage fsm.DiskStage, problem string) fsm.DiskOwner {
 	s := &in.server
-	return fsm.DiskOwner{ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Stage: stage, Problem: truncated(problem)}
+	return fsm.DiskOwner{ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Stage: stage, Problem: truncated(problem), Recovery: in.recoveryOf(s)}
+}
+
+// recoveryOf returns the valid choice of an instance's owner, if the log format can hold one.
+func (r *round) recoveryOf(s *servers.Server) fsm.RecoveryChoice {
+	choice := fsm.RecoveryChoice(s.Metadata[fsm.RecoveryKey])
+	if !slices.Contains(fsm.RecoveryChoices(), choice) || r.state.Supports(fsm.RecordDisks{Owner: fsm.DiskOwner{Recovery: choice}}) != nil {
+		return ""
+	}
+	return choice
 }
 
 // lastOwner returns what the records said when the round began.

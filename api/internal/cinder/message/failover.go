@@ -39,6 +39,8 @@ type failoverOutcome struct {
 	pending     bool
 	blocked     fsm.DivergenceCauses // with leftBehind, because the volume is just as unusable
 
+	hasKeptWrites bool // from after the recovery point to which it has returned
+
 	unverified *fsm.UnverifiedChanges // nil if replication cannot have damaged the volume
 }
 
@@ -62,6 +64,9 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 	loss := "Its recovery point is unknown, so earlier writes may be lost."
 	if point, known := recoveryPoint(o.failover, volume); known {
 		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
+	}
+	if o.hasKeptWrites {
+		loss += " It returned to one moment together with the other disks of its instance. An operator can rescue the later writes that had arrived."
 	}
 	if o.unverified != nil {
 		loss += " " + unverifiedText(o.unverified.ComparedAt)
@@ -189,7 +194,8 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 		return message{}, false
 	}
 	_, lost := h.state.LostAt(v.ID)
-	leftBehind := (lost || v.Blocked != 0) && h.lastSwitchOf(v, 0) == f
+	blocked := v.Blocked &^ fsm.CauseRollback // a rollback ends by itself, and may be an operator's
+	leftBehind := (lost || blocked != 0) && h.lastSwitchOf(v, 0) == f
 	recovered := h.lostWritesRecently(f) && h.promotedReplica(i, v)
 	if !leftBehind && !recovered {
 		return message{}, false
@@ -199,13 +205,26 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 		outcome.unverified = &changes
 	}
 	if leftBehind {
-		outcome.blocked = v.Blocked
+		outcome.blocked = blocked
 	}
+	outcome.hasKeptWrites = h.keepsWrites(f, v.ID)
 	return message{
 		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},
 		project: v.ProjectID,
 		outcome: outcome,
 	}, true
+}
+
+// keepsWrites reports whether a failover has returned a volume to a recovery point, and its later writes still exist.
+func (h switchHistory) keepsWrites(f *fsm.Failover, volume string) bool {
+	return slices.ContainsFunc(h.state.PointHistoriesOf(volume), func(history fsm.PointHistory) bool {
+		if history.Rollback == nil || history.Rollback.Failover != f.ID {
+			return false
+		}
+		kept, _ := history.Point(history.Rollback.KeepAs)
+		_, hasVolume := kept.Disk(volume)
+		return hasVolume && !kept.Discarded
+	})
 }
 
 // volumeSource yields the volumes that were created before an index, like [fsm.State.Volumes].

@@ -1,0 +1,185 @@
+package advice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// pointNeeds returns what the recovery points of a cluster need: rollbacks, gaps, limits and kept writes.
+func pointNeeds(cl client.Cluster) (needs []need) {
+	if cl.Coverage == nil || cl.Coverage.Points == nil || cl.Failover != "" {
+		return nil
+	}
+	status := cl.Coverage.Points
+	needs = rankPending.each(rollbackSteps(status.Open)...)
+
+	// A site that does not replicate has no points either, and needs no second remedy.
+	for _, site := range Sites(cl) {
+		if site.State != client.SiteFollowing || !isStable(cl) {
+			continue
+		}
+		for _, gap := range pointGapsAt(cl, site.Name) {
+			needs = append(needs, rankFault.each(PointGapStep(cl.Name, gap))...)
+		}
+	}
+	needs = append(needs, rankUpkeep.each(PointLimitSteps(*status)...)...)
+
+	if status.Kept.Count > 0 {
+		needs = append(needs, rankUpkeep.each(Step{
+			Problem: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(status.Kept.Count, "rollback")),
+			Action:  "rescue or discard them",
+			Command: "lockstep points status " + cl.Name,
+		})...)
+	}
+	return needs
+}
+
+// rollbackSteps names the first open rollbacks, those that are stuck before the others.
+func rollbackSteps(open []client.Rollback) (steps []Step) {
+	for _, r := range open {
+		step := Step{Level: Busy, Problem: RollbackProgress(r), Action: "wait, or see how far it is", Command: "lockstep points list " + r.Set}
+		if r.Problem == "" {
+			steps = append(steps, step)
+			continue
+		}
+		step.Level = Bad
+		step.Action = "fix that, or restore another point"
+		steps = slices.Insert(steps, 0, step)
+	}
+	return steps[:min(len(steps), namedBlocked)]
+}
+
+func pointGapsAt(cl client.Cluster, site string) []client.PointGap {
+	if cl.Coverage == nil || cl.Coverage.Points == nil {
+		return nil
+	}
+	cover, _ := find(cl.Coverage.Points.Sites, func(s client.SiteCover) bool { return s.BackendID == site })
+	return cover.Gaps
+}
+
+func hasOverduePoints(cl client.Cluster, site string) bool {
+	return slices.ContainsFunc(pointGapsAt(cl, site), func(gap client.PointGap) bool { return gap.Code == string(preflight.GapOverdue) })
+}
+
+// PointGapStep returns a gap in the recovery points of a cluster, with its remedy.
+func PointGapStep(cluster string, gap client.PointGap) Step {
+	example := "INSTANCE"
+	if len(gap.Sets) > 0 {
+		example = gap.Sets[0]
+	}
+	step := pointGapRemedy(fsm.PointGap(gap.Code), cluster, example)
+	step.Level = Warn
+	step.Problem = join(": ", explain.Count(gap.Count, "instance")+" of "+cluster+": "+gap.Message, gap.Detail)
+	return step
+}
+
+func pointGapRemedy(gap fsm.PointGap, cluster, instance string) Step {
+	accept := "openstack volume set --property " + fsm.RecoveryKey + "=newest VOLUME"
+	switch gap {
+	case fsm.GapDriver:
+		return Step{Action: "use a driver that takes points, or accept the risk", Command: "lockstep points set " + cluster + " --recovery newest"}
+	case fsm.GapSplit:
+		return Step{Action: "bring the disks into one cluster and site, or accept the risk with a volume in each", Command: accept}
+	case fsm.GapTooMany:
+		return Step{Action: "use fewer disks, or accept the risk", Command: accept}
+	case fsm.GapNoPoint, fsm.GapPartial:
+	}
+	return Step{Action: "repair replication or what the driver reports, and check", Command: "lockstep points list " + instance}
+}
+
+// PointLimitSteps returns a step for each limit that keeps a cluster from following its policy.
+func PointLimitSteps(s client.PointStatus) (steps []Step) {
+	if s.Slowed != "" {
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: fmt.Sprintf("the snapshot rate of %s allows a recovery point only every %s, not every %s", s.Cluster, s.Slowed, s.Interval),
+			Action:  "raise the rate",
+			Command: "lockstep points set " + s.Cluster + " --rate N",
+		})
+	}
+	if s.LowSpace && s.Policy.History != client.PointHistoryOff {
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: "the storage of " + s.Cluster + " is nearly full, so no recovery point joins the history",
+			Action:  "add capacity, or shorten the history",
+			Command: "lockstep points set " + s.Cluster + " --history DURATION",
+		})
+	}
+	return steps
+}
+
+// RollbackProgress says how far a rollback is.
+func RollbackProgress(r client.Rollback) string {
+	switch {
+	case len(r.Remaining) == 0 && r.Problem != "":
+		return fmt.Sprintf("%s has not returned to the recovery point: %s", r.Set, r.Problem)
+	case len(r.Remaining) == 0:
+		return r.Set + " has returned to the recovery point"
+	}
+	text := fmt.Sprintf("%s of %s returning to the recovery point %.13s", explain.Count(len(r.Remaining), "disk"), r.Set, r.Point)
+	if r.Problem != "" {
+		text += "; the last try has failed, and is repeated: " + r.Problem
+	}
+	return text
+}
+
+// PointStakes returns what the options of a forced failover mean, for the confirmation prompt.
+func PointStakes(recovery string, before time.Time) (lines []string) {
+	if !before.IsZero() {
+		lines = append(lines, "Instances go back to their last recovery point up to "+explain.Clock(before)+". Later writes are kept.")
+	}
+	if recovery == client.RecoverNewest {
+		lines = append(lines, "Disks that keep their newest writes may not match the other disks of their instance.")
+	}
+	return lines
+}
+
+// pointNotes says what a failover has done with the disks that belong together.
+func pointNotes(f client.Failover) (notes []string) {
+	p := f.Recovery.Points
+	note := func(count uint64, format string, args ...any) {
+		if count > 0 {
+			notes = append(notes, explain.Count(count, "instance")+" "+fmt.Sprintf(format, args...))
+		}
+	}
+	status := "lockstep points status " + cmp.Or(f.Cluster, f.Host)
+	note(p.Returned, "returned to a recovery point, the oldest from %s; the writes after it are kept: list them with '%s', "+
+		"rescue them with 'lockstep points copy INSTANCE POINT', and then use 'lockstep points discard INSTANCE POINT'",
+		explain.Clock(p.OldestAt), status)
+	note(p.Unfinished, "had not returned to a recovery point at the switch, and stayed blocked until then; to check, type: %s", status)
+	note(p.NotEarlier, "had no recovery point from before %s, and recovered with later data", explain.Clock(p.Before))
+	note(p.Complete, "needed no recovery point, because all writes had arrived")
+	note(p.OneChanged, "kept the newest writes, because at most one disk had changed since the recovery point")
+	note(p.Newest, "kept the newest writes of each disk, as chosen")
+	note(p.Uncovered, "had no recovery point of all disks")
+	return notes
+}
+
+// CopiedMoment says which moment the copy of a volume has.
+func CopiedMoment(v client.DrilledVolume) string {
+	if v.PointAt.IsZero() {
+		return "newest writes"
+	}
+	return explain.Clock(v.PointAt)
+}
+
+// pointDrillCaveat is empty unless a drill of the past has copied later data.
+func pointDrillCaveat(d *client.Drill) string {
+	later := 0
+	for _, v := range d.Volumes {
+		if v.PointAt.IsZero() || v.PointAt.After(d.Asked.Point) {
+			later++
+		}
+	}
+	if later == 0 || d.Asked.Point.IsZero() {
+		return ""
+	}
+	return explain.Count(later, "volume") + " had no recovery point from before " + explain.Clock(d.Asked.Point)
+}

@@ -1,0 +1,232 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// PointsTime is how long a node may take for a request about recovery points that needs Nova.
+const PointsTime = 90 * time.Second
+
+// Which data the disks of an instance have after a forced failover.
+const (
+	RecoverConsistent = "consistent" // their recovery point, unless only one disk has changed since
+	RecoverPoint      = "point"      // their recovery point in any case
+	RecoverNewest     = "newest"     // the newest replicated writes of each
+)
+
+// Words that stand for a duration in a [PointPolicy].
+const (
+	PointIntervalAuto = "auto" // half of the RPO target, or five minutes without one
+	PointHistoryOff   = "off"
+)
+
+// PointPolicy has the settings of a cluster's recovery points. In a change, an empty field keeps its value.
+type PointPolicy struct {
+	Recovery string `json:"recovery,omitempty"` // one of the Recover constants, for instances whose owners have not chosen
+	Interval string `json:"interval,omitempty"` // from 5s to 1h, or [PointIntervalAuto]
+	History  string `json:"history,omitempty"`  // from 1m to 720h, or [PointHistoryOff]
+	Rate     int    `json:"rate,omitempty"`     // the most snapshots per second
+	Hold     *bool  `json:"hold,omitempty"`     // no point of the history expires, and none joins it
+}
+
+// PointStatus tells how well recovery points cover the instances and the consistent groups of a cluster.
+type PointStatus struct {
+	Cluster  string      `json:"cluster"`
+	Policy   PointPolicy `json:"policy"`
+	Interval string      `json:"interval"`             // that follows from the policy
+	NoPoints string      `json:"no_points,omitempty"`  // why the cluster takes none
+	Slowed   string      `json:"slowed_to,omitempty"`  // the interval that the rate allows, if that is longer
+	LowSpace bool        `json:"low_space,omitempty"`  // no point joins the history
+	Sites    []SiteCover `json:"sites"`                // to which a failover can go
+	Kept     KeptWrites  `json:"kept_writes,omitzero"` // from before rollbacks
+	Open     []Rollback  `json:"rollbacks,omitempty"`  // the first 50 that have not ended
+}
+
+// SiteCover counts the sets of disks by what a forced failover to one site would do with them. A set is
+// an instance or a consistent group, together with all others that share a volume with it.
+type SiteCover struct {
+	BackendID string `json:"backend_id"`
+	Covered   int    `json:"covered"`   // they have a usable point of all their disks
+	Waiting   int    `json:"waiting"`   // they have just changed, and their point is on its way
+	Uncovered int    `json:"uncovered"` // their disks can recover to different moments
+	Newest    int    `json:"newest"`    // the newest writes were chosen
+	Needless  int    `json:"needless"`  // they have one disk, or their storage replicates them as one
+
+	OldestAt time.Time  `json:"oldest_at,omitzero"` // of the points that the failover would use
+	Gaps     []PointGap `json:"gaps,omitempty"`     // why sets are uncovered, or their points are overdue
+}
+
+// PointGap is a cause that some sets of disks share.
+type PointGap struct {
+	Code    string   `json:"code"` // driver, split, too_many_disks, no_point, partial or overdue
+	Count   int      `json:"count"`
+	Sets    []string `json:"sets"` // the first 50
+	Message string   `json:"message"`
+	Detail  string   `json:"detail,omitempty"` // the driver's words about one of them
+}
+
+// KeptWrites are the points that hold the data from before rollbacks.
+type KeptWrites struct {
+	Count  int         `json:"count"`
+	Points []KeptPoint `json:"points"` // the first 50
+}
+
+// KeptPoint is one of [KeptWrites].
+type KeptPoint struct {
+	Set string    `json:"set"`
+	ID  string    `json:"id"`
+	At  time.Time `json:"at"` // of the rollback
+}
+
+// PointHistories are the recovery points of an instance, a group or a volume.
+type PointHistories struct {
+	Subject   string         `json:"subject"`   // its full ID
+	Histories []PointHistory `json:"histories"` // several if its disks are in several clusters, or a volume has changed its instance
+}
+
+// PointHistory has the recovery points of one set of disks.
+type PointHistory struct {
+	Cluster   string    `json:"cluster"`
+	Set       string    `json:"set"`                // the ID of one of its instances or groups
+	Instances []string  `json:"instances"`          // that have its disks now
+	Site      string    `json:"site"`               // where the disks are
+	Recovery  string    `json:"recovery,omitempty"` // as chosen; empty if the set no longer exists
+	Problem   string    `json:"problem,omitempty"`  // why the last point has failed
+	Points    []Point   `json:"points"`             // oldest first
+	Rollback  *Rollback `json:"rollback,omitempty"` // the last one
+}
+
+// Point is a recovery point: hidden snapshots of several disks from one moment.
+type Point struct {
+	ID    string      `json:"id"`
+	At    time.Time   `json:"at"`
+	Sites []string    `json:"sites"`          // that have all its data
+	Kept  bool        `json:"kept,omitempty"` // it has the data from before a rollback, and stays until it is discarded
+	Disks []PointDisk `json:"disks"`          // that are still on the storage
+
+	// Restores has the volumes that a restore would change. It lacks those that were detached, transferred
+	// or given another key since.
+	Restores []string `json:"restores"`
+	// Lacks has the present disks of the set that a restore would leave as they are.
+	Lacks []string `json:"lacks,omitempty"`
+}
+
+// PointDisk is a volume, or a disk of Nova, in a [Point].
+type PointDisk struct {
+	VolumeID  string `json:"volume_id"`
+	Name      string `json:"name"`
+	ProjectID string `json:"project_id"` // at that time
+	Size      int64  `json:"size"`       // GiB
+}
+
+// Rollback is the return of volumes to a recovery point.
+type Rollback struct {
+	Set       string   `json:"set"`
+	Point     string   `json:"point"`
+	KeptAs    string   `json:"kept_as"`            // the point that has the data from before
+	Remaining []string `json:"remaining"`          // volumes that have yet to return; empty once it has ended
+	Problem   string   `json:"problem,omitempty"`  // of the last try; after the end, why it was given up
+	Failover  string   `json:"failover,omitempty"` // that has begun it
+}
+
+// FailoverPoints counts what a forced failover has done with the sets of disks that belong together.
+type FailoverPoints struct {
+	Returned uint64    `json:"returned,omitempty"` // to a recovery point; their later writes are kept
+	OldestAt time.Time `json:"oldest_at,omitzero"` // of those points
+
+	Complete   uint64 `json:"complete,omitempty"`    // all their writes had arrived
+	OneChanged uint64 `json:"one_changed,omitempty"` // at most one disk had changed since the point
+	Newest     uint64 `json:"newest,omitempty"`      // the newest writes were chosen
+	Uncovered  uint64 `json:"uncovered,omitempty"`   // they had no point, or it lacked a disk
+	Unfinished uint64 `json:"unfinished,omitempty"`  // their rollback continued after the switch
+
+	Before     time.Time `json:"before,omitzero"`       // as requested in [FailoverRequest].Point
+	NotEarlier uint64    `json:"not_earlier,omitempty"` // they had no point from before that time, and count above too
+}
+
+// ParseMoment reads a time such as "2027-01-05 11:40:05Z", which is in UTC unless it names a zone, or
+// a duration before now, such as 90m or 2d.
+func ParseMoment(text string, now time.Time) (time.Time, error) {
+	text = strings.TrimSpace(text)
+	written := strings.Replace(strings.TrimSuffix(text, " UTC"), "T", " ", 1)
+	for _, layout := range []string{"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00", time.DateTime, "2006-01-02 15:04"} {
+		at, err := time.Parse(layout, written)
+		if err != nil {
+			continue
+		}
+
+		// Lists show whole seconds, and the time of a listed point must select that point.
+		if at.Nanosecond() == 0 {
+			at = at.Add(time.Second - time.Millisecond)
+		}
+		return at.UTC(), nil
+	}
+
+	ago, err := ParseSpan(strings.TrimSuffix(text, " ago"))
+	if err != nil || ago <= 0 {
+		return time.Time{}, errors.New(`must be a time in UTC such as "2027-01-31 14:05", or a duration ago such as 90m`)
+	}
+	return now.Add(-ago).UTC(), nil
+}
+
+// ParseSpan is like [time.ParseDuration], and also reads whole days such as 7d.
+func ParseSpan(text string) (time.Duration, error) {
+	number, inDays := strings.CutSuffix(text, "d")
+	if days, err := strconv.ParseInt(number, 10, 16); err == nil && inDays {
+		return time.Duration(days) * 24 * time.Hour, nil
+	}
+	return time.ParseDuration(text)
+}
+
+func pointsPath(cluster string) string { return "/v1/clusters/" + segment(cluster) + "/points" }
+
+func (h PointHistory) path() string { return pointsPath(h.Cluster) + "/" + segment(h.Set) }
+
+// PointStatus returns the policy of a cluster's recovery points, and what they cover.
+func (c *Client) PointStatus(ctx context.Context, cluster string) (PointStatus, error) {
+	return ask[PointStatus](ctx, c, request{method: http.MethodGet, path: pointsPath(cluster)})
+}
+
+// SetPointPolicy changes some settings, and returns the status. A change that lets points expire earlier
+// waits for the retention lock.
+func (c *Client) SetPointPolicy(ctx context.Context, cluster string, change PointPolicy) (PointStatus, error) {
+	return ask[PointStatus](ctx, c, request{method: http.MethodPut, path: pointsPath(cluster), body: change})
+}
+
+// Points returns the recovery points of an instance, a group or a volume, given its ID, the start of that, or its name.
+func (c *Client) Points(ctx context.Context, subject string) (PointHistories, error) {
+	return ask[PointHistories](ctx, c, request{method: http.MethodGet, path: "/v1/points", query: given("subject", subject), needs: PointsTime})
+}
+
+// RestorePoint locks the stopped instances of a set in Nova, and begins to return their volumes to a point.
+// Call [Client.UnlockRestored] once the rollback has ended. Until then, a repeat only returns that rollback.
+func (c *Client) RestorePoint(ctx context.Context, h PointHistory, p Point) (Rollback, error) {
+	body := map[string]any{"point": p.ID, "volumes": append([]string{}, p.Restores...)}
+	return ask[Rollback](ctx, c, request{method: http.MethodPost, path: h.path() + "/rollback", body: body, needs: PointsTime})
+}
+
+// Rollback returns the last rollback of a set.
+func (c *Client) Rollback(ctx context.Context, h PointHistory) (Rollback, error) {
+	return ask[Rollback](ctx, c, request{method: http.MethodGet, path: h.path() + "/rollback"})
+}
+
+// UnlockRestored removes the locks of [Client.RestorePoint], and no others. It is refused during a rollback.
+func (c *Client) UnlockRestored(ctx context.Context, h PointHistory) error {
+	return c.do(ctx, request{method: http.MethodPost, path: h.path() + "/unlock", needs: PointsTime}, nil)
+}
+
+// CopyPoint begins to create a volume with the data that a volume had at a point, and returns its ID.
+func (c *Client) CopyPoint(ctx context.Context, h PointHistory, point, volume string) (string, error) {
+	body := map[string]any{"point": point, "volume_id": volume}
+	return askField[string](ctx, c, "volume_id", request{method: http.MethodPost, path: h.path() + "/copies", body: body})
+}
+
+// DiscardKeptWrites destroys the data from before a rollback.
+func (c *Client) DiscardKeptWrites(ctx context.Context, h PointHistory, point string) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: h.path() + "/kept/" + segment(point)}, nil)
+}

@@ -1,0 +1,188 @@
+package cover
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// maxNamedSets bounds each list in a [client.PointStatus].
+const maxNamedSets = 50
+
+// PointStatus judges the recovery points of a cluster, given its sets.
+func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time.Time) client.PointStatus {
+	record := state.ClusterPoints(cluster)
+	policy := record.Policy
+	status := client.PointStatus{
+		Cluster: cluster,
+		Policy: client.PointPolicy{
+			Recovery: string(cmp.Or(policy.Recovery, fsm.RecoverConsistent)),
+			Interval: cmp.Or(explain.Span(policy.Interval), client.PointIntervalAuto),
+			History:  cmp.Or(explain.Span(policy.History), client.PointHistoryOff),
+			Rate:     policy.SnapshotRate(),
+			Hold:     &policy.Hold,
+		},
+		Interval: explain.Span(state.PointInterval(cluster)),
+		NoPoints: whyNoPoints(state, cluster),
+		LowSpace: record.ShortOfSpace,
+		Sites:    []client.SiteCover{},
+	}
+
+	disks := 0
+	for i := range sets {
+		if state.WantsPoints(&sets[i]) {
+			disks += len(sets[i].Volumes)
+		}
+	}
+	if shortest := policy.ShortestInterval(disks); shortest > state.PointInterval(cluster) && status.NoPoints == "" {
+		status.Slowed = explain.Span((shortest + time.Second - 1).Truncate(time.Second))
+	}
+
+	cl, _ := state.Cluster(cluster)
+	for _, site := range state.Standbys(&cl) {
+		status.Sites = append(status.Sites, siteCover(state, sets, site, now))
+	}
+	for h := range state.PointHistories(cluster) {
+		addRollbacks(&status, &h)
+	}
+	return status
+}
+
+func whyNoPoints(state *fsm.State, cluster string) string {
+	can, _ := state.Abilities(cluster)
+	switch {
+	case !preflight.HasPoints(state):
+		return "the upgrade is not finalized; type: lockstep upgrade status"
+	case !state.TakesPoints(cluster):
+		return cmp.Or(can.NoPoints, "its driver has no recovery points")
+	}
+	return ""
+}
+
+func siteCover(state *fsm.State, sets []fsm.PointSet, site string, now time.Time) client.SiteCover {
+	counts := client.SiteCover{BackendID: site}
+	for i := range sets {
+		set := &sets[i]
+		if set.Site == site {
+			continue
+		}
+		judged := preflight.JudgeSet(state, set, site, now)
+		switch {
+		case !set.CanTear():
+			counts.Needless++
+		case judged.Choice == fsm.RecoverNewest:
+			counts.Newest++
+		case judged.Waiting:
+			counts.Waiting++
+		case judged.AtRisk():
+			counts.Uncovered++
+		default:
+			counts.Covered++
+		}
+
+		if p := judged.Point; p != nil && (counts.OldestAt.IsZero() || p.At.Time().Before(counts.OldestAt)) {
+			counts.OldestAt = p.At.Time()
+		}
+		if judged.Gap != "" && !judged.Waiting {
+			addGap(&counts, set.ID, &judged)
+		}
+	}
+	return counts
+}
+
+func addGap(counts *client.SiteCover, set string, judged *preflight.SetCover) {
+	at := slices.IndexFunc(counts.Gaps, func(gap client.PointGap) bool { return gap.Code == string(judged.Gap) })
+	if at < 0 {
+		at = len(counts.Gaps)
+		counts.Gaps = append(counts.Gaps, client.PointGap{Code: string(judged.Gap), Message: explain.PointGap(judged.Gap, counts.BackendID)})
+	}
+	gap := &counts.Gaps[at]
+	gap.Count++
+	gap.Detail = cmp.Or(gap.Detail, judged.Problem)
+	if gap.Count <= maxNamedSets {
+		gap.Sets = append(gap.Sets, set)
+	}
+}
+
+// addRollbacks adds the open rollback of a history, and the writes that earlier ones have kept.
+func addRollbacks(status *client.PointStatus, h *fsm.PointHistory) {
+	if h.Rollback.IsOpen() && len(status.Open) < maxNamedSets {
+		status.Open = append(status.Open, RollbackOf(h))
+	}
+	for _, p := range h.Points {
+		if !p.Kept || p.Discarded || len(p.Sites) == 0 {
+			continue
+		}
+		status.Kept.Count++
+		if status.Kept.Count <= maxNamedSets {
+			status.Kept.Points = append(status.Kept.Points, client.KeptPoint{Set: h.Set, ID: p.ID, At: p.At.Time()})
+		}
+	}
+}
+
+// RollbackOf returns the last rollback of a history, which must have one.
+func RollbackOf(h *fsm.PointHistory) client.Rollback {
+	r := h.Rollback
+	return client.Rollback{
+		Set: h.Set, Point: r.Point, KeptAs: r.KeepAs, Remaining: append([]string{}, r.Volumes...), Problem: r.Problem, Failover: r.Failover,
+	}
+}
+
+// clusterSets are the sets of disks in one cluster.
+type clusterSets struct {
+	all        []fsm.PointSet
+	byInstance map[string]*fsm.PointSet
+}
+
+// setsOf finds the sets of a cluster once for a census. It has none while recovery points do not count.
+func (c *Census) setsOf(cluster string) *clusterSets {
+	if found := c.sets[cluster]; found != nil {
+		return found
+	}
+	found := &clusterSets{byInstance: map[string]*fsm.PointSet{}}
+	if !c.WithoutDrivers && preflight.HasPoints(c.State) {
+		found.all = c.State.PointSets(cluster)
+	}
+	for i, set := range found.all {
+		for _, id := range set.Instances {
+			found.byInstance[id] = &found.all[i]
+		}
+	}
+	if c.sets == nil {
+		c.sets = map[string]*clusterSets{}
+	}
+	c.sets[cluster] = found
+	return found
+}
+
+// pointCauses returns why the disks of a server can recover to different moments, given the causes of the single disks.
+func (c *Census) pointCauses(t trip, ofDisks []client.Cause) []client.Cause {
+	set := c.setsOf(t.cluster).byInstance[strings.ToLower(t.server)]
+	if set == nil || set.Site == t.target {
+		return nil
+	}
+	judged := preflight.JudgeSet(c.State, set, t.target, time.Now())
+	followsFromDisks := len(ofDisks) > 0 && (judged.Gap == fsm.GapNoPoint || judged.Gap == fsm.GapPartial)
+	if !judged.AtRisk() || followsFromDisks {
+		return nil
+	}
+	return []client.Cause{{
+		Code: "points_" + string(judged.Gap), Verdict: client.Unprotected, Cluster: t.cluster, Site: t.target,
+		Message: explain.PointGap(judged.Gap, t.target), Detail: judged.Problem,
+	}}
+}
+
+func (c *Census) pointCoverage(cluster string) *client.PointStatus {
+	sets := c.setsOf(cluster).all
+	canTear := slices.ContainsFunc(sets, func(set fsm.PointSet) bool { return set.CanTear() })
+	if !canTear && !c.State.ClusterPoints(cluster).Used {
+		return nil
+	}
+	return new(PointStatus(c.State, cluster, sets, time.Now()))
+}

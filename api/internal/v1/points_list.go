@@ -1,0 +1,175 @@
+package v1
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// shortestID is the fewest characters that count as the start of an ID.
+const shortestID = 4
+
+// historyKey names a [fsm.PointHistory].
+type historyKey struct{ cluster, set string }
+
+// pointIndex finds histories by the instances, groups and volumes to which they belong.
+type pointIndex struct {
+	state     *fsm.State
+	histories map[string][]historyKey      // by any such ID; that of its present set comes first
+	sets      map[historyKey]*fsm.PointSet // under the ID of each of their instances and groups
+}
+
+func indexPoints(state *fsm.State) *pointIndex {
+	index := &pointIndex{state: state, histories: map[string][]historyKey{}, sets: map[historyKey]*fsm.PointSet{}}
+	for cl := range state.Clusters() {
+		for _, set := range state.PointSets(cl.Name) {
+			users := slices.Concat(set.Instances, set.Groups)
+			for _, id := range users {
+				index.sets[historyKey{cl.Name, id}] = &set
+			}
+			index.add(historyKey{cl.Name, set.ID}, slices.Concat(users, set.Volumes))
+		}
+		for h := range state.PointHistories(cl.Name) {
+			index.add(historyKey{cl.Name, h.Set}, append(h.Volumes(), h.Set))
+		}
+	}
+	return index
+}
+
+func (index *pointIndex) add(key historyKey, ids []string) {
+	for _, id := range ids {
+		if !slices.Contains(index.histories[id], key) {
+			index.histories[id] = append(index.histories[id], key)
+		}
+	}
+}
+
+// named returns the IDs of the volumes and groups with a name, and of the instances whose disks record it.
+func (index *pointIndex) named(name string) (ids []string) {
+	for id := range index.histories {
+		v, _ := index.state.Volume(id)
+		g, _ := index.state.Group(id)
+		switch {
+		case v.Disk != nil && v.Disk.Owner.Name == name:
+			ids = append(ids, strings.ToLower(v.Disk.Owner.ID))
+		case explain.VolumeName(&v) == name, g.Name == name:
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// listPoints answers GET /v1/points.
+func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
+	typed := x.Query.Get("subject")
+	if typed == "" {
+		return nil, web.FieldFault("subject", "", "subject must be the ID or the name of an instance, a group or a volume.")
+	}
+	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
+		return nil, err
+	}
+	index := indexPoints(x.State)
+	id, err := h.findSubject(x.Context(), index, typed)
+	if err != nil {
+		return nil, err
+	}
+
+	found := client.PointHistories{Subject: id}
+	for _, key := range index.histories[id] {
+		found.Histories = append(found.Histories, historyView(x.State, x.State.PointHistory(key.cluster, key.set), index.sets[key]))
+	}
+	return found, nil
+}
+
+// findSubject returns the ID that a user means: a whole one, or else that of a name, or else one that starts so.
+func (h *Handlers) findSubject(ctx context.Context, index *pointIndex, typed string) (string, error) {
+	for _, id := range []string{typed, strings.ToLower(typed)} {
+		if len(index.histories[id]) > 0 {
+			return id, nil
+		}
+	}
+	begun := slices.DeleteFunc(slices.Collect(maps.Keys(index.histories)), func(id string) bool {
+		return len(typed) < shortestID || !strings.HasPrefix(id, typed)
+	})
+
+	// Without Nova's names, another instance may have the same one. The start of an ID must work even then.
+	ids, err := h.instancesNamed(ctx, typed)
+	if err != nil && len(begun) == 0 {
+		return "", novaFault("find an instance by its name, so give its ID", err)
+	}
+	ids = append(ids, index.named(typed)...)
+	if len(ids) == 0 {
+		ids = begun
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+
+	// An instance and its volume often have the same name, and then mean the same points.
+	meansOther := func(id string) bool { return !slices.Equal(index.histories[id], index.histories[ids[0]]) }
+	switch {
+	case slices.ContainsFunc(ids, meansOther):
+		const maxNamed = 10
+		return "", web.FieldFault("subject", typed, fmt.Sprintf("%q matches %d instances, groups or volumes: give an ID, such as %s",
+			web.Cut(typed), len(ids), strings.Join(ids[:min(len(ids), maxNamed)], ", ")))
+	case len(ids) == 0 || len(index.histories[ids[0]]) == 0:
+		return "", notFound("subject", typed, fmt.Sprintf("%q has no recovery points, and names no instance or consistent group "+
+			"with replicated disks; type: lockstep points status", web.Cut(typed)))
+	}
+	return ids[0], nil
+}
+
+func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []string, err error) {
+	if h.Compute == nil {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, client.PointsTime)
+	defer cancel()
+	all, _, err := h.Compute.Servers(ctx, time.Time{})
+	for _, s := range all {
+		if s.Name == name {
+			ids = append(ids, strings.ToLower(s.ID))
+		}
+	}
+	return ids, err
+}
+
+// historyView returns a history as /v1 shows it. The set is nil if no instance or group has the disks any more.
+func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client.PointHistory {
+	cl, _ := state.Cluster(h.Cluster)
+	if set == nil {
+		set = &fsm.PointSet{Site: cl.ActiveBackendID}
+	}
+	view := client.PointHistory{
+		Cluster: h.Cluster, Set: h.Set, Instances: append([]string{}, set.Instances...), Site: set.Site,
+		Recovery: string(set.Choice), Problem: h.Problem, Points: []client.Point{},
+	}
+	if h.Rollback != nil {
+		view.Rollback = new(cover.RollbackOf(&h))
+	}
+	for _, p := range h.Points {
+		if len(p.Sites) > 0 && !p.Discarded {
+			view.Points = append(view.Points, pointView(state, &p, set))
+		}
+	}
+	return view
+}
+
+func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet) client.Point {
+	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: p.Sites, Kept: p.Kept, Disks: []client.PointDisk{}}
+	view.Restores = append([]string{}, state.ReturnableVolumes(set, p)...)
+	view.Lacks = slices.DeleteFunc(slices.Clone(set.Volumes), func(id string) bool { return slices.Contains(view.Restores, id) })
+	for _, v := range state.StoredVolumes(p) {
+		d, _ := p.Disk(v.ID)
+		view.Disks = append(view.Disks, client.PointDisk{VolumeID: v.ID, Name: explain.VolumeName(&v), ProjectID: d.ProjectID, Size: d.Size})
+	}
+	return view
+}

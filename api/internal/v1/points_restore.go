@@ -1,0 +1,199 @@
+package v1
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// restoreRequest is the body of POST /v1/clusters/{name}/points/{set}/rollback.
+type restoreRequest struct {
+	Point   string   `json:"point"`
+	Volumes []string `json:"volumes"`
+}
+
+// showRollback answers GET /v1/clusters/{name}/points/{set}/rollback.
+func showRollback(x *web.Exchange) (any, error) {
+	history, err := historyOf(x)
+	if err != nil {
+		return nil, err
+	}
+	if history.Rollback == nil {
+		return nil, notFound("set", history.Set, fmt.Sprintf("%[1]s has no rollback; type: lockstep points list %[1]s", web.Cut(history.Set)))
+	}
+	return cover.RollbackOf(&history), nil
+}
+
+// restorePoint answers POST /v1/clusters/{name}/points/{set}/rollback.
+func (h *Handlers) restorePoint(x *web.Exchange) error {
+	var asked restoreRequest
+	if err := x.Decode(h.schemas, "points_restore", &asked); err != nil {
+		return err
+	}
+	if !x.Repeated {
+		if err := x.Within(client.PointsTime, func() error { return h.requestRollback(x, asked) }); err != nil {
+			return err
+		}
+	}
+	rollback, err := showRollback(x)
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusAccepted, rollback)
+}
+
+// requestRollback commits a rollback, unless an earlier request has. Nova can start a stopped instance without
+// asking Cinder, so only a lock keeps a guest from booting on disks that are half returned.
+func (h *Handlers) requestRollback(x *web.Exchange, asked restoreRequest) error {
+	history, locks, err := h.locksOf(x)
+	if err != nil {
+		return err
+	}
+	cmd := fsm.RequestRollback{
+		Cluster: history.Cluster, Set: history.Set, Point: asked.Point, Volumes: asked.Volumes,
+		KeepAs: fsm.KeptPrefix + x.NewID("kept"), RequestedBy: x.Requester(),
+	}
+	if x.Answered() {
+		return x.Commit(cmd.Set, cmd)
+	}
+
+	// An interrupted command has left its locks, which name its rollback.
+	if last := history.Rollback; last != nil && last.Point == asked.Point {
+		isUnfinished, err := locks.AreFor(x.Context(), last.KeepAs)
+		if err != nil {
+			return lockFault(err)
+		}
+		if last.IsOpen() || (isUnfinished && last.Problem == "") {
+			return nil
+		}
+	}
+
+	err = checkRestore(x.State, &history, asked)
+	if err == nil {
+		err = lockFault(locks.LockStopped(x.Context(), cmd.KeepAs))
+	}
+	if err != nil {
+		return errors.Join(err, releaseUnused(x, locks))
+	}
+
+	// After an unknown outcome the locks stay, because the rollback may begin.
+	if err := x.Commit(cmd.Set, cmd); err != nil {
+		if web.Final(err) {
+			return errors.Join(err, releaseUnused(x, locks))
+		}
+		return err
+	}
+
+	// Another request may have ended meanwhile, and have released the locks.
+	return lockFault(locks.Lock(x.Context(), cmd.KeepAs))
+}
+
+// checkRestore refuses volumes that are not those of the set, because only its instances get locked.
+func checkRestore(state *fsm.State, history *fsm.PointHistory, asked restoreRequest) error {
+	p, exists := history.Point(asked.Point)
+	if !exists {
+		return noPoint(history, asked.Point)
+	}
+	set, _ := state.PointSetOf(history.Cluster, history.Set)
+	returnable := state.ReturnableVolumes(&set, &p)
+	switch {
+	case len(returnable) == 0:
+		return web.NewFault(http.StatusConflict, "%[1]s no longer has any disk of that recovery point; "+
+			"to create volumes from it, type: lockstep points copy %[1]s %[2]s", history.Set, p.ID)
+	case !slices.Equal(returnable, slices.Sorted(slices.Values(asked.Volumes))):
+		return &web.Fault{
+			Code: fsm.ErrStale, Field: "volumes", Allowed: returnable,
+			Message: fmt.Sprintf("the disks of %[1]s have changed; type: lockstep points list %[1]s", history.Set),
+		}
+	}
+	return nil
+}
+
+// locksOf returns the history that a request names, and the locks of all instances that can open its disks.
+func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, servers.RestoreLocks, error) {
+	history, err := historyOf(x)
+	if err != nil {
+		return history, servers.RestoreLocks{}, err
+	}
+	nova, canLock := h.Compute.(servers.Locker)
+	if !canLock && (h.Compute != nil || x.State.HasNova(history.Cluster)) {
+		return history, servers.RestoreLocks{}, noNova()
+	}
+	if !canLock {
+		return history, servers.RestoreLocks{}, nil
+	}
+
+	// The set lacks the instances that only read, and no longer exists once its volumes are deleted.
+	set, exists := x.State.PointSetOf(history.Cluster, history.Set)
+	instances := slices.Clone(set.Instances)
+	if !exists {
+		instances = []string{history.Set}
+	}
+	for _, id := range set.Volumes {
+		for _, a := range x.State.Attachments(id) {
+			if a.Instance != "" {
+				instances = append(instances, strings.ToLower(a.Instance))
+			}
+		}
+	}
+	slices.Sort(instances)
+	return history, servers.RestoreLocks{Nova: nova, Instances: slices.Compact(instances)}, nil
+}
+
+// unlockRestored answers POST /v1/clusters/{name}/points/{set}/unlock.
+func (h *Handlers) unlockRestored(x *web.Exchange) error {
+	err := x.Within(client.PointsTime, func() error {
+		history, locks, err := h.locksOf(x)
+		if err != nil {
+			return err
+		}
+		if r := history.Rollback; r.IsOpen() {
+			return &fsm.Refusal{Code: fsm.ErrConflict, Reason: fsm.RollbackUnderWay, Field: "point", Value: r.Point, Args: []string{history.Set}}
+		}
+		return cmp.Or(releaseUnused(x, locks), x.Record())
+	})
+	if err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// releaseUnused removes the locks of a set, unless a rollback needs them.
+func releaseUnused(x *web.Exchange, locks servers.RestoreLocks) error {
+	rollback := func() *fsm.Rollback { return x.State.PointHistory(x.Param("name"), x.Param("set")).Rollback }
+	if len(locks.Instances) == 0 {
+		return nil
+	}
+	if err := x.Refresh(); err != nil || rollback().IsOpen() {
+		return err
+	}
+	if err := locks.Unlock(x.Context()); err != nil {
+		return lockFault(err)
+	}
+
+	// Another request may have begun a rollback meanwhile.
+	if err := x.Refresh(); err != nil || !rollback().IsOpen() {
+		return err
+	}
+	return lockFault(locks.Lock(x.Context(), rollback().KeepAs))
+}
+
+func lockFault(err error) error {
+	if running, ok := errors.AsType[*servers.NotStoppedError](err); ok {
+		return web.NewFault(http.StatusConflict, "%s", running.Error())
+	}
+	if err != nil {
+		return novaFault("lock or unlock the instances, so repeat the command", err)
+	}
+	return nil
+}

@@ -1,0 +1,300 @@
+package v1_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+// pointCloud has the stopped instance "db" with two disks.
+type pointCloud struct {
+	*client.Client
+
+	node   *apitest.Node
+	nova   *novatest.Nova
+	server *api.Server
+	onLock func() // may be nil
+}
+
+// lockWatcher is a Nova that tells its cloud before each lock.
+type lockWatcher struct {
+	*novatest.Nova
+
+	cloud *pointCloud
+}
+
+func (w lockWatcher) Lock(ctx context.Context, id, reason string) error {
+	if w.cloud.onLock != nil {
+		w.cloud.onLock()
+	}
+	return w.Nova.Lock(ctx, id, reason)
+}
+
+func newPointCloud(t *testing.T) *pointCloud {
+	t.Helper()
+	c := &pointCloud{node: apitest.NewNode(t), nova: novatest.New(nil, "c1")}
+	c.node.AddTwoDisks(t)
+	if err := c.nova.Add(servers.Server{ID: apitest.PointInstance, Name: "db", Host: "c1", State: servers.Stopped}); err != nil {
+		t.Fatal(err)
+	}
+	c.server = apitest.NewServer(t, c.node, func(cfg *api.Config) {
+		cfg.Compute = lockWatcher{c.nova, c}
+		cfg.Replication = c.measure
+	})
+	c.Client = goClient(t, c.server)
+	return c
+}
+
+// measure reports replicas that are a second behind, as a member does.
+func (c *pointCloud) measure(string) (all []api.Replication) {
+	now := time.Now()
+	reportAt := func(at time.Time) *preflight.ReplicaReport {
+		return &preflight.ReplicaReport{At: now, Replicating: 2, Lag: now.Sub(at), WorstLag: now.Sub(at), Worst: []preflight.Replica{
+			{VolumeID: "data", RecoveryPoint: at}, {VolumeID: "root", RecoveryPoint: at},
+		}}
+	}
+	report := reportAt(now.Add(-time.Second))
+	if points := c.node.Known().PointHistory(apitest.ClusterAA, apitest.PointInstance).Points; len(points) > 0 {
+		newest := report
+		report = reportAt(points[len(points)-1].At.Time())
+		report.Newest = newest
+	}
+	for _, site := range []string{"site-b", "site-c"} {
+		all = append(all, api.Replication{
+			BackendID: site, Host: "vol1@aa", At: now, Reachable: true, Healthy: true, Lag: time.Second, Replicas: report,
+			Contact: fsm.Contact{At: fsm.TimeOf(now), LagKnown: true, LagMS: report.Lag.Milliseconds()},
+		})
+	}
+	return all
+}
+
+func (c *pointCloud) history(t *testing.T) client.PointHistory {
+	t.Helper()
+	return must(c.Points(t.Context(), "db")).Histories[0]
+}
+
+func (c *pointCloud) edit(do func(*novatest.Guest)) { c.nova.Edit(apitest.PointInstance, do) }
+
+func (c *pointCloud) wantLock(t *testing.T, want string) {
+	t.Helper()
+	c.edit(func(g *novatest.Guest) {
+		if g.Locked != (want != "") || !strings.Contains(g.LockReason, want) {
+			t.Errorf("locked: %t, for %q; want %q", g.Locked, g.LockReason, want)
+		}
+	})
+}
+
+func (c *pointCloud) steps(t *testing.T) string {
+	t.Helper()
+	clusters := must(c.AllClusters(t.Context(), client.Linearizable))
+	at := slices.IndexFunc(clusters, func(cl client.Cluster) bool { return cl.Name == apitest.ClusterAA })
+	var text strings.Builder
+	for _, step := range advice.Steps(clusters[at], nil) {
+		fmt.Fprintln(&text, step.Problem, step)
+	}
+	return text.String()
+}
+
+func TestAnInstanceStaysLockedUntilItsRollbackHasEnded(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	h := c.history(t)
+	begun := must(c.RestorePoint(t.Context(), h, h.Points[0]))
+	c.wantLock(t, begun.KeptAs)
+	wantPhrases(t, c.UnlockRestored(t.Context(), h), "is still returning")
+
+	// A rollback is no damage, and a stuck one has its own advice.
+	wantPhrases(t, must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute)), "rolling_back")
+	c.node.TryRollback(t, "no space")
+	steps := c.steps(t)
+	wantPhrases(t, steps, "no space", "lockstep points list "+h.Set)
+	if strings.Contains(steps, "volume accept") {
+		t.Errorf("the steps take a rollback for damage: %s", steps)
+	}
+
+	// The repeat of an interrupted command begins no second rollback.
+	c.node.TryRollback(t, "")
+	if again := must(c.RestorePoint(t.Context(), h, h.Points[0])); again.KeptAs != begun.KeptAs || len(again.Remaining) > 0 {
+		t.Errorf("the repeat has got %+v, want the end of %+v", again, begun)
+	}
+	c.wantLock(t, begun.KeptAs)
+	if err := c.UnlockRestored(t.Context(), h); err != nil {
+		t.Fatal(err)
+	}
+	c.wantLock(t, "")
+	wantPhrases(t, c.steps(t), "keeps the writes from before 1 rollback")
+
+	// A lock that is left from another attempt does not pass for that rollback.
+	c.edit(func(g *novatest.Guest) {
+		g.Locked = true
+		g.LockReason = "lockstep points restore: kept-never-committed"
+	})
+	if second := must(c.RestorePoint(t.Context(), h, h.Points[0])); second.KeptAs == begun.KeptAs {
+		t.Error("a later restore to the same point has done nothing")
+	}
+}
+
+func TestAnInstanceThatStartsBeforeItsLockIsNotRestored(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	c.onLock = func() { c.edit(func(g *novatest.Guest) { g.Task = "powering-on" }) }
+	h := c.history(t)
+	_, err := c.RestorePoint(t.Context(), h, h.Points[0])
+	wantPhrases(t, err, "is powering-on", "openstack server stop")
+	c.wantLock(t, "")
+	if r := c.history(t).Rollback; r != nil {
+		t.Errorf("got the rollback %+v", r)
+	}
+}
+
+func TestARestoreLeavesTheLockOfAnOwner(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	c.edit(func(g *novatest.Guest) {
+		g.Locked = true
+		g.LockReason = "mine"
+	})
+	h := c.history(t)
+	must(c.RestorePoint(t.Context(), h, h.Points[0]))
+	c.node.TryRollback(t, "")
+	if err := c.UnlockRestored(t.Context(), h); err != nil {
+		t.Fatal(err)
+	}
+	c.wantLock(t, "mine")
+}
+
+func TestThePointsOfADeletedInstanceCanOnlyBeCopied(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	shown := c.history(t)
+	c.node.Do(t, fsm.DeleteAttachments{VolumeID: "data"}, fsm.DeleteAttachments{VolumeID: "root"})
+	_, err := c.RestorePoint(t.Context(), shown, shown.Points[0])
+	wantPhrases(t, err, "lockstep points copy")
+
+	h := must(c.Points(t.Context(), apitest.PointInstance)).Histories[0]
+	copied, _ := c.node.Known().Volume(must(c.CopyPoint(t.Context(), h, "p1", "data")))
+	if copied.ProjectID != apitest.Project || !strings.HasPrefix(copied.Name, "db-data-") {
+		t.Errorf("got the copy %+v", copied)
+	}
+}
+
+func TestAChangeOfThePointPolicyKeepsTheOtherSettings(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	set := func(change client.PointPolicy) client.PointPolicy {
+		return must(c.SetPointPolicy(t.Context(), apitest.ClusterAA, change)).Policy
+	}
+	set(client.PointPolicy{History: "7d", Rate: 5, Hold: new(true)})
+	if p := set(client.PointPolicy{Interval: "1m"}); p.History != "168h" || p.Rate != 5 || !*p.Hold || p.Interval != "1m" {
+		t.Errorf("got %+v", p)
+	}
+	must(c.SetRetention(t.Context(), client.Retention{Lock: "3d"}))
+	if p := set(client.PointPolicy{History: client.PointHistoryOff}); p.History != "168h" {
+		t.Errorf("the lock has let the history become %s", p.History)
+	}
+	wantPhrases(t, must(c.DelayedChanges(t.Context())), "set-points", "to off")
+}
+
+func TestTheLossCountsFromThePointAndOnlyStoppedPointsWarn(t *testing.T) {
+	t.Parallel()
+	for age, wantWarning := range map[time.Duration]bool{5*time.Minute + 20*time.Second: false, 11 * time.Minute: true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newPointCloud(t)
+			c.node.TakePoint(t, "p1", time.Now().Add(-age))
+			forced := client.FailoverRequest{Cluster: apitest.ClusterAA, BackendID: "site-b"}
+			plan := must(c.PlanFailover(t.Context(), forced))
+			wantPhrases(t, plan, "the last "+age.String()+" may be lost", "1 instance returns", "with --recovery newest: up to 1s")
+			wantPhrases(t, string(apitest.NewClient(t, c.server).Do(http.MethodGet, "/metrics", nil).Body),
+				fmt.Sprintf(`lockstep_replication_loss_seconds{backend_id="site-b",cluster="%s",host="vol1@aa"} %g`, apitest.ClusterAA, age.Seconds()))
+
+			protection := must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
+			for view, warns := range map[string]bool{
+				"plan":       slices.ContainsFunc(plan.Checks, func(c client.Check) bool { return c.Name == "points" && c.Result != "ok" }),
+				"protection": protection.VolumeCounts.Unprotected > 0,
+				"status":     strings.Contains(c.steps(t), "points have stopped"),
+			} {
+				if warns != wantWarning {
+					t.Errorf("with a point of %s, the %s warns: %t", age, view, warns)
+				}
+			}
+
+			c.node.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: time.Minute}})
+			wantPhrases(t, must(c.PlanFailover(t.Context(), forced)), "more than the RPO target")
+			forced.Recovery = client.RecoverNewest
+			if text := fmt.Sprint(must(c.PlanFailover(t.Context(), forced))); strings.Contains(text, age.String()) {
+				t.Errorf("the point counts with the newest writes: %s", text)
+			}
+			forced.Point = time.Now().Add(-time.Hour)
+			wantPhrases(t, must(c.PlanFailover(t.Context(), forced)), "1 instance has no point from before")
+		})
+	}
+}
+
+func TestAGapIsARiskUntilTheNewestWritesAreChosen(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	wantRisk := func(want bool) {
+		t.Helper()
+		protection := fmt.Sprint(must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute)))
+		for _, text := range []string{protection, c.steps(t)} {
+			if strings.Contains(text, "different moments") != want {
+				t.Errorf("want a risk: %t, got %s", want, text)
+			}
+		}
+	}
+	c.node.Report(t, apitest.ClusterAA, fsm.Abilities{Points: true, NoPoints: "librbd is too old"})
+	wantRisk(true)
+	wantPhrases(t, c.steps(t), "librbd is too old", "--recovery newest")
+	must(c.SetPointPolicy(t.Context(), apitest.ClusterAA, client.PointPolicy{Recovery: client.RecoverNewest}))
+	wantRisk(false)
+}
+
+func TestASetWaitsForItsFirstPointOnlyForSomeMinutes(t *testing.T) {
+	t.Parallel()
+	state := newPointCloud(t).node.Known()
+	set, _ := state.PointSetOf(apitest.ClusterAA, apitest.PointInstance)
+	attachedAt := state.Attachments("root")[0].CreatedAt.Time()
+	for age, want := range map[time.Duration]bool{time.Minute: false, time.Hour: true} {
+		if judged := preflight.JudgeSet(state, &set, "site-b", attachedAt.Add(age)); judged.AtRisk() != want {
+			t.Errorf("after %s, got %+v", age, judged)
+		}
+	}
+}
+
+func TestADrillOfThePastChangesNoStanding(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now().Add(-time.Hour))
+	asked := client.DrillRequest{Cluster: apitest.ClusterAA, BackendID: "site-b"}
+	asked.Point = time.Now().Add(-2 * time.Hour)
+	_, err := c.RequestDrill(t.Context(), asked, "")
+	wantPhrases(t, err, "no recovery point from before")
+
+	asked.Point = time.Now()
+	must(c.RequestDrill(t.Context(), asked, ""))
+	c.node.TestDrill(t, fsm.DrilledVolume{ID: "data", Problem: "it is damaged"})
+	c.node.Do(t, fsm.EndStep{Task: c.node.ClaimStep(t)})
+	state := c.node.Known()
+	cl, _ := state.Cluster(apitest.ClusterAA)
+	if standing := state.Standing(&cl, "site-b"); standing.Failed != "" || len(state.SuspectsOf("data")) > 0 {
+		t.Errorf("got %+v, and the findings %+v", standing, state.SuspectsOf("data"))
+	}
+}

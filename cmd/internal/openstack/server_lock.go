@@ -1,0 +1,35 @@
+package openstack
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+)
+
+// lockVersion is the first microversion in which a lock has a reason.
+const lockVersion = "2.73"
+
+var _ servers.Locker = (*Nova)(nil)
+
+// LockReason implements [servers.Locker].
+func (n *Nova) LockReason(ctx context.Context, server string) (string, error) {
+	var found struct {
+		Server struct {
+			Reason string `json:"locked_reason"`
+		}
+	}
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: "/servers/" + url.PathEscape(server), microversion: lockVersion}, &found)
+	return found.Server.Reason, classify(err)
+}
+
+// Lock implements [servers.Locker].
+func (n *Nova) Lock(ctx context.Context, server, reason string) error {
+	return n.act(ctx, server, "lock", lockVersion, map[string]any{"locked_reason": reason})
+}
+
+// Unlock implements [servers.Locker].
+func (n *Nova) Unlock(ctx context.Context, server string) error {
+	return n.act(ctx, server, "unlock", lockVersion, nil)
+}
