@@ -99,7 +99,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 		"import reader", "init", "instances list", "lost-writes list",
 		"node autopilot get", "node list", "node log-level list", "node member list",
 		"node quorum show", "node quorum simulate", "node restartable",
-		"protection", "rpo show",
+		"points list", "points status", "protection", "rpo show",
 		"security audit tail", "security audit verify", "security policy list", "security tls ca create",
 		"security tls cert create", "security tls gossip-key create", "security token create", "security token list",
 		"security token revoke",

@@ -27,6 +27,7 @@ func drillCommand(a *term.App) *cobra.Command {
 	var o client.DrillOptions
 	var boot client.DrillBoot
 	var backups int
+	var point string
 	cmd := &cobra.Command{
 		Use: "drill [CLUSTER] [SITE]", Short: "Test disaster recovery on copies, without a failover", Args: term.Arguments("[CLUSTER]", "[SITE]"),
 		Long: `Create writable copies of the replicas at SITE, compare each copy with its volume, run your
@@ -36,12 +37,17 @@ not modified. A failover cancels the drill.
 With --boot, Nova also boots test instances from the copies at SITE, without a network.
 Use --boot-expect or a drill hook to check that the guests work.
 
+With --point, the copies have earlier data. Such a drill does not count for the schedule.
+
 SITE is required only if the cluster has several standby sites. For a group that has failed
 over on its own, pass --group, or name the cluster's active site. With --wait, the exit code
 is 0 only if the drill passes.`,
 		Example: "  lockstep drill prod@ceph --wait\n  lockstep drill prod@ceph site-b --sample 20 --keep 2h --wait\n" +
 			"  lockstep drill prod@ceph --boot db,web --boot-expect login: --wait",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if o.Point, err = term.PointTime(point); err != nil {
+				return err
+			}
 			if slices.Contains([]string{"list", "show", "export", "watch", "cancel", "abandon"}, args[0]) {
 				return term.Usage("%q is no cluster: type lockstep history drills %s", args[0], strings.Join(args, " "))
 			}
@@ -66,6 +72,7 @@ is 0 only if the drill passes.`,
 	flags.StringVar(&f.group, "group", "", "copy only the volumes of the group with this id")
 	flags.IntVar(&o.Sample, "sample", 0, "copy at most so many volumes, others each time")
 	flags.StringVar(&o.Keep, "keep", "", "leave the copies and test instances for a manual test, for a time such as 2h")
+	flags.StringVar(&point, "point", "", "copy the last recovery points up to a time in UTC, or a duration ago")
 	flags.IntVar(&backups, "backups", 0, "also read and check the newest backups of so many volumes")
 	flags.StringSliceVar(&boot.Servers, "boot", nil, "instances to boot from the copies as test instances, by id or unique name")
 	flags.StringVar(&boot.Network, "boot-network", "", "give the test instances a port in the isolated network with this id")

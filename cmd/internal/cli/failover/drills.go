@@ -76,8 +76,16 @@ func printDrilled(w *term.Screen, r client.Run, rows int) {
 	}
 	shown := all[:min(len(all), rows)]
 	t := term.Table{Header: []string{"VOLUME", "NAME", "COPIED", "WRITABLE", "EQUAL", "AGE"}}
+	isOfPast := !r.Drill.Asked.Point.IsZero()
+	if isOfPast {
+		t.Header[len(t.Header)-1] = "DATA AS OF"
+	}
 	for _, v := range shown {
-		t.Add(v.ID, v.Name, term.YesNo(v.Copied), term.YesNo(v.Writable), term.YesNo(v.Equal), v.Age)
+		age := v.Age
+		if isOfPast {
+			age = advice.CopiedMoment(v)
+		}
+		t.Add(v.ID, v.Name, term.YesNo(v.Copied), term.YesNo(v.Writable), term.YesNo(v.Equal), age)
 	}
 	w.Blank()
 	term.PrintWithErrors(w, t, shown, func(v client.DrilledVolume) (string, string) { return term.WithReason(v.ID, v.Name), v.Problem })

@@ -14,6 +14,7 @@ import (
 func failoverCommand(a *term.App) *cobra.Command {
 	var f failoverFlags
 	var s siteFlags
+	var point string
 	cmd := &cobra.Command{
 		Use:   "failover [CLUSTER|MEMBER] [SITE]",
 		Short: "Switch to another site after the active site is lost",
@@ -23,6 +24,9 @@ only one target.
 
 A forced failover assumes that the active site is lost, and loses writes that were not
 yet replicated. If both sites work, use 'lockstep switchover', which loses no data.
+
+An instance with several disks returns to its newest recovery point, and its later
+writes are kept. --point selects earlier points, and --recovery newest uses none.
 
 Nova instances keep their old storage connections, even after a reboot. Add --instances
 to recover the instances too. Only compute hosts named by --lost-host, --hosts-off or
@@ -43,7 +47,10 @@ reflects the worst result.`,
   lockstep failover prod@files site-b --dry-run
   lockstep failover --site default --instances --hosts-off --enable --wait`,
 		Args: siteOr("[CLUSTER|MEMBER]", "[SITE]"),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if f.point, err = term.PointTime(point); err != nil {
+				return err
+			}
 			if cmd.Flags().Changed("site") {
 				return failoverSite(a, cmd, s, f)
 			}
@@ -61,6 +68,8 @@ reflects the worst result.`,
 	f.registerTarget(cmd)
 	f.register(cmd)
 	s.register(cmd)
+	cmd.Flags().StringVar(&f.recovery, "recovery", "", "override which data instances get: consistent, point or newest")
+	cmd.Flags().StringVar(&point, "point", "", "return instances to their last recovery point up to a time in UTC, or a duration ago")
 	return cmd
 }
 

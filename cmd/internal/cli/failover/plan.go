@@ -65,7 +65,8 @@ func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags
 	case p.Version != "" && p.From == p.Target: // the cluster is held
 		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
 	}
-	return a.Confirm(f.consent, subject, "a forced failover", slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run), warning)...)
+	warning = slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run), advice.PointStakes(f.recovery, f.point), warning)
+	return a.Confirm(f.consent, subject, "a forced failover", warning...)
 }
 
 // switchesNothing reports whether a plan starts no failover. Only such a plan omits the check of the quorum.

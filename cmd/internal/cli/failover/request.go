@@ -21,6 +21,9 @@ type failoverFlags struct {
 	consent                   term.Consent
 	run                       client.RunOptions
 
+	recovery string
+	point    time.Time
+
 	plan        bool
 	planVersion string
 
@@ -33,7 +36,7 @@ type failoverFlags struct {
 func (f *failoverFlags) request(cluster, host string) client.RunRequest {
 	return client.RunRequest{RunOptions: f.run, FailoverRequest: client.FailoverRequest{
 		Cluster: cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
-		PlanVersion: f.planVersion,
+		PlanVersion: f.planVersion, Recovery: f.recovery, Point: f.point,
 	}}
 }
 
@@ -85,6 +88,12 @@ func (f *failoverFlags) register(cmd *cobra.Command) {
 func (f *failoverFlags) validate() error {
 	if modes := []string{client.Forced, client.Planned}; !slices.Contains(modes, f.mode) {
 		return term.Usage("--mode %q: must be one of %s", f.mode, strings.Join(modes, ", "))
+	}
+	if err := term.CheckRecovery(f.recovery); err != nil {
+		return err
+	}
+	if f.mode != client.Forced && (f.recovery != "" || !f.point.IsZero()) {
+		return term.Usage("--recovery and --point need a forced failover, because a planned one loses no write")
 	}
 	if !f.run.Servers && f.run.HostsOff {
 		return term.Usage("--hosts-off needs --instances")

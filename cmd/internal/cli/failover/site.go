@@ -73,6 +73,8 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 		return err
 	}
 	order := departure.Order{Site: s.site, Target: f.target, Mode: f.mode, Reason: f.reason, RunOptions: f.run, Priority: s.priority, Except: s.except}
+	order.Recovery = f.recovery
+	order.Point = f.point
 	order.AllowAttached = f.mode == client.Planned // so the plan only warns of attached clients
 	plan, err := planSite(a, cmd, order, f.callLimit())
 	if err != nil {

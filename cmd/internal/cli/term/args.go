@@ -47,7 +47,7 @@ func omitsFirst(names, args []string) bool {
 // IsDestructive reports whether a command with this name can destroy data, or give up work in progress.
 func IsDestructive(name string) bool {
 	return slices.Contains([]string{
-		"abandon", "abort", "adopt", "cancel", "clear", "delete", "failover", "finalize", "forget", "override",
+		"abandon", "abort", "adopt", "cancel", "clear", "delete", "discard", "failover", "finalize", "forget", "override",
 		"purge", "recover", "remove", "reprotect", "reset", "restore", "revoke", "skip",
 	}, name)
 }

@@ -29,7 +29,7 @@ func Clock(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return t.UTC().Format("2006-01-02 15:04:05Z")
+	return explain.Clock(t)
 }
 
 // WithReason appends a reason in parentheses, if there is one.

@@ -1,0 +1,52 @@
+package cli_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+)
+
+func TestATimeSelectsTheLastPointUpToIt(t *testing.T) {
+	t.Parallel()
+	const path = "/v1/clusters/c/points/i1"
+	first := time.Date(2027, 1, 31, 14, 5, 0, 300e6, time.UTC)
+	pointAt := func(id string, at time.Time) client.Point {
+		return client.Point{ID: id, At: at, Sites: []string{"default"}, Restores: []string{"v1"}}
+	}
+	kept := pointAt("kept-cccccccc-1", first.Add(time.Minute))
+	kept.Kept = true
+	ended := client.Rollback{Set: "i1", KeptAs: "kept-dddddddd-1"}
+	s := newScreens(t, jsonObject{}, jsonObject{
+		"/v1/points": client.PointHistories{Subject: "i1", Histories: []client.PointHistory{{
+			Cluster: "c", Set: "i1", Site: "default",
+			Points: []client.Point{pointAt("aaaaaaaa-1", first), kept, pointAt("bbbbbbbb-1", first.Add(time.Hour))},
+		}}},
+		path + "/rollback": ended,
+		path + "/unlock":   jsonObject{},
+	})
+
+	s.expect("points list db", 0, map[string]int{"2027-01-31 14:05:00Z": 1, "lockstep points discard i1 kept-cccccccc": 1})
+	for typed, want := range map[string]string{
+		"2027-01-31T14:05:00Z": "aaaaaaaa", "2027-01-31T15:00": "aaaaaaaa", "2027-01-31T16:10+01:00": "bbbbbbbb", "kept-cccccccc": "kept-cccccccc",
+	} {
+		s.expect("points restore db --yes "+typed, 0, map[string]int{"recovery point " + want: 1, "points discard i1 kept-dddddddd": 1})
+	}
+	s.expect("points restore db --yes 2027-01-31T14:04:59", term.ExitRefused, map[string]int{"lockstep points list db": 1})
+	s.expect("points restore db aaaaaaaa", term.ExitUsage, map[string]int{"has returned": 0})
+}
+
+func TestOnlyAShorterHistoryNeedsConsent(t *testing.T) {
+	t.Parallel()
+	s := newScreens(t, jsonObject{}, jsonObject{
+		"/v1/clusters/c/points": client.PointStatus{Cluster: "c", Policy: client.PointPolicy{History: "168h", Hold: new(true)}},
+		"/v1/retention/changes": jsonObject{"changes": []client.DelayedChange{}},
+	})
+	for flags, code := range map[string]int{
+		"--history 8d": 0, "--rate 5": 0, "--history 1d --yes": 0,
+		"--history 1d": term.ExitUsage, "--history off": term.ExitUsage, "--hold=false": term.ExitUsage,
+	} {
+		s.expect("points set c "+flags, code, nil)
+	}
+}

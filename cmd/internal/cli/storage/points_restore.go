@@ -1,0 +1,259 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// rollbackNewsEvery is how often a restore says that it still waits.
+const rollbackNewsEvery = 15 * time.Second
+
+const pointHelp = `INSTANCE is the id or name of an instance, a consistent group or one of their volumes.
+POINT is an id from 'lockstep points list'. TIME selects the last point up to a time in UTC,
+such as "2027-01-31 14:05", or up to a duration ago, such as 90m.`
+
+func pointsRestoreCommand(a *term.App) *cobra.Command {
+	var consent term.Consent
+	cmd := &cobra.Command{
+		Use: "restore INSTANCE POINT|TIME", Short: "Return a stopped instance to a recovery point", Args: term.Arguments("INSTANCE", "POINT|TIME"),
+		Long: `Return all disks of a stopped instance to a recovery point. Their present data is kept as a
+point of its own, so a second restore undoes the first.
+
+The instance is locked in Nova until its disks have returned. If the command is interrupted,
+the disks still return; repeat it to unlock the instance.
+
+` + pointHelp,
+		Example: "  openstack server stop db\n  lockstep points restore db 2h\n  openstack server start db",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := findPoint(a, cmd, args, pointsToRestore)
+			if err != nil {
+				return err
+			}
+			consent.Expand(p.history.Set, args[0])
+			if err := a.Confirm(consent, args[0], "a restore", restoreStakes(p)...); err != nil {
+				return err
+			}
+			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			return restorePoint(ctx, a, c, p)
+		},
+	}
+	consent.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+// pointsToRestore is a [pointFinder]. A point may expire with the end of its rollback, and the repeat of an
+// interrupted command must still unlock the instance.
+func pointsToRestore(histories []client.PointHistory, typed string) []chosenPoint {
+	for _, h := range histories {
+		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
+			return []chosenPoint{{client.Point{ID: h.Rollback.Point}, h}}
+		}
+	}
+	return pointsUpTo(histories, typed)
+}
+
+func restoreStakes(p chosenPoint) []string {
+	if len(p.Restores) == 0 {
+		return []string{"That point changes no disk. This only finishes an interrupted restore, if there is one."}
+	}
+	lines := []string{fmt.Sprintf("This returns %s to %s (%s): %s.",
+		explain.Count(len(p.Restores), "disk"), term.Clock(p.At), ago(p.At), diskNames(p.Point, p.Restores))}
+	if len(p.Lacks) > 0 {
+		lines = append(lines, "These disks stay as they are, and will not match the others: "+diskNames(p.Point, p.Lacks)+".")
+	}
+	if len(p.history.Instances) > 0 {
+		lines = append(lines, "These instances must stay stopped until it ends: "+strings.Join(p.history.Instances, ", ")+".")
+	}
+	return append(lines, "The present data is kept until you discard it.")
+}
+
+func restorePoint(ctx context.Context, a *term.App, c *client.Client, p chosenPoint) error {
+	h := p.history
+	repeat := fmt.Sprintf("lockstep points restore %s %s", h.Set, shortPointID(p.ID))
+	begun, err := c.RestorePoint(ctx, h, p.Point)
+	if client.Passing(err) {
+		a.Caveat = "the instance may be locked, and its restore may have begun; to finish it, type: " + repeat
+	}
+	if err != nil {
+		return err
+	}
+
+	ended, err := awaitRollback(ctx, a, c, h, begun, repeat)
+	if err != nil {
+		return err
+	}
+	if err := c.UnlockRestored(ctx, h); err != nil {
+		return errors.Join(err, errors.New("the rollback has ended, but the instance may still be locked; type: "+repeat))
+	}
+	if ended.Problem != "" {
+		return fmt.Errorf("%s; type: lockstep points list %s", advice.RollbackProgress(ended), h.Set)
+	}
+	return a.Show(ended, func(w *term.Screen) {
+		w.Printf("%s has returned to the recovery point %s, and can be started.\n", h.Set, term.WithReason(shortPointID(p.ID), term.Clock(p.At)))
+		if len(p.Lacks) > 0 {
+			w.Say("warning: these disks were left as they are: " + diskNames(p.Point, p.Lacks))
+		}
+		w.Blank()
+		w.Line("The writes from before this restore are kept.")
+		printKeptAdvice(w, h.Set, shortPointID(ended.KeptAs))
+	})
+}
+
+// awaitRollback shows the progress of a rollback, and returns it once it has ended.
+func awaitRollback(ctx context.Context, a *term.App, c *client.Client, h client.PointHistory, r client.Rollback, repeat string) (client.Rollback, error) {
+	const open = "under way"
+	begin := time.Now()
+	var said string
+	var saidAt time.Time
+	err := term.AwaitStatus(ctx, "the restore of "+h.Set, open, repeat, func() (string, error) {
+		now, err := c.Rollback(ctx, h)
+		switch {
+		case err != nil:
+			return open, err
+		case now.KeptAs != r.KeptAs:
+			return "", fmt.Errorf("another rollback has replaced this one; type: lockstep points list %s", h.Set)
+		case len(now.Remaining) == 0:
+			r = now
+			return "ended", nil
+		}
+		if news := advice.RollbackProgress(now); news != said || time.Since(saidAt) >= rollbackNewsEvery {
+			a.Err.Printf("%5s  %s\n", time.Since(begin).Round(time.Second).String(), news)
+			said = news
+			saidAt = time.Now()
+		}
+		return open, nil
+	})
+	return r, err
+}
+
+func pointsCopyCommand(a *term.App) *cobra.Command {
+	var only []string
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "copy INSTANCE POINT|TIME", Short: "Create new volumes from a recovery point or from kept writes",
+		Args: term.Arguments("INSTANCE", "POINT|TIME"),
+		Long: `Create a volume from each disk of a recovery point. The instance is not modified, and may be
+running or deleted. Each volume belongs to the project that had the disk at that time, and may
+exceed its quota. The copy of one of Nova's disks gets a replicated type, if one fits.
+
+` + pointHelp,
+		Example: `  lockstep points copy db "2027-01-31 14:05" --wait`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := findPoint(a, cmd, args, pointsUpTo)
+			if err != nil {
+				return err
+			}
+			if p.Disks, err = selectDisks(p.Point, only); err != nil {
+				return err
+			}
+			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
+			if err != nil {
+				return err
+			}
+			defer cancel()
+			waitWhile := ""
+			if wait {
+				waitWhile = "creating"
+			}
+			return copyPoint(ctx, a, c, p, waitWhile)
+		},
+	}
+	cmd.Flags().StringSliceVar(&only, "volume", nil, "copy only the disks with these ids or names")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the new volumes are available")
+	return a.TakesReason(cmd)
+}
+
+// selectDisks returns the disks of a point that have some IDs or names, or all without any.
+func selectDisks(p client.Point, only []string) ([]client.PointDisk, error) {
+	if len(p.Disks) == 0 {
+		return nil, term.Exit(term.ExitRefused, errors.New("the data of that recovery point has gone with its volumes: choose another"))
+	}
+	var ids []string
+	for _, d := range p.Disks {
+		ids = append(ids, d.VolumeID)
+	}
+	for _, typed := range only {
+		if !slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == typed || d.Name == typed }) {
+			return nil, term.Usage("--volume %q: must be one of %s", typed, diskNames(p, ids))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(p.Disks), func(d client.PointDisk) bool {
+		return len(only) > 0 && !slices.Contains(only, d.VolumeID) && !slices.Contains(only, d.Name)
+	}), nil
+}
+
+// copyPoint requests all copies before it waits for any. One that fails does not stop the others.
+func copyPoint(ctx context.Context, a *term.App, c *client.Client, p chosenPoint, waitWhile string) error {
+	var ids []string
+	var failures []error
+	for _, d := range p.Disks {
+		id, err := c.CopyPoint(ctx, p.history, p.ID, d.VolumeID)
+		if err != nil {
+			failures = append(failures, fmt.Errorf("--volume %s: %w", d.VolumeID, err))
+			continue
+		}
+		a.Err.Printf("copying %s, %d GiB as of %s, into volume %s\n", diskNames(p.Point, []string{d.VolumeID}), d.Size, term.Clock(p.At), id)
+		ids = append(ids, id)
+	}
+
+	var volumes []client.Volume
+	t := term.Table{Header: []string{"ID", "NAME", "STATUS", "TYPE"}}
+	for _, id := range ids {
+		v, err := awaitVolume(ctx, c, client.Volume{ID: id}, waitWhile)
+		failures = append(failures, err)
+		if v.ReplicationStatus == string(fsm.ReplicationNotCapable) {
+			a.Err.Say("warning: " + advice.UnreplicatedRescue(v))
+		}
+		volumes = append(volumes, v)
+		t.Add(v.ID, v.Name, v.Status, v.VolumeType)
+	}
+	if len(volumes) > 0 {
+		failures = append(failures, a.Show(volumes, func(w *term.Screen) { w.Table(t) }))
+	}
+	return errors.Join(failures...)
+}
+
+func pointsDiscardCommand(a *term.App) *cobra.Command {
+	var consent term.Consent
+	cmd := &cobra.Command{
+		Use: "discard INSTANCE POINT", Short: "Destroy the writes that a rollback has kept", Args: term.Arguments("INSTANCE", "POINT"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			p, err := findPoint(a, cmd, args, func([]client.PointHistory, string) []chosenPoint { return nil })
+			if err != nil {
+				return err
+			}
+
+			// The node refuses any other point, and says why.
+			if p.Kept {
+				warning := fmt.Sprintf("This destroys what %s had written until its rollback at %s. Copies of it stay.", args[0], term.Clock(p.At))
+				if err := a.Confirm(consent, args[1], "discarding kept writes", warning); err != nil {
+					return err
+				}
+			}
+			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
+				if err := c.DiscardKeptWrites(ctx, p.history, p.ID); err != nil {
+					return err
+				}
+				return a.Done("discarded the kept writes %s", shortPointID(p.ID))
+			})(cmd, args)
+		},
+	}
+	consent.Register(cmd)
+	return a.TakesReason(cmd)
+}
