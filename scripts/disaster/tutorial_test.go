@@ -22,7 +22,7 @@ import (
 const tutorialPage = "../../docs/tutorials/one-machine.md"
 
 // tutorialCheck matches the commands that the reader repeats until they show the expected output.
-var tutorialCheck = regexp.MustCompile(`^(lockstep status|lockstep protection|head )`)
+var tutorialCheck = regexp.MustCompile(`^(lockstep status|lockstep protection|lockstep points list|head )`)
 
 // The tutorial's terminal sessions run unchanged in one shell, and print what the page shows.
 func TestTheTutorialWorksAsWritten(t *testing.T) {
