@@ -37,7 +37,11 @@ func (l *log) everything(format uint8) {
 	}
 	if format > 1 {
 		l.do(fsm.RegisterNode{Node: fsm.Node{ID: "node3"}}, fsm.SetVote{Node: "node3", Vote: fsm.VoteNever, Reason: "disk swap"})
-		l.do(l.upload(backup(l.tb, l.s)))
+		if format > 6 {
+			l.confirmsVolumes()
+		} else {
+			l.do(l.upload(backup(l.tb, l.s)))
+		}
 	}
 	l.administers()
 	l.endsFailovers()

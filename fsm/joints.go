@@ -205,7 +205,7 @@ func (s *State) refuseMoving(cmd Command) error {
 	}
 	switch cmd.(type) {
 	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
-		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest,
+		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest, RecordNodeKey, RevokeNodeKeys,
 		AddGuard, SetGuardMode, ReadmitGuard, RemoveGuard, ReportGuard, ReportGuardProblem,
 		RegisterService, DeleteService, RemoveCluster, ForgetSite, TakeOver, ofService,
 		SettleResults, MoveOperations, FreeLocks, ReportQuorum,

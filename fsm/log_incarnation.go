@@ -16,6 +16,9 @@ type Recovery struct {
 	// node behind, so Lineage is still what [State.Lineage] was before it.
 	Committed bool   `cbor:"8,keyasint,omitempty"`
 	Lineage   uint64 `cbor:"9,keyasint,omitempty"`
+
+	// Final tells [Recover] that the backup lacks nothing, because the only node saved it as it stopped.
+	Final bool `cbor:"-" json:"-" since:"7"`
 }
 
 type recoveryTable struct {

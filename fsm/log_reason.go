@@ -353,6 +353,11 @@ const (
 
 	// Copies.
 	VolumeNotSurveyed Reason = "volume_not_surveyed"
+	VolumeUnconfirmed Reason = "volume_unconfirmed"
+	VolumeConfirmed   Reason = "volume_confirmed"
+	ActiveSiteUnknown Reason = "active_site_unknown"
+	ActiveSiteInvalid Reason = "active_site_invalid"
+	NodeKeyUnknown    Reason = "node_key_unknown"
 	VolumeSwitched    Reason = "volume_switched"
 	ReplicaSuspect    Reason = "replica_suspect"
 	LostWritesGivenUp Reason = "lost_writes_given_up"

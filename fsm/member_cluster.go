@@ -81,6 +81,9 @@ type Cluster struct {
 
 	// Disks is nil until an operator has selected instances, or has chosen to select none.
 	Disks *DiskSelection `cbor:"28,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	// SiteUnknown is set with Unadopted if the log is lost, and the storage does not record its active site.
+	SiteUnknown bool `cbor:"40,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 type clusterTable struct {

@@ -102,6 +102,9 @@ func (s *State) AheadReason(cluster string) *Refusal {
 		return nil
 	}
 	cl, _ := s.clusters.Get(cluster)
+	if s.AwaitsSiteName(cluster) {
+		return refuseField(ErrAhead, ActiveSiteUnknown, "cluster", cluster, cl.ActiveBackendID)
+	}
 	if _, says := s.storageAhead(cl); !says {
 		return refuseField(ErrAhead, BackupOutdated, "cluster", cluster, cl.ActiveBackendID)
 	}
@@ -145,4 +148,15 @@ func (s *State) openedLater(site, other SiteReport) bool {
 	since := SiteReport{Epoch: site.SinceEpoch, Claim: site.SinceClaim}
 	before := SiteReport{Epoch: other.SinceEpoch, Claim: other.SinceClaim}
 	return since.above(before) || since == before && s.has(adoptsByToken) && site.above(other) //mutant:first-open-site-adopted
+}
+
+// AwaitsSiteName reports whether [AdoptCluster] must name the active site, because neither the log nor
+// the storage knows it.
+func (s *State) AwaitsSiteName(cluster string) bool {
+	cl, ok := s.clusters.Get(cluster)
+	if !ok || !cl.SiteUnknown {
+		return false
+	}
+	_, storageKnows := s.storageAhead(cl)
+	return !storageKnows
 }

@@ -19,7 +19,7 @@ func (g *generator) cloud(s *fsm.State) fsm.Command {
 		}
 		return fsm.EndOperation{Operation: op.ID, Host: op.Host, Epoch: cl.Epoch, Error: pick(g, "", "", "", "", "broken"), Size: int64(g.rng.IntN(3))}
 	}
-	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog, g.backups, g.backups, g.migrations, g.retention, g.verification, g.disks, g.blocks, g.points)(s)
+	return pick(g, g.copies, g.copies, g.groupCopies, g.catalog, g.backups, g.backups, g.migrations, g.retention, g.verification, g.disks, g.blocks, g.points, g.confirms)(s)
 }
 
 func (g *generator) copies(s *fsm.State) fsm.Command {

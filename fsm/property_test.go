@@ -156,17 +156,20 @@ func (h *history) next(g *generator) fsm.Command {
 // cluster, and must raise every fencing token.
 func (h *history) recover(at fsm.Time) {
 	h.Helper()
+	fromBackup := h.m.Index%2 == 0
 	h.m.Index++
 	before := h.s
 	for _, s := range []**fsm.State{&h.s, &h.wire, &h.earlier, &h.resumed} {
 		if *s != nil {
-			*s, _ = fsm.Recover(*s, fsm.Recovery{Node: "node1", Index: h.m.Index, At: at}, fsm.Directory{ID: "recovered"})
+			*s, _ = fsm.Recover(*s, fsm.Recovery{Node: "node1", Index: h.m.Index, At: at, Backup: fromBackup}, fsm.Directory{ID: "recovered"})
 		}
 	}
 	equal(h, "the incarnation grows", h.s.Incarnation() > before.Incarnation(), true)
 	for was := range before.Clusters() {
 		is, _ := h.s.Cluster(was.Name)
 		is.Survey, is.Index = was.Survey, was.Index // a survey becomes due
+		is.Unadopted = was.Unadopted
+		is.SiteUnknown = was.SiteUnknown
 		equal(h, "the cluster stays as it was", reflect.DeepEqual(is, was), true)
 		equal(h, "its token grows", h.s.Fence(is.Claim) > before.Fence(was.Claim), true)
 	}

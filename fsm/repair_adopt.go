@@ -1,10 +1,12 @@
 package fsm
 
+import "slices"
+
 // AdoptCluster commits the storage's view of a cluster at an operator's request: the
 // active site, and an epoch above every token that the storage has seen. The operator
 // names the values that were shown. If a newer report has replaced them, the command
 // changes nothing. If the storage reports no active site, the gates stay closed until a
-// failover opens one.
+// failover opens one. While [State.AwaitsSiteName] holds, the operator may name any site.
 type AdoptCluster struct {
 	Cluster         string `cbor:"1,keyasint"`
 	ActiveBackendID string `cbor:"2,keyasint,omitempty"` // the site that the storage reports as active; empty for none
@@ -28,6 +30,13 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 		return refuseField(ErrConflict, StorageNotAhead, "cluster", c.Cluster)
 	}
 	active, _ := s.InUse(c.Cluster)
+	isNamed := s.AwaitsSiteName(c.Cluster)
+	if isNamed {
+		if sites := s.BackendIDs(c.Cluster); !slices.Contains(sites, c.ActiveBackendID) {
+			return refuseField(ErrInvalid, ActiveSiteInvalid, "site", c.ActiveBackendID, c.Cluster).allowing(sites...)
+		}
+		active.BackendID = c.ActiveBackendID
+	}
 	tokenDiffers := newest.Seen.Epoch != c.Epoch || newest.Seen.Claim != c.Claim
 	if tokenDiffers || active.BackendID != c.ActiveBackendID { //mutant:adopted-unseen
 		return refuse(ErrStale, StorageReportedAnew, c.Cluster, newest.Seen.Epoch, newest.Seen.Claim, active.BackendID)
@@ -36,12 +45,14 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 	doubtful := s.doubtfulVolumes(c.Cluster, active.BackendID)
 	cl := new(*old)
 	cl.Unadopted = false
+	cl.SiteUnknown = false
 	cl.AdoptedBy = c.AdoptedBy
 	cl.AdoptedAt = m.At
 
 	// A restore also asks for an adoption, although the storage may know no more than the log. A held
 	// cluster then stays held, because the log knows that no site is certain (G9).
 	_, storageKnowsMore := s.storageAhead(old)
+	storageKnowsMore = storageKnowsMore || (isNamed && active.BackendID != old.ActiveBackendID)
 	if storageKnowsMore || !cl.Held || !s.has(recordsSites) { //mutant:adoption-opens-a-held-cluster
 		s.adoptSite(cl, active.BackendID, newest.Seen.Epoch, m)
 	}

@@ -11,6 +11,8 @@ import "slices"
 // ahead of the recovered state, its sites report that, and nothing works on them before an operator
 // adopts the storage. Otherwise the storage refuses the deployment that was left behind, should
 // it still run: see [State.Fence].
+//
+// A backup may be hours old, so its volumes stay closed until they are confirmed: see [Doubt].
 func Recover(from *State, r Recovery, directory Directory) (*State, Recovery) {
 	s := from.Clone() //nolint:forbidigo // only the caller reads this copy
 	r.Incarnation = nextIncarnation(s.Incarnation(), r.At)
@@ -26,10 +28,23 @@ func Recover(from *State, r Recovery, directory Directory) (*State, Recovery) {
 		s.nodes.Set(node.ID, &node)
 	}
 
-	// The lost part of the log may have changed the storage, so each cluster must look at it.
+	// The lost part of the log may have transferred or attached any volume.
+	isOutdated := r.Backup && !r.Final && !s.move.Phase.inward()
+	r.Final = false // no snapshot keeps it
+	if isOutdated {
+		s.volumes.Scan(func(_ string, saved *record) bool {
+			s.doubtVolume(new(saved.unpack()))
+			return true
+		})
+	}
+
+	// It may also have changed the storage, so each cluster must look at it.
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
 		s.distrustPoints(cl.Name, r.Backup)
+		if isOutdated && cl.Survey.AskedIn == r.Index {
+			s.doubtSite(&cl)
+		}
 		if cl.Survey.AskedIn == r.Index {
 			cl.Index = r.Index // readers that wait for a change must see this one
 			s.clusters.Set(cl.Name, &cl)

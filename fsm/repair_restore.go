@@ -9,7 +9,7 @@ import (
 // one command that makes it the state. So every node changes at the same entry, and a
 // crash before that entry leaves the old state.
 //
-// Only the records that users have made come from the backup. What the nodes know about
+// Only the records that users have made come from the backup, and newer ones stay. What the nodes know about
 // each other and about the storage stays, because that is still true: nodes, services,
 // the site of every cluster, failovers, the ids of requests, and what repair_restore_facts.go names.
 
@@ -114,6 +114,7 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	// Restore the settings of operators, and then the records of users.
 	s.restoreClusters(from, m)
 	s.restoreServices(from, m)
+	s.restoreRevocations(from)
 	if s.has(recordsSites) {
 		s.restoreUserRecords(from, m)
 	} else {
@@ -222,7 +223,11 @@ func (s *State) restoreClusters(from *State, m Meta) {
 			}
 		}
 		_, ahead := s.storageAhead(cl)
-		cl.Unadopted = SwitchedSince(from, s, cl.Name)     //mutant:restore-of-an-outdated-backup-in-silence
+		cl.Unadopted = SwitchedSince(from, s, cl.Name) //mutant:restore-of-an-outdated-backup-in-silence
+		cl.Unadopted = cl.Unadopted || cl.SiteUnknown
+		if from.origin != s.origin && from.storesData(cl.Name) {
+			s.doubtSite(cl) // this log has not seen the failovers of the earlier deployment
+		}
 		awaitsOperator := cl.Unadopted || cl.Held || ahead // it serves nothing meanwhile
 		if !awaitsOperator {
 			// No driver was told this epoch. So every gate is closed until its driver was told

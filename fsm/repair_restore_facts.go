@@ -9,6 +9,7 @@ type restoration struct {
 	now               *State // the present state, as it was before the restore
 	m                 Meta
 	sameLog           bool                   // the backup was taken from this log
+	continues         bool                   // the log has every change since the backup
 	uncertainClusters tree[string, struct{}] // clusters with a record that only the backup has
 }
 
@@ -20,6 +21,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 		now:               s.Clone(), //nolint:forbidigo // the copy stays within this entry
 		m:                 m,
 		sameLog:           from.origin == s.origin,
+		continues:         s.has(keepsNewer) && from.origin == s.origin && from.Lineage() == s.Lineage(),
 		uncertainClusters: newTree[string, struct{}](),
 	}
 
@@ -30,6 +32,9 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	}
 	r.dropInternalVolumes()
 	r.dropOutdatedDisks()
+	if s.has(keepsNewer) {
+		r.keepNewerRecords()
+	}
 
 	// Correct each record by what the present state knows about the storage.
 	r.updateRetained()
@@ -55,6 +60,9 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	r.keepSchedulesAndKeys(from)
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
+	if r.continues {
+		r.dropEndedAttachments()
+	}
 	s.keepAttachments(r.now.attachments, m)
 	r.keepDivergences(from)
 	r.keepOwners(from)
@@ -139,6 +147,9 @@ func (r *restoration) keepVolume(v *Volume) {
 		r.putVolume(v, r.m)
 	}
 	if !exists {
+		if !r.continues { // the log may lack a transfer or an attachment of it
+			r.doubtVolume(v)
+		}
 		return
 	}
 
@@ -188,7 +199,8 @@ func (r *restoration) keepStorageFacts(v, present *Volume) {
 
 	// If only users and administrators have changed the status since, the backup's status returns.
 	dataIsIntact := (v.Status.healthy() || v.Nominal) && !v.Uncreated && !v.Partial
-	if savedStatus.healthy() && dataIsIntact {
+	followsServers := r.continues && v.Status.healthy() // the restore keeps the present attachments
+	if savedStatus.healthy() && dataIsIntact && !followsServers {
 		v.Status = savedStatus
 		v.Nominal = false
 	}

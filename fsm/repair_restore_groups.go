@@ -44,9 +44,10 @@ func (g *Group) copyStorageFacts(from *Group) {
 	g.ProviderData = from.ProviderData
 }
 
-// keepGroupMembership leaves a volume in or outside a stored group, as the storage has it.
+// keepGroupMembership leaves a volume in or outside a stored group, as the storage has it. A volume
+// that has joined any other group stays in it, or the group's snapshots would omit it.
 func (r *restoration) keepGroupMembership(volume, savedGroup, presentGroup string) {
-	if g, ok := r.groups.Get(presentGroup); ok && g.Stored {
+	if g, ok := r.groups.Get(presentGroup); ok && (g.Stored || r.has(keepsNewer)) {
 		r.moveVolume(volume, g.ID, r.m)
 	} else if g, ok := r.groups.Get(savedGroup); ok && g.Stored {
 		r.moveVolume(volume, "", r.m)

@@ -52,8 +52,8 @@ func TestRestoreInFormat2KnowsADeletedVolume(t *testing.T) {
 	equal(t, "its status, without data", l.vol("v").Status, fsm.StatusError)
 }
 
-// Everything that users had made is back. What they have made since is gone, and what the
-// nodes know about each other stays.
+// Everything that users had made is back. What they have made since stays, as does what the
+// nodes know about each other.
 func TestRestoreBringsBackWhatUsersHadMade(t *testing.T) {
 	t.Parallel()
 	l := settled(t)
@@ -79,8 +79,8 @@ func TestRestoreBringsBackWhatUsersHadMade(t *testing.T) {
 	if s, ok := l.s.Snapshot("s1"); !ok || s.Status != fsm.StatusError {
 		t.Errorf("the record of the deleted snapshot is not back, or says that it has data: %+v", s)
 	}
-	if _, ok := l.s.Volume("v2"); ok {
-		t.Error("the backup did not have volume v2")
+	if _, ok := l.s.Volume("v2"); !ok {
+		t.Error("the newer volume v2 is forgotten")
 	}
 	if _, ok := l.s.Service("node4@files"); !ok {
 		t.Error("a service that runs is not registered any more")
@@ -135,6 +135,9 @@ func TestRestoreClosesEveryGateAndRaisesTheToken(t *testing.T) {
 	for range 3 { // an operator may repeat it
 		was := l.cluster(dev)
 		fence := l.s.Fence(was.Claim)
+		if was.Survey.AskedIn != 0 {
+			l.survey(fsm.ReportFound{})
+		}
 		equal(t, "gate before", l.s.Admit(n1, was.Epoch, fsm.CallLook), nil)
 		l.do(l.upload(file))
 		for _, host := range []string{n1, n2, n3} {
@@ -287,13 +290,13 @@ func TestRestoreKeepsTheConnectionsOfServers(t *testing.T) {
 	l.volume("v3", true)
 	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a3", VolumeID: "v3", Status: fsm.AttachAttached}})
 	l.do(l.upload(file))
-	for _, id := range []string{"v1", "v2"} {
+	for _, id := range []string{"v1", "v3"} {
 		v, _ := l.s.Volume(id)
 		equal(t, id, v.Status, fsm.StatusInUse)
 		equal(t, "attachments of "+id, len(l.s.Attachments(id)), 1)
 	}
-	if _, ok := l.s.Attachment("a3"); ok {
-		t.Error("an attachment has no volume")
+	if _, ok := l.s.Attachment("a2"); ok {
+		t.Error("an ended attachment is back")
 	}
 }
 

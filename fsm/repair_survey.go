@@ -98,6 +98,7 @@ func (c ReportFound) apply(s *State, m Meta) error {
 func (c ReportFound) advanceSurvey(s *State, cl *Cluster, m Meta) {
 	switch {
 	case c.Done:
+		s.endSurveyedDoubts(cl, c.Unreached)
 		cl.Survey = Survey{Unseen: strings.Join(c.Unreached, "\n")}
 	case c.Returned != "" && cl.Survey.Awaits(c.Returned):
 		cl.Survey = Survey{}

@@ -50,6 +50,8 @@ type State struct {
 	changedSnapshotTable
 	divergenceTable
 	pointTable
+	doubtTable
+	nodeKeyTable
 	storeTable
 	backupTable
 	backupScheduleTable
@@ -118,6 +120,8 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.changedSnapshotTable, stays},
 		{&s.divergenceTable, stays},
 		{&s.pointTable, stays},
+		{&s.doubtTable, stays},
+		{&s.nodeKeyTable, stays},
 		{&s.storeTable, stays},
 		{&s.backupTable, stays},
 		{&s.backupScheduleTable, stays},

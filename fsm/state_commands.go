@@ -230,6 +230,10 @@ var commands = [...]declaration{
 	207: bounded(theExecutor[StageRollbacks]).since(7),
 	208: bounded(aUser[SetDeploymentDefault]).since(7),
 	209: grows(aUser[ReplicateDefaultType]).since(7),
+	210: grows(theLeader[ReportUses]).since(7),
+	211: bounded(aUser[ConfirmVolumes]).since(7),
+	212: bounded(theLeader[RecordNodeKey]).since(7),
+	213: bounded(aUser[RevokeNodeKeys]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -42,6 +42,8 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 		case c.Step == StepBeginDetaching && s.swapping(v.ID): // it stays in use, so that its server can be evacuated
 		case c.Step == StepReserve && s.checkAttachable(v) != nil:
 			return s.checkAttachable(v)
+		case c.Step == StepReserve && s.RefuseUnconfirmed(v.ID) != nil:
+			return s.RefuseUnconfirmed(v.ID)
 		case status == from:
 			v.Status = to
 			s.noteWriteAccess(v.ID)
@@ -114,6 +116,9 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 // reservation returns the status of a volume with a new attachment, or why it takes none.
 func (s *State) reservation(a *Attachment, v, seen *Volume) (VolumeStatus, error) {
 	if err := s.checkAttachable(v); err != nil {
+		return "", err
+	}
+	if err := s.RefuseUnconfirmed(v.ID); err != nil && !s.migrates(a, v) { // a recorded server may still move
 		return "", err
 	}
 	switch {

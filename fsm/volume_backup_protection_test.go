@@ -239,22 +239,20 @@ func TestOrphanedBackupsExpireAfterTheHistoryOfTheirSchedule(t *testing.T) {
 
 func TestG17_BackupsStayIfNoUserHasGivenUpTheirVolume(t *testing.T) {
 	t.Parallel()
-	for name, lose := range map[string]func(l *log, before []byte){
-		"unmanaged":         func(l *log, _ []byte) { l.done(fsm.UnmanageVolume{ID: "v"}) },
-		"lost in a restore": func(l *log, before []byte) { l.do(l.upload(before)) },
-		"transferred, twice": func(l *log, _ []byte) {
+	for name, lose := range map[string]func(l *log){
+		"unmanaged": func(l *log) { l.done(fsm.UnmanageVolume{ID: "v"}) },
+		"transferred, twice": func(l *log) {
 			l.transferV("farm")
 			l.transferV("")
 			l.done(fsm.UnmanageVolume{ID: "v"})
 		},
-		"forgotten with its site": func(l *log, _ []byte) {
+		"forgotten with its site": func(l *log) {
 			l.failsOver("f", "site-b", fsm.VolumeResult{VolumeID: "v", Failed: true})
 			l.do(fsm.ForgetVolume{ID: "v", Site: "default"})
 		},
 	} {
-		before := backup(t, settled(t).s)
 		l := withNights(t, nightly(1, 1), "last")
-		lose(l, before)
+		lose(l)
 		l.wait(25 * time.Hour)
 		equal(t, name+": orphaned", l.s.IsOrphaned(new(l.volumeBackup("last"))), true)
 		equal(t, name+": expired", len(l.s.ExpiredOrphans(l.now)), 0)

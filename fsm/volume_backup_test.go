@@ -187,7 +187,7 @@ func TestARestoredStateKeepsTheBackupsThatTheStoresHave(t *testing.T) {
 	l.done(backUp("newer", "later"), fsm.DeleteVolumeBackup{ID: "full"})
 	l.do(backUp("running", "later"))
 	l.do(l.upload(file))
-	for id, want := range map[string]fsm.VolumeStatus{"full": "", "newer": fsm.StatusAvailable, "running": fsm.StatusError} {
+	for id, want := range map[string]fsm.VolumeStatus{"full": "", "newer": fsm.StatusAvailable, "running": fsm.StatusCreating} {
 		equal(t, id, l.volumeBackup(id).Status, want)
 	}
 }

@@ -90,6 +90,7 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 	}
 	return cmp.Or(
 		v.refuseUnadopted(),
+		s.RefuseUnconfirmed(v.ID),
 		s.refuseHeld("volume_id", v.ID),
 		s.serves(&cl),
 		s.CheckMigrates(cl.Name),

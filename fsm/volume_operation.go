@@ -218,7 +218,7 @@ func (s *State) admitOperation(v *Volume, op *Operation) error {
 		return err
 	}
 	op.VolumeID, op.Cluster = v.ID, cl.Name
-	return cmp.Or(s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
+	return cmp.Or(s.refuseUnconfirmedOperation(v.ID, op), s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
 }
 
 // deletesPoints reports whether an operation may delete the recovery points of a volume that stays.

@@ -17,12 +17,25 @@ const allImported = "/imported"
 
 type ownerTable struct {
 	owners tree[string, *Owner]
+
+	lastTransfer uint64 // the greatest [Owner.Index]
 }
 
-func (t *ownerTable) copyFrom(s *State) { t.owners = copyOf(s.owners) }
+func (t *ownerTable) copyFrom(s *State) {
+	t.owners = copyOf(s.owners)
+	t.lastTransfer = s.lastTransfer
+}
+
+func (t *ownerTable) putOwner(o *Owner) {
+	t.owners.Set(o.ID, o)
+	t.lastTransfer = max(t.lastTransfer, o.Index)
+}
+
+// LastTransfer returns a log index that changes with each transfer. It is 0 before the first one.
+func (s *State) LastTransfer() uint64 { return s.lastTransfer }
 
 func (t *ownerTable) sections(*State) []section {
-	return []section{sectionOf(37, t.owners, func(o *Owner) { t.owners.Set(o.ID, o) })}
+	return []section{sectionOf(37, t.owners, t.putOwner)}
 }
 
 // Owner returns the last owner of a volume or a snapshot that was transferred, or that a restore
@@ -34,7 +47,7 @@ func (s *State) learnOwner(o Owner) {
 	if known, ok := s.Owner(o.ID); ok && known.Since >= o.Since || !s.has(remembersOwners) { //mutant:earlier-owner-wins
 		return
 	}
-	s.owners.Set(o.ID, &o)
+	s.putOwner(&o)
 }
 
 // ownerIsNews reports whether the storage names a later owner of a volume than the state knows.
@@ -73,6 +86,7 @@ func (s *State) takeAway(id string, to owner, group string, m Meta) {
 	s.giveVolume(v, to)
 	s.noteUnloggedTransfer(v)
 	s.dropAttachments(id)
+	s.doubtUse(id)
 	s.followAttachments(v)
 	if v.GroupID != group {
 		s.volumesOfGroup.Delete(childKey(v.GroupID, id))

@@ -117,7 +117,7 @@ func (s *State) refuseReturn(p *Point, volume, set string) error {
 	case v.busy() || s.workedOn(volume):
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", volume)
 	}
-	return cmp.Or(s.refuseMigrating(&v), s.refuseHeld("volume_id", volume))
+	return cmp.Or(s.RefuseUnconfirmed(volume), s.refuseMigrating(&v), s.refuseHeld("volume_id", volume))
 }
 
 // beginRollback records a rollback with the point for its kept writes, and blocks its volumes.
@@ -287,7 +287,7 @@ func (s *State) checkPointSource(v *Volume, from PointSource) error {
 		case source.Status == StatusDeleting || source.Status == StatusUnmanaging || source.Status == StatusRetyping:
 			return refuseField(ErrConflict, VolumeBusy, "volume_id", source.ID)
 		}
-		return cmp.Or(s.RefuseBlocked(source.ID), s.refuseMigrating(&source))
+		return cmp.Or(s.RefuseBlocked(source.ID), s.RefuseUnconfirmedOwner(source.ID), s.refuseMigrating(&source))
 	}
 	return refuseField(ErrNotFound, PointNotFound, "point", from.ID, from.VolumeID)
 }

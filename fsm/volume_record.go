@@ -344,6 +344,7 @@ func (s *State) removeVolume(v *Volume) {
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 	s.volumeOrder.Delete(v.Index)
+	s.doubts.Delete(v.ID)
 	s.internal.Delete(v.ID)
 	if v.Retained() {
 		s.retained.Delete(v.expiryKey())

@@ -21,7 +21,7 @@ func (c PurgeVolume) apply(s *State, m Meta) error {
 	if err != nil || v.busy() {
 		return err
 	}
-	if err := s.checkPurge(v); err != nil {
+	if err := cmp.Or(s.checkPurge(v), s.RefuseUnconfirmed(v.ID)); err != nil {
 		return err
 	}
 	if s.isRetentionLocked() && !s.hasExpired(v, m.At) { //mutant:locked-volume-purged

@@ -147,7 +147,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if !ok || host == "" {
 		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
-	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
+	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.RefuseUnconfirmedOwner(v.ID), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
 		return nil, nil, err
 	}
 	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(s.snapshotOrder, m), m.At, 0
@@ -209,7 +209,7 @@ func (s *State) snapshotRemoval(id, asked string) (*Operation, error) {
 		return nil, refuseField(ErrConflict, NoServiceLeft, "snapshot_id", id, v.clusterName())
 	}
 	return &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name},
-		cmp.Or(s.serves(cl), s.refuseLost(&v), s.refuseHeld("snapshot_id", id))
+		cmp.Or(s.serves(cl), s.refuseLost(&v), s.RefuseUnconfirmedOwner(v.ID), s.refuseHeld("snapshot_id", id))
 }
 
 // announce gives a snapshot the status of an operation that a member owes.

@@ -31,6 +31,9 @@ func (s *State) checkOriginal(v *Volume, from string) error {
 	if !ok {
 		return noVolume(from)
 	}
+	if err := s.RefuseUnconfirmedOwner(from); err != nil {
+		return err
+	}
 	if source.clusterName() != v.clusterName() {
 		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.clusterName())
 	}

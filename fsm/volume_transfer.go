@@ -105,6 +105,9 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 
 // transferred returns the snapshots that go with a volume, or why it cannot change hands now.
 func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (snapshots []Snapshot, err error) {
+	if err := s.RefuseUnconfirmed(seen.ID); err != nil {
+		return nil, err
+	}
 	ids, _ := s.snapshotsIn(seen.ID)
 	_, migrates := s.migrations.Get(seen.ID)
 	switch {

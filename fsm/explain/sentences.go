@@ -377,6 +377,11 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ExportOfDisks: "Cinder would not fail over the replicated disks of instances. Stop their replication with: lockstep instances protect CLUSTER --none",
 
 	// Copies.
+	fsm.VolumeUnconfirmed: "volume {value} is closed since a state restore, until its owner and its attachments are confirmed: an operator can type: lockstep state confirm",
+	fsm.VolumeConfirmed:   "volume {value} needs no confirmation: to list those that do, type: lockstep state confirm",
+	fsm.ActiveSiteUnknown: `"{value}" may have failed over since the restored backup, in which site "{1}" was active, and its storage does not tell: find the active site with the storage system's tools, then type: lockstep cluster adopt {value} --site SITE`,
+	fsm.ActiveSiteInvalid: `"{value}" is no site of "{1}"`,
+	fsm.NodeKeyUnknown:    `no certificate of node "{value}" is on record: name its file, as in: lockstep node revoke {value} --cert FILE`,
 	fsm.VolumeNotSurveyed: "the record of volume {value} has yet to be compared with the storage: try again soon, or ask an operator",
 	fsm.VolumeSwitched:    "volume {value} was switched at the storage, and gets no connection until an operator types: lockstep cluster settle CLUSTER",
 	fsm.CannotVerify:      "no member of cluster {value} has a driver that can verify replicas",

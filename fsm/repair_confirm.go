@@ -1,0 +1,159 @@
+package fsm
+
+import "slices"
+
+// This file has the commands that end a [Doubt]: Nova's report, and an operator's word. A survey ends
+// doubts too, see [State.endSurveyedDoubts].
+
+// MaxVolumeUses is the number of volumes that one [ReportUses] may name.
+const MaxVolumeUses = 100
+
+// VolumeUse says which servers have a volume, according to Nova.
+type VolumeUse struct {
+	VolumeID string      `cbor:"1,keyasint"`
+	Servers  []ServerUse `cbor:"2,keyasint,omitempty" items:"1000"`
+	Ended    []string    `cbor:"3,keyasint,omitempty" items:"1000"` // ids of recorded attachments that their servers no longer have
+}
+
+// ServerUse is one server of a [VolumeUse].
+type ServerUse struct {
+	Instance     string `cbor:"1,keyasint"`
+	ProjectID    string `cbor:"2,keyasint,omitempty"`
+	AttachmentID string `cbor:"3,keyasint"`
+}
+
+// ReportUses corrects the attachments of unconfirmed volumes by a complete list of Nova's servers.
+// A server of the recorded project also confirms the owner.
+type ReportUses struct {
+	Incarnation uint64      `cbor:"1,keyasint,omitempty"` // of the state before Nova was asked
+	Volumes     []VolumeUse `cbor:"2,keyasint,omitempty" items:"100"`
+}
+
+func (c ReportUses) apply(s *State, m Meta) error {
+	if c.Incarnation != s.Incarnation() {
+		return overtaken()
+	}
+	for _, use := range c.Volumes {
+		d, _ := s.Doubt(use.VolumeID)
+		v, _, err := s.editVolume(use.VolumeID)
+		if err != nil || !d.Use {
+			continue
+		}
+		use.correctAttachments(s, v, m)
+
+		isOwners := func(server ServerUse) bool { return server.ProjectID == v.ProjectID }
+		d.Owner = d.Owner && !slices.ContainsFunc(use.Servers, isOwners)
+		d.Use = false
+		s.putDoubt(&d)
+	}
+	return nil
+}
+
+// correctAttachments gives a volume the attachments that Nova has. They keep Nova's ids, because Nova
+// removes a volume from its server if a reboot finds no attachment.
+func (use VolumeUse) correctAttachments(s *State, v *Volume, m Meta) {
+	changed := false
+	for _, a := range s.Attachments(v.ID) {
+		if slices.Contains(use.Ended, a.ID) {
+			s.dropAttachment(&a)
+			changed = true
+		}
+	}
+	for _, server := range use.Servers {
+		if _, known := s.attachments.Get(server.AttachmentID); known {
+			continue
+		}
+		a := &Attachment{
+			ID: server.AttachmentID, VolumeID: v.ID, ProjectID: v.ProjectID, Status: AttachAttached, Instance: server.Instance,
+			AttachedAt: m.At, CreatedAt: m.At, UpdatedAt: m.At, Index: s.nextIn(s.attachmentOrder, m),
+		}
+		s.connect(a, v)
+		s.putAttachment(a)
+		changed = true
+	}
+	if !changed {
+		return
+	}
+
+	// The server has undeleted the volume, or ended its offer, in the lost part of the log.
+	if len(use.Servers) > 0 && v.Retained() {
+		s.undeleteVolume(v.ID, m)
+		v, _, _ = s.editVolume(v.ID)
+	}
+	if len(use.Servers) > 0 && (v.Status == StatusAvailable || v.Status == StatusAwaitingTransfer) {
+		v.Status = StatusInUse
+		s.noteWriteAccess(v.ID)
+	}
+	if !v.busy() {
+		s.followAttachments(v)
+	}
+	s.putVolume(v, m)
+}
+
+// ConfirmVolumes is an operator's word that the owners and attachments on record are right.
+type ConfirmVolumes struct {
+	IDs []string `cbor:"1,keyasint,omitempty" items:"1000"`
+	All bool     `cbor:"2,keyasint,omitempty"`
+
+	// ProjectID names the true owner of the volumes in IDs. A volume that changes hands loses its
+	// attachments, so its use stays in doubt.
+	ProjectID string `cbor:"3,keyasint,omitempty"`
+}
+
+func (c ConfirmVolumes) apply(s *State, m Meta) error {
+	for _, id := range c.IDs {
+		if _, exists := s.volumes.Get(id); !exists {
+			return noVolume(id)
+		}
+		if _, inDoubt := s.doubts.Get(id); !inDoubt {
+			return refuseField(ErrConflict, VolumeConfirmed, "volume_id", id)
+		}
+	}
+
+	for _, id := range c.IDs {
+		v, _ := s.stored(id)
+		if c.ProjectID == "" || c.ProjectID == v.ProjectID {
+			s.doubts.Delete(id)
+			continue
+		}
+		s.repeatTransfer(&v, owner{project: c.ProjectID}, m)
+		s.putDoubt(&Doubt{VolumeID: id, Use: true})
+	}
+	if c.All {
+		empty(&s.doubtTable)
+	}
+	return nil
+}
+
+// repeatTransfer gives a volume and its owner's snapshots to the project that had accepted them.
+func (s *State) repeatTransfer(v *Volume, to owner, m Meta) {
+	for _, id := range s.VolumeSnapshots(v.ID) {
+		if sn, _ := s.snapshots.Get(id); sn.ProjectID == v.ProjectID && sn.GroupSnapshotID == "" {
+			s.giveSnapshot(id, to, m)
+			s.changeHands(id, to, m)
+		}
+	}
+	s.changeHands(v.ID, to, m)
+	s.enforceOwner(Owner{ID: v.ID, ProjectID: to.project}, m)
+}
+
+// doubtSite closes a cluster until an operator names its active site, unless its storage would show a
+// failover that the log lacks. The cluster must be a copy.
+func (s *State) doubtSite(cl *Cluster) {
+	if !s.has(doubtsBackups) || !s.hasTargets(cl.Name) || s.storageTellsSite(cl.Name) {
+		return
+	}
+	cl.Unadopted = true
+	cl.SiteUnknown = true
+}
+
+// storageTellsSite reports whether a cluster's storage is known to record fencing tokens or the active site.
+func (s *State) storageTellsSite(cluster string) bool {
+	for site := range s.Sites(cluster) {
+		if site.Seen.InUse || site.Seen.Epoch > 0 {
+			return true
+		}
+	}
+	can, _ := s.Abilities(cluster)
+	return can.Owners || can.Ancestry
+}

@@ -1,0 +1,107 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+)
+
+// After the loss of the log, a state backup may lack a transfer or an attachment of any volume. So each
+// volume is closed until both its owner and its use are confirmed: see repair_confirm.go. Its recorded
+// servers keep it meanwhile, and a failover promotes it.
+
+// Doubt says what is not confirmed about a volume that was restored from a state backup.
+type Doubt struct {
+	VolumeID string `cbor:"1,keyasint"`
+	Owner    bool   `cbor:"2,keyasint,omitempty"` // another project may have accepted it
+	Use      bool   `cbor:"3,keyasint,omitempty"` // a server may have attached it
+}
+
+type doubtTable struct {
+	doubts tree[string, *Doubt] // by volume
+}
+
+func (t *doubtTable) copyFrom(s *State) { t.doubts = copyOf(s.doubts) }
+
+func (t *doubtTable) sections(*State) []section {
+	return []section{sectionOf(90, t.doubts, t.putDoubt)}
+}
+
+// putDoubt stores a record, or deletes it if nothing is in doubt.
+func (t *doubtTable) putDoubt(d *Doubt) {
+	if !d.Owner && !d.Use {
+		t.doubts.Delete(d.VolumeID)
+		return
+	}
+	t.doubts.Set(d.VolumeID, d)
+}
+
+// Doubt returns what is not confirmed about a volume, if anything.
+func (s *State) Doubt(volume string) (Doubt, bool) { return deref(s.doubts.Get(volume)) }
+
+// Doubts yields the doubts about all volumes, by volume.
+func (s *State) Doubts() iter.Seq[Doubt] { return values(s.doubts) }
+
+// DoubtCount returns the number of unconfirmed volumes.
+func (s *State) DoubtCount() int { return s.doubts.Len() }
+
+// doubtVolume closes a volume whose record comes from a backup, and may be outdated.
+func (s *State) doubtVolume(v *Volume) {
+	if s.has(doubtsBackups) && v.belongsToUser() {
+		s.putDoubt(&Doubt{VolumeID: v.ID, Owner: true, Use: true})
+	}
+}
+
+// doubtUse asks for the servers of an unconfirmed volume again, because it has lost its attachments.
+func (s *State) doubtUse(volume string) {
+	if d, ok := s.Doubt(volume); ok {
+		d.Use = true
+		s.putDoubt(&d)
+	}
+}
+
+// endSurveyedDoubts ends the doubts that a survey has settled. The storage may keep the owners, and a
+// volume without data needs no protection.
+func (s *State) endSurveyedDoubts(cl *Cluster, unreached []string) {
+	if s.doubts.Len() == 0 {
+		return
+	}
+	can, _ := s.Abilities(cl.Name)
+	for _, d := range slices.Collect(s.Doubts()) {
+		v, _ := s.Volume(d.VolumeID)
+		switch {
+		case v.clusterName() != cl.Name, slices.Contains(unreached, v.Site):
+		case v.Uncreated && len(unreached) == 0:
+			s.doubts.Delete(v.ID)
+		case can.Owners:
+			d.Owner = false
+			s.putDoubt(&d)
+		}
+	}
+}
+
+// RefuseUnconfirmed returns an error while the owner or the use of a volume is in doubt.
+func (s *State) RefuseUnconfirmed(volume string) error {
+	if _, inDoubt := s.doubts.Get(volume); inDoubt {
+		return refuseField(ErrConflict, VolumeUnconfirmed, "volume_id", volume)
+	}
+	return nil
+}
+
+// RefuseUnconfirmedOwner returns an error while another project may own a volume.
+func (s *State) RefuseUnconfirmedOwner(volume string) error {
+	if d, _ := s.Doubt(volume); d.Owner {
+		return s.RefuseUnconfirmed(volume)
+	}
+	return nil
+}
+
+// refuseUnconfirmedOperation rejects an operation on an unconfirmed volume. A backup only needs the right owner.
+func (s *State) refuseUnconfirmedOperation(volume string, op *Operation) error {
+	if op.BacksUp() {
+		return s.RefuseUnconfirmedOwner(volume)
+	}
+	return s.RefuseUnconfirmed(volume)
+}
+
+// belongsToUser reports whether a user has created the volume. It may be retained.
+func (v *Volume) belongsToUser() bool { return v.Role == "" || v.Retained() }
