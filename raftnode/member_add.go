@@ -126,7 +126,7 @@ func (n *Node) whyNotAdded(ctx context.Context, id string) (why string, final bo
 	hint.ID = id
 	probed := n.probe(ctx, hint)
 	if probed.BadCertificate() {
-		return fmt.Sprintf("its certificate has expired, or is not from this deployment's CA: "+
+		return fmt.Sprintf("its certificate has expired, is revoked, or is not from this deployment's CA: "+
 			"create one with 'lockstep security tls cert create %s'",
 			id), true
 	}

@@ -56,6 +56,7 @@ func (n *Node) reconcileMembers(ctx context.Context, timers *memberTimers, logge
 		n.logger.Debug("membership unknown", "error", err)
 		return
 	}
+	n.recordKeys(ctx, in.Servers)
 	action := membership.Step(in)
 
 	// The last probe may be out of date. Probe again, and continue only if the decision stays the same.

@@ -18,6 +18,8 @@ type nodeRemoval struct {
 	fsm.RemoveNode
 
 	Request string `cbor:"100,keyasint,omitempty"`
+
+	revokes bool // an operator has asked; a node that the leader retires may return
 }
 
 // RemovePeer removes a node from the deployment, through the leader. The request names
@@ -46,6 +48,7 @@ func (n *Node) removePeer(ctx context.Context, removal nodeRemoval) error {
 	if err != nil {
 		return err
 	}
+	removal.revokes = true
 	return lead.withMembershipLock(ctx, func() error { return n.removeNode(ctx, lead, removal) })
 }
 
@@ -65,6 +68,9 @@ func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRem
 		return err
 	}
 	if registered && !hasServer(servers, removal.ID) {
+		if err := n.revokeRemoved(ctx, removal); err != nil {
+			return err
+		}
 		return n.deregisterRemoved(ctx, lead, removal) // an earlier request ended before it was done
 	}
 
@@ -80,6 +86,11 @@ func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRem
 		return n.transferLeadership(ctx, nil)
 	}
 
+	// Revoke its certificate first. Otherwise a new leader could take it back in between.
+	if err := n.revokeRemoved(ctx, removal); err != nil {
+		return err
+	}
+
 	// Remove it from the Raft configuration, but only in the same term. Raft identifies a server
 	// by name only. In a later term the name may belong to a node with a new directory.
 	if current, err := n.leading(); err != nil || current != lead {
@@ -93,6 +104,13 @@ func (n *Node) removeNode(ctx context.Context, lead *leadership, removal nodeRem
 		return nil
 	}
 	return n.deregisterRemoved(ctx, lead, removal)
+}
+
+func (n *Node) revokeRemoved(ctx context.Context, removal nodeRemoval) error {
+	if !removal.revokes {
+		return nil
+	}
+	return n.revokeKeys(ctx, removal.ID)
 }
 
 // deregisterRemoved drops the registration of a node that Raft has removed. If the node still

@@ -228,7 +228,7 @@ func TestRemovePeer(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := leader.deregisterRemoved(ctx, lead, nodeRemoval{removal, "once"}); err != nil || hasNode(leader, n.id) {
+		if err := leader.deregisterRemoved(ctx, lead, nodeRemoval{RemoveNode: removal, Request: "once"}); err != nil || hasNode(leader, n.id) {
 			t.Errorf("the removal answers %v, and the node is registered: %v", err, hasNode(leader, n.id))
 		}
 	})

@@ -38,6 +38,7 @@ type Node struct {
 	appends   *appendQueue
 	forwarder *forwarder
 	committed savedCommit
+	diverged  chan struct{}               // see stopIfDiverged
 	logged    atomic.Pointer[loggedState] // the last result of stateOfWholeLog
 
 	// The other nodes.
@@ -91,6 +92,7 @@ func New(cfg Config) (*Node, error) {
 		leader:      newLeaderWatch(),
 		roster:      cfg.roster,
 		raftAllowed: make(chan struct{}),
+		diverged:    make(chan struct{}, 1),
 	}
 	n.replica.WallClock = cfg.WallClock
 	n.allowRaft = sync.OnceFunc(func() { close(n.raftAllowed) })
@@ -114,6 +116,7 @@ func New(cfg Config) (*Node, error) {
 	n.transport = raftshim.NewTransport(
 		cfg.Transport, cfg.Storage.Logs, cfg.Storage.Snapshots, n.votes, n.confirmOwnMembership)
 	n.transport.BeforeTransfer = n.endReadLease
+	n.transport.BeforeTruncation(n.checkTruncation)
 	n.transport.Heartbeat = cfg.Timing.Heartbeat
 	n.transport.HeartbeatGrace = cfg.Timing.LeaderLease - cfg.Timing.Heartbeat
 	n.appends = newAppendQueue(n.transport.HasFarFollower)
@@ -190,6 +193,7 @@ func (n *Node) Run(ctx context.Context) error {
 	} {
 		tasks.Go(func() { task(ctx) })
 	}
+	tasks.Go(func() { n.stopIfDiverged(ctx, cancel) })
 	tasks.Go(func() { n.leader.run(ctx, n.raft) })
 	tasks.Go(func() { n.probePeers(ctx, func() { cancel(n.Expelled()) }) })
 	n.runLeaderships(ctx) // returns when ctx ends
@@ -202,7 +206,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := n.raft.Shutdown().Error(); err != nil {
 		return fmt.Errorf("stop raft: %w", err)
 	}
-	if why := context.Cause(ctx); errors.Is(why, errExpelled) {
+	if why := context.Cause(ctx); errors.Is(why, errExpelled) || errors.Is(why, ErrLostEntries) {
 		return why
 	}
 	return nil

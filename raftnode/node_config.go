@@ -53,6 +53,13 @@ type Config struct {
 	// succeeds. Nil without a disk.
 	Registered func() error
 
+	// ShownKey returns the key of the certificate with which a node has last proved its name to this
+	// one, or "". Nil without TLS.
+	ShownKey func(node string) string
+
+	// OnLostEntries is called before this node drops committed entries that its leader lacks. It may be nil.
+	OnLostEntries func(LostEntries)
+
 	// Clock returns the time since a fixed moment before New was called. Both the leader
 	// and the lease holder measure leases with it, so it must keep running while the
 	// machine sleeps. Default BootTime.

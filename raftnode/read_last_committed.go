@@ -21,7 +21,8 @@ const committedEvery = time.Second
 
 // savedCommit tracks the commit index in the stable store.
 type savedCommit struct {
-	atStart uint64 // what the previous process had saved; constant
+	atStart uint64      // what the previous process had saved; constant
+	isVoid  atomic.Bool // the log has lost committed entries, so atStart means nothing
 
 	saved   uint64 // what this process has saved
 	savedAt time.Time
@@ -32,12 +33,20 @@ type savedCommit struct {
 	state atomic.Pointer[fsm.State]
 }
 
+// ofEarlierRun returns the index that the previous process knew to be committed, or 0.
+func (c *savedCommit) ofEarlierRun() uint64 {
+	if c.isVoid.Load() {
+		return 0
+	}
+	return c.atStart
+}
+
 // saveCommitted saves how much this node knows to be committed. The index may be lost or too
 // low, so a failure only costs readers the newest changes.
 func (n *Node) saveCommitted() {
 	c := &n.committed
 	commit := n.raft.CommitIndex() //mutant:shown-before-committed
-	if commit <= max(c.saved, c.atStart) {
+	if commit <= max(c.saved, c.ofEarlierRun()) {
 		return
 	}
 	// Save less often on a slow disk, because a vote would have to wait for this write.
@@ -57,7 +66,7 @@ func (n *Node) saveCommitted() {
 func (n *Node) Known() *fsm.State {
 	applied := n.Applied()
 	c := &n.committed
-	if applied.Index() >= c.atStart || n.raft.AppliedIndex() >= c.atStart {
+	if known := c.ofEarlierRun(); applied.Index() >= known || n.raft.AppliedIndex() >= known {
 		if c.state.Load() != nil {
 			c.state.Store(nil)
 		}

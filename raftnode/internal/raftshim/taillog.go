@@ -22,6 +22,18 @@ type tailLog struct {
 	// calls for the snapshots that it takes itself, and to cut off the end of the log. So
 	// the transport sets it for the time of the message.
 	installing atomic.Uint64
+
+	beforeTruncation func(from uint64) // may be nil
+}
+
+// BeforeTruncation sets a function that runs before Raft drops the end of the log, because the leader
+// has other entries from that index on. Call it before Raft starts.
+func (t *Transport) BeforeTruncation(check func(from uint64)) { t.tail.beforeTruncation = check }
+
+// isTruncation reports whether a deletion begins after the first entry. Compaction never does.
+func (l *tailLog) isTruncation(from uint64) bool {
+	first, err := l.FirstIndex()
+	return err == nil && from > first
 }
 
 // IsMonotonic implements [raft.MonotonicLogStore]. If it returned false, Raft would keep
@@ -36,6 +48,9 @@ func (l *tailLog) DeleteRange(from, to uint64) error {
 	}
 	if from > to {
 		return nil
+	}
+	if l.beforeTruncation != nil && l.isTruncation(from) {
+		l.beforeTruncation(from)
 	}
 	return l.LogStore.DeleteRange(from, to)
 }

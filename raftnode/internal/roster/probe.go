@@ -171,7 +171,7 @@ func (p *ProbeResult) setFailure(errs []error) {
 	case p.firstRelease:
 		err = identity.ErrFirstRelease
 	case p.badCertificate:
-		err = fmt.Errorf("the certificates of the two nodes are not from one CA, or one has expired: %w", err)
+		err = fmt.Errorf("the certificates of the two nodes are not from one CA, or one has expired or is revoked: %w", err)
 	}
 	p.failure = identity.ShortText(err.Error())
 }
