@@ -52,6 +52,8 @@ type Status struct {
 	// UnreplicatedDefaultType names the default volume type, if that should be replicated and is not.
 	UnreplicatedDefaultType string `json:"unreplicated_default_type,omitempty"`
 
+	UnconfirmedVolumes int `json:"unconfirmed_volumes,omitempty"` // see [Client.UnconfirmedVolumes]
+
 	Retention RetentionStatus `json:"retention,omitzero"`
 
 	Guards GuardCounts `json:"guards,omitzero"`
@@ -123,8 +125,18 @@ func (c *Client) Peers(ctx context.Context) ([]Peer, error) {
 	return askField[[]Peer](ctx, c, "peers", request{method: http.MethodGet, path: "/v1/peers"})
 }
 
-// RemovePeer removes a permanently lost node from the deployment. Delete its services
-// first.
+// RevokePeer makes all nodes refuse the certificates of a node that have a key: the SHA-256 of its
+// SubjectPublicKeyInfo, in hex. An empty key stands for all that the node has used.
+func (c *Client) RevokePeer(ctx context.Context, id, key string) error {
+	body := map[string]string{}
+	if key != "" {
+		body["key"] = key
+	}
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/peers/" + segment(id) + "/revoke", body: body}, nil)
+}
+
+// RemovePeer removes a permanently lost node from the deployment, and revokes its certificates.
+// Delete its services first.
 func (c *Client) RemovePeer(ctx context.Context, id string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/peers/" + segment(id)}, nil)
 }
@@ -178,6 +190,9 @@ type Cluster struct {
 	Volumes  uint64        `json:"volumes"`   // volumes in the replicated state
 
 	Move string `json:"move,omitempty"` // as in [Status]
+
+	// SiteUnknown says that the cluster waits for [Client.AdoptSite], because its storage does not tell its active site.
+	SiteUnknown bool `json:"site_unknown,omitempty"`
 
 	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`

@@ -89,3 +89,9 @@ func (c *Client) AdoptCluster(ctx context.Context, cluster, confirm, shown strin
 		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/adopt", body: map[string]string{"confirm": confirm, "shown": shown},
 	}, nil)
 }
+
+// AdoptSite is [Client.AdoptCluster] with the active site, which [Cluster].SiteUnknown asks for.
+func (c *Client) AdoptSite(ctx context.Context, cluster, site, shown string) error {
+	body := map[string]string{"confirm": cluster, "shown": shown, "site": site}
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/adopt", body: body}, nil)
+}

@@ -13,6 +13,10 @@ type Upkeep struct {
 	Policies     Policies      `json:"policies,omitzero"`
 	Access       Access        `json:"access,omitzero"`
 
+	// LostEntries is set if the node has found that its leader lacks committed entries. It is the path of
+	// a state backup that has them.
+	LostEntries string `json:"lost_entries,omitempty"`
+
 	// DownComputeHosts are down according to Nova, and neither disabled nor forced down. The list is
 	// also empty if Nova does not answer.
 	DownComputeHosts []string `json:"down_compute_hosts,omitempty"`

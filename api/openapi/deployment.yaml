@@ -24,7 +24,7 @@ paths:
     post:
       summary: Adopt the state of a storage that is ahead of the log
       description: Commits the site that the storage uses, and an epoch above every fencing token that the storage has seen.
-      body: {record: {confirm: short_text, shown: short_text}}
+      body: cluster_adopt
       answers: {200: cluster_truth}
   /v1/clusters/{name}/reprotect:
     post:
@@ -117,6 +117,14 @@ paths:
       summary: Let a node vote
       description: The leader gives it a vote as soon as it keeps up, and prefers it to nodes without such a request. Another node may lose its vote.
       answers: {204: }
+  /v1/peers/{id}/revoke:
+    post:
+      summary: Revoke the certificates of a node
+      description: >-
+        All nodes refuse the certificates with `key`, the SHA-256 of a SubjectPublicKeyInfo in hex. Without `key`, they refuse all keys that the
+        node has used. Rejected if that would break the quorum. It needs log format 7.
+      body: peer_revoke
+      answers: {204: }
   /v1/peers/{id}/demote:
     post:
       summary: Take the vote of a node
@@ -177,10 +185,25 @@ paths:
     post:
       summary: Restore a backup
       description: >-
-        Replaces the records that users have made by those of the backup, on every node at once. Rejected during a failover. A cluster that has
+        Restores the records that users have made on every node at once, and keeps newer ones. Rejected during a failover. A cluster that has
         switched since the backup serves nothing until `POST /v1/clusters/{name}/adopt`. `confirm` is the name of the deployment.
       body: restore
       answers: {200: status}
+  /v1/unconfirmed-volumes:
+    get:
+      summary: List the volumes that are closed since a state restore
+      description: Counts all of them, and lists the first 1,000.
+      answers:
+        200:
+          record:
+            count: number
+            volumes: [{record: {id: text, "name?": text, project_id: text, "instances?": [text], owner_in_doubt: boolean, use_in_doubt: boolean}}]
+  /v1/unconfirmed-volumes/confirm:
+    post:
+      summary: Open volumes that are closed since a state restore
+      description: Takes either `all` or `volumes`. With `project_id`, the volumes go to that project, and stay closed until their use is confirmed.
+      body: volumes_confirm
+      answers: {204: }
   /v1/events:
     get:
       summary: Stream changes
@@ -274,6 +297,7 @@ components:
         unreplicated_default_type?: {is: text, description: "The default volume type, if it neither replicates nor opts out although a cluster has a replication target."}
         retention?: {record: {delayed_changes: number, size_in_full_pools: {is: number, description: GiB of retained volumes in pools that are nearly full.}}}
         guards?: {record: {enforcing: {type: integer}, fenced: {type: integer}, faulty: {type: integer}}}
+        unconfirmed_volumes?: {is: number, description: Volumes that are closed since a state restore.}
         stalled_jobs?: {is: number, description: Jobs that wait for a store or a service.}
         notifications?:
           description: The outbox of notifications. Absent while they are off.
@@ -434,6 +458,7 @@ components:
         held_group?: {is: group_site, description: "The group whose failed failover holds the cluster. A failover of that group alone ends the hold."}
         held_target?: {type: string, description: "The target of the failover that has left the cluster held, if that was forced."}
         error: {is: text, description: "Why the storage is unusable until an operator decides; empty if it is usable."}
+        site_unknown?: {is: boolean, description: "A request to adopt the storage must name the active `site`, because the storage does not tell it."}
         shown: {is: text, description: "Site in use, epoch and claim of a storage that is ahead of the log. A request to adopt it must repeat this text. Otherwise empty."}
         sites: [storage_site]
         run?: {is: run, description: "The newest run, without its servers."}
@@ -507,6 +532,7 @@ components:
         upkeep?:
           description: What the node last said of itself, some seconds ago if it is alive. Releases before 0.4.0 say nothing.
           record:
+            lost_entries?: {is: text, description: "Path of a state backup on the node, with committed entries that the leader lacks."}
             backups:
               record:
                 directory: {is: text, description: Where it saves backups of the state; empty if it saves none.}

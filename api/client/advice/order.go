@@ -82,6 +82,7 @@ func (r rank) effectOf(c cause, steps ...Step) need {
 // remedy for one cause. For more than one cluster, it must get all that the deployment has.
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
+	needs = append(needs, rankFault.each(Unconfirmed(q.status.UnconfirmedVolumes)...)...)
 	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
 	needs = append(needs, rankUpkeep.each(BackupStores(q.status.UnavailableStores)...)...)
 	needs = append(needs, rankUpkeep.each(Retention(q.status.Retention)...)...)

@@ -117,6 +117,8 @@ func outageSteps(cl client.Cluster) []Step {
 			Level:   Bad,
 			Problem: cl.Error,
 		}, {Level: Bad, Problem: Unrecorded, Command: "lockstep state restore --help"}}
+	case cl.SiteUnknown:
+		return []Step{{Level: Bad, Problem: cl.Error, Command: "lockstep cluster adopt " + cl.Name + " --site SITE"}}
 	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
 		return []Step{{Level: Bad, Problem: cl.Error, Command: "lockstep cluster adopt " + cl.Name}}
 	case cl.Failover != "":

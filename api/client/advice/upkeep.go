@@ -21,9 +21,23 @@ const (
 // Upkeep returns the steps for expiring certificates, missing state backups, access policies that differ
 // between nodes, and problems with Keystone. Without a quorum, it returns only what may be the cause.
 func Upkeep(peers []client.Peer) []Step {
-	steps := slices.Concat(Certificates(peers), Backups(peers), Policies(peers), Access(peers))
+	steps := slices.Concat(lostEntries(peers), Certificates(peers), Backups(peers), Policies(peers), Access(peers))
 	if !votesOf(peers).Quorum() {
 		return slices.DeleteFunc(steps, func(s Step) bool { return s.Level != Bad })
+	}
+	return steps
+}
+
+// lostEntries returns a step for each node that has dropped committed entries.
+func lostEntries(peers []client.Peer) (steps []Step) {
+	for _, p := range peers {
+		if p.Upkeep != nil && p.Upkeep.LostEntries != "" {
+			steps = append(steps, Step{
+				Level:   Bad,
+				Problem: "acknowledged changes are lost: " + p.ID + " had committed entries that the leader lacks",
+				Action:  "recover them from " + p.Upkeep.LostEntries + " on that node: see docs/runbooks.md#committed-entries-are-lost",
+			})
+		}
 	}
 	return steps
 }

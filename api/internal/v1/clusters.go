@@ -1,9 +1,11 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -83,6 +85,8 @@ type clusterView struct {
 	Index             uint64                    `json:"index"`
 
 	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
+
+	SiteUnknown bool `json:"site_unknown,omitempty"`
 
 	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"`
 
@@ -171,6 +175,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	}
 	if most, ahead := t.Ahead(cl.Name); ahead {
 		active, _ := t.InUse(cl.Name)
+		v.SiteUnknown = t.AwaitsSiteName(cl.Name)
 		v.Shown = fmt.Sprintf("%s %d %d", active.BackendID, most.Seen.Epoch, most.Seen.Claim)
 		v.Unreached = t.unreached(cl.Name)
 	}
@@ -228,7 +233,7 @@ func (h *Handlers) namedCluster(x *web.Exchange) (any, error) {
 // adoptCluster answers POST /v1/clusters/{name}/adopt. To prevent mistakes, the body
 // must repeat the cluster's name and the state that the caller saw.
 func (h *Handlers) adoptCluster(x *web.Exchange) error {
-	var asked struct{ Confirm, Shown string }
+	var asked struct{ Confirm, Shown, Site string }
 	if err := x.Decode(h.schemas, "cluster_adopt", &asked); err != nil {
 		return err
 	}
@@ -248,6 +253,14 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 			Message: "the storage has said something else since: look again",
 		}
 	}
+	if x.State.AwaitsSiteName(name) && asked.Site == "" {
+		sites := x.State.BackendIDs(name)
+		return web.FieldFault("site", "", "the storage does not tell its active site, so site must name it: "+strings.Join(sites, " or "), sites...)
+	}
+	if asked.Site != "" && asked.Site != active.BackendID && !x.State.AwaitsSiteName(name) {
+		return web.FieldFault("site", asked.Site, "site may differ from the one on record only if the storage does not tell it: leave it out", active.BackendID)
+	}
+	cmd.ActiveBackendID = cmp.Or(asked.Site, active.BackendID)
 	if err := x.Commit(name, cmd); err != nil {
 		return err
 	}

@@ -51,6 +51,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if guards := h.GuardCounts(state); guards != (client.GuardCounts{}) {
 		answer["guards"] = guards
 	}
+	if closed := state.DoubtCount(); closed > 0 {
+		answer["unconfirmed_volumes"] = closed
+	}
 	if st.NotStarted != "" {
 		answer["awaited_nodes"] = st.AwaitedNodes
 	}

@@ -22,6 +22,9 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if err := cmp.Or(x.Serving(), refuseUncertain(x, v), x.State.RefuseMaintenance(v.ID)); err != nil {
 		return err
 	}
+	if err := x.State.RefuseUnconfirmed(v.ID); err != nil && len(x.State.Attachments(v.ID)) == 0 {
+		return err
+	}
 	if x.State.AwaitsFirstWrite(v.ID) { // no attachment records this connection
 		if err := x.Commit(v.ID, fsm.RecordWriteAccess{VolumeID: v.ID}); err != nil {
 			return err
@@ -41,6 +44,7 @@ func moveAttaching(step fsm.AttachStep) func(*kit.Exchange, *fsm.Volume, web.Obj
 		err := x.ActOnVolume(v, fsm.MoveAttaching{VolumeID: v.ID, Step: step})
 		r, ok := web.RefusedFor(err, fsm.ErrConflict)
 		switch {
+		case ok && r.Reason == fsm.VolumeUnconfirmed:
 		case ok && step == fsm.StepReserve:
 			return web.BadRequest("Invalid volume: Volume status must be available to reserve, but the status is %s.", r.Value)
 		case ok:

@@ -190,7 +190,7 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 		return web.BadRequest("Invalid volume: Volume attachments can not be created if the volume is in an error state. The Volume %s currently has a status of: %s ", v.ID, v.Status)
 	}
 	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
-	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok {
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Reason != fsm.VolumeUnconfirmed {
 		valid := "available"
 		if v.Multiattach {
 			valid = "available or in-use"

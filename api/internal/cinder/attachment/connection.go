@@ -46,7 +46,10 @@ func refuseUncertain(x *kit.Exchange, v *fsm.Volume) error {
 	if x.Admin {
 		return nil
 	}
-	return x.State.RefuseUnsurveyed(v.ID)
+	if x.KnowsServices() && x.ByService() { // Nova acts only for a server that has the volume
+		return x.State.RefuseUnsurveyed(v.ID)
+	}
+	return cmp.Or(x.State.RefuseUnsurveyed(v.ID), x.State.RefuseUnconfirmedOwner(v.ID))
 }
 
 // connectionInfo returns how a server reaches a volume at the site in use. Without the help

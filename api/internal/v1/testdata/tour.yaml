@@ -34,10 +34,13 @@
 - {request: "POST /v1/peers/vol1/promote"}
 - {request: "POST /v1/peers/vol2/lead"}
 - {request: "DELETE /v1/peers/vol9"}
+- {request: "POST /v1/peers/vol9/revoke", body: '{"key": "0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a"}'}
 - {request: "PUT /v1/certificate", body: '{"certificate": "PEM"}'}
 - {request: "GET /v1/snapshot", then: keep}
 - {request: "POST /v1/restores/r1/parts", body: '{"offset": 0, "part": "{backup}"}'}
 - {request: "POST /v1/restores/r1", body: '{"confirm": "{deployment}", "size": {bytes}, "reason": "a script deleted all"}'}
+- {request: "GET /v1/unconfirmed-volumes"}
+- {request: "POST /v1/unconfirmed-volumes/confirm", body: '{"all": true}'}
 - {request: "GET /v1/autopilot"}
 - {request: "PUT /v1/autopilot", body: '{"voters": 3, "unset": ["remove_node_after"], "reason": "x"}'}
 - {request: "GET /v1/compute-hosts?cluster=mycluster@aa"}

@@ -1,0 +1,16 @@
+package advice
+
+import "github.com/lockstep-storage/lockstep/fsm/explain"
+
+// Unconfirmed returns the step for the volumes that are closed since a state restore.
+func Unconfirmed(volumes int) []Step {
+	if volumes == 0 {
+		return nil
+	}
+	return []Step{{
+		Level:   Bad,
+		Problem: "a state restore has closed " + explain.Count(volumes, "volume") + " with an unconfirmed owner or use",
+		Action:  "see what the storage and Nova have not confirmed",
+		Command: "lockstep state confirm",
+	}}
+}

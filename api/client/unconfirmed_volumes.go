@@ -1,0 +1,42 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+// UnconfirmedVolume is closed, because its record comes from a state backup and may be outdated.
+type UnconfirmedVolume struct {
+	ID        string   `json:"id"`
+	Name      string   `json:"name,omitempty"`
+	ProjectID string   `json:"project_id"`          // its owner on record
+	Instances []string `json:"instances,omitempty"` // those of its attachments
+
+	OwnerInDoubt bool `json:"owner_in_doubt"` // another project may have accepted it
+	UseInDoubt   bool `json:"use_in_doubt"`   // an instance may have attached it
+}
+
+// UnconfirmedVolumes are those of the whole deployment.
+type UnconfirmedVolumes struct {
+	Count   int                 `json:"count"`
+	Volumes []UnconfirmedVolume `json:"volumes"` // the first 1,000, by ID
+}
+
+// UnconfirmedVolumes returns the volumes that are closed since a state restore.
+func (c *Client) UnconfirmedVolumes(ctx context.Context) (UnconfirmedVolumes, error) {
+	return ask[UnconfirmedVolumes](ctx, c, request{method: http.MethodGet, path: "/v1/unconfirmed-volumes"})
+}
+
+// Confirmation is an operator's word on unconfirmed volumes. It has either Volumes or All.
+type Confirmation struct {
+	Volumes []string `json:"volumes,omitempty"` // IDs
+	All     bool     `json:"all,omitempty"`
+
+	// ProjectID gives Volumes to their true owner. A volume that changes hands stays closed until its use is confirmed.
+	ProjectID string `json:"project_id,omitempty"`
+}
+
+// ConfirmVolumes opens unconfirmed volumes.
+func (c *Client) ConfirmVolumes(ctx context.Context, confirmation Confirmation) error {
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/unconfirmed-volumes/confirm", body: confirmation}, nil)
+}
