@@ -57,17 +57,20 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 
 	logger.Info("starting", "version", release, "node", cfg.Node, "deployment", cfg.Deployment, "data_dir", cfg.DataDir,
 		"api", listener.Addr(), "raft", at.own.Raft, "gossip", at.own.Gossip)
-	process, err := openNode(ctx, cfg, release, at, secure, bounded, logger)
+	alarm := newLostEntriesAlarm(cfg, release, logger)
+	process, err := openNode(ctx, cfg, release, at, secure, bounded, alarm, logger)
 	if err != nil {
 		return err
 	}
 	known.cloud.keepKeys(process.Applied, logger)
 	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
+	kept.lostEntries = alarm
 	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: at.peers}, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
 	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
+	kept.snapshots.isCaughtUp = node.caughtUp.Load
 	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
 	node.guards = newGuardVoter(cfg.Node, process, logger)
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
@@ -99,6 +102,7 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 	parts.add("systemd", newSystemd(node.ready, logger).run) // ends last: the watchdog also guards the stop
 	parts.add("heap", paceCollector)
 	parts.add("raft", node.Run)
+	parts.add("catching up", node.awaitCatchUp)
 	parts.add("directories", checkDirectories(cfg, logger))
 	parts.add("upkeep", node.upkeep.Run)
 	parts.add("lag history", func(ctx context.Context) error { return node.members.KeepLags(ctx, cfg.DataDir) })
@@ -119,6 +123,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 		parts.add("aggregates", isolator.Run)
 		copier := &openstack.ShelvedImageCopier{Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("glance")}
 		parts.add("shelved images", copier.Run)
+		parts.add("restored volumes", confirmUses(node.Process, known.cloud.compute(), logger.Named("nova")))
 	}
 	if monitor := known.cloud.catalog; monitor != nil {
 		parts.add("catalog", monitor.Run)
@@ -145,7 +150,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	})
 }
 
-func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, logger hclog.Logger) (*raftnode.Process, error) {
+func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, alarm *lostEntriesAlarm, logger hclog.Logger) (*raftnode.Process, error) {
 	process, err := raftnode.Open(ctx, raftnode.Place{
 		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
 		Raft: at.own.Raft, RaftAddr: cfg.Raft.Advertise,
@@ -157,10 +162,13 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 		ID: cfg.Node, Deployment: cfg.Deployment, Release: release,
 		Timing: cfg.Raft.Timing, Lease: cfg.Lease.Timing(), Limits: cfg.Failover.Limits(),
 		Site: cfg.Site, VoterLimit: cfg.Voters, ReplaceAfter: cfg.ReplaceVoter, RemoveAfter: cfg.RemoveNode, FinalizeAfter: cfg.FinalizeAfter, Expect: cfg.BootstrapExpect,
-		Asker: at.peers, Logger: logger,
+		Asker: at.peers, Logger: logger, ShownKey: secure.shownKey(), OnLostEntries: alarm.raise,
 	})
 	if err != nil {
 		return nil, err
+	}
+	if secure.certificates != nil {
+		secure.certificates.RefuseRevoked(process.IsRevoked)
 	}
 	if err := secure.firstKey.Store(cfg.DataDir); err != nil { // only now is the directory known to be this node's
 		return nil, errors.Join(fmt.Errorf("store %s: %w", seal.FirstFile, err), process.Close())
@@ -209,6 +217,8 @@ type records struct {
 	servers   *serverCheck
 	compute   *computeHostMonitor
 	notices   *notify.Sender
+
+	lostEntries *lostEntriesAlarm
 }
 
 func (r records) addTo(parts *lifecycle, secure *security) {
@@ -223,12 +233,15 @@ func (r records) addTo(parts *lifecycle, secure *security) {
 
 func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, around cloud, logger hclog.Logger) records {
 	return records{
-		newAudit(cfg, process, logger), newSnapshots(cfg, release, process.Applied, logger), newDriverCalls(),
-		webhook.New(cfg, process, logger), tracing.New(cfg, release, process, logger),
-		seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
-		&serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
-		&computeHostMonitor{nova: around.compute(), logger: logger.Named("nova")},
-		notify.New(cfg, process, logger.Named("notifications")),
+		decisions: newAudit(cfg, process, logger),
+		snapshots: newSnapshots(cfg, release, process.Applied, logger),
+		calls:     newDriverCalls(),
+		webhooks:  webhook.New(cfg, process, logger),
+		traces:    tracing.New(cfg, release, process, logger),
+		keys:      seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
+		servers:   &serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
+		compute:   &computeHostMonitor{nova: around.compute(), logger: logger.Named("nova")},
+		notices:   notify.New(cfg, process, logger.Named("notifications")),
 	}
 }
 
@@ -239,6 +252,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
 	)
+	registry.MustRegister(kept.lostEntries.metric())
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	registry.MustRegister(kept.notices.Metrics()...)
 	glance, barbican, attachment := known.cloud.forAPI()

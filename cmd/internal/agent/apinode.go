@@ -2,12 +2,15 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -22,6 +25,8 @@ type apiNode struct {
 	members *members.Members
 	upkeep  *members.Upkeep
 	guards  *guard.Voter
+
+	caughtUp atomic.Bool // see awaitCatchUp
 }
 
 // Answer implements [api.PeerPort].
@@ -58,7 +63,28 @@ func (n *apiNode) checkRaft() error {
 	if n.Process.Status().Leader == "" {
 		return fsm.ErrNoLeader
 	}
+	if !n.caughtUp.Load() {
+		return errors.New("this node has not caught up with the leader since its start")
+	}
 	return n.Lags()
+}
+
+const (
+	catchUpTimeout = 5 * time.Second
+	catchUpPause   = 100 * time.Millisecond
+)
+
+// awaitCatchUp notes when this node has served its first consistent read. A node knows the leader
+// long before that, if it has just joined or has much of the log to apply.
+func (n *apiNode) awaitCatchUp(ctx context.Context) error {
+	for !n.caughtUp.Load() && ticks.Sleep(ctx, catchUpPause) == nil {
+		attempt, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		err := n.Linearize(attempt)
+		cancel()
+		n.caughtUp.Store(err == nil && n.Applied().Index() > 0)
+	}
+	<-ctx.Done()
+	return nil
 }
 
 // Status implements [api.Node].

@@ -69,6 +69,14 @@ func OpenCertificates(cfg config.Config) (*tlsfiles.Certificates, error) {
 	return tlsfiles.Open(paths, cfg.Deployment, cfg.Node)
 }
 
+// shownKey returns [raftnode.Config].ShownKey.
+func (s *security) shownKey() func(string) string {
+	if s.certificates == nil {
+		return nil
+	}
+	return s.certificates.ShownKey
+}
+
 // renewer returns the function that takes a renewed certificate, or nil without TLS.
 func (s *security) renewer() func([]byte) error {
 	if s.certificates == nil {

@@ -7,7 +7,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,9 +34,13 @@ type snapshots struct {
 	logger hclog.Logger
 	index  uint64 // of the last snapshot
 
+	isCaughtUp func() bool // false while the state may be older than the last snapshot
+	milestones string      // of the last snapshot, see milestonesOf
+
 	saved, interval prometheus.Gauge
 
-	last atomic.Pointer[round]
+	last    atomic.Pointer[round]
+	working sync.Mutex
 }
 
 // round is the outcome of one look at the directory.
@@ -62,7 +68,8 @@ func (s *snapshots) condition(now time.Time) client.Backups {
 func newSnapshots(cfg config.Config, release string, state func() *fsm.State, logger hclog.Logger) *snapshots {
 	s := &snapshots{
 		Snapshots: cfg.Snapshots, state: state, logger: logger.Named("snapshots"),
-		about: fsm.Backup{Deployment: cfg.Deployment, Node: cfg.Node, Release: release},
+		isCaughtUp: func() bool { return true },
+		about:      fsm.Backup{Deployment: cfg.Deployment, Node: cfg.Node, Release: release},
 		saved: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "lockstep_snapshot_saved_timestamp_seconds", Help: "When this node last found that its saved snapshots are current; 0: never.",
 		}),
@@ -81,24 +88,43 @@ func newSnapshots(cfg config.Config, release string, state func() *fsm.State, lo
 // directory may be on a share that hangs.
 const lastSave = 2 * time.Second
 
-// Run saves a snapshot when the newest one is too old, until ctx ends. In each round it also calls
-// beside, for what else belongs into the directory.
+const (
+	// milestoneTick is how often the node looks for a change that must be saved at once.
+	milestoneTick = time.Second
+	// milestonePause is the least pause after such a save, as a multiple of its duration.
+	milestonePause = 10
+)
+
+// Run saves a snapshot when the newest one is too old or lacks a milestone, until ctx ends. In each
+// round it also calls beside, for what else belongs into the directory.
 func (s *snapshots) Run(ctx context.Context, beside func()) error {
 	if s.Directory == "" {
 		<-ctx.Done()
 		return nil
 	}
 	// The state is not read yet, but a wrong directory should show at once.
-	_ = s.attempt(ctx, func() error { return writable.Check(s.Directory) }) // checkDirectories logs it
+	_ = s.attempt(ctx, func() error { return errors.Join(s.removeFinalMark(), writable.Check(s.Directory)) }) // checkDirectories logs it
 	save := func() error {
 		beside()
-		return s.keep(time.Now())
+		return errors.Join(s.removeFinalMark(), s.keep(time.Now()))
 	}
-	for range ticks.Every(ctx, min(s.Every, time.Minute)) {
-		if err := s.attempt(ctx, save); err != nil {
+
+	every := min(s.Every, time.Minute)
+	var nextRound, nextEarlyRound time.Time
+	for now := range ticks.Every(ctx, min(every, milestoneTick)) {
+		isEarly := now.Before(nextRound)
+		if isEarly && (now.Before(nextEarlyRound) || !s.lacksMilestone(s.state())) {
+			continue
+		}
+		err := s.attempt(ctx, save)
+		nextRound = now.Add(every - milestoneTick/2)
+		nextEarlyRound = time.Now().Add(milestonePause * time.Since(now))
+		if err != nil {
+			nextEarlyRound = nextRound
 			s.logger.Error("snapshot not saved", "error", err)
 		}
 	}
+	s.saveFinal()
 	return nil
 }
 
@@ -109,8 +135,7 @@ func (s *snapshots) attempt(ctx context.Context, work func() error) error {
 		return nil
 	default:
 	}
-	done := make(chan error, 1)
-	go func() { done <- work() }()
+	done := s.start(work)
 	select {
 	case err := <-done:
 		s.last.Store(&round{time.Now(), err})
@@ -125,15 +150,31 @@ func (s *snapshots) attempt(ctx context.Context, work func() error) error {
 	}
 }
 
+// start runs work in the background, after any earlier work that still hangs on the directory.
+func (s *snapshots) start(work func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() {
+		s.working.Lock()
+		defer s.working.Unlock()
+		done <- work()
+	}()
+	return done
+}
+
 // keep saves a snapshot if one is due and something has changed, and removes old ones.
 func (s *snapshots) keep(now time.Time) error {
+	state := s.state()
+	return s.keepState(state, now, s.lacksMilestone(state))
+}
+
+// keepState is like keep. A state that is urgent is due at once.
+func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error {
 	if err := writable.Check(s.Directory); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(s.Directory, 0o700); err != nil {
 		return err
 	}
-	state := s.state()
 	ahead := storageAhead(state)
 	if ahead && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
 		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a backup, or adopt the storage")
@@ -143,9 +184,12 @@ func (s *snapshots) keep(now time.Time) error {
 	if err != nil {
 		return err
 	}
+	isEarly := false
 	if len(all) > 0 {
 		// The agent may have restarted since that save.
-		if newest := all[len(all)-1]; now.Sub(s.savedAt(newest)) < s.Every {
+		newest := all[len(all)-1]
+		isEarly = now.Sub(s.savedAt(newest)) < s.Every
+		if isEarly && (!isUrgent || s.savedAt(newest).After(now)) {
 			return s.relyOn(newest, now)
 		}
 	} else {
@@ -164,11 +208,17 @@ func (s *snapshots) keep(now time.Time) error {
 			return err
 		}
 		s.index = state.Index()
-		all = append(all, path)
+		all = slices.Compact(append(all, path)) // two saves in one second have one name
 	}
+	s.milestones = milestonesOf(state)
 	s.saved.Set(float64(now.Unix()))
 	if ahead {
 		return nil
+	}
+	if isEarly {
+		if all, err = s.removeSuperseded(all); err != nil {
+			return err
+		}
 	}
 	return s.remove(all, now)
 }

@@ -18,6 +18,7 @@ func ownUpkeep(secure *security, kept records, known *users) func() client.Upkee
 			Backups:          kept.snapshots.condition(time.Now()),
 			Policies:         known.policyCondition(),
 			Access:           known.accessCondition(),
+			LostEntries:      kept.lostEntries.file(),
 			DownComputeHosts: kept.compute.downHosts(),
 		}
 		if monitor := known.cloud.catalog; monitor != nil {

@@ -86,5 +86,8 @@ func (c *Certificates) Node(state *tls.ConnectionState) (string, error) {
 	if is.deployment != c.own.deployment {
 		return "", fmt.Errorf("node %q belongs to deployment %q, this node to %q", is.node, is.deployment, c.own.deployment)
 	}
+	if err := c.admit(is.node, state.PeerCertificates[0]); err != nil {
+		return "", err
+	}
 	return is.node, nil
 }

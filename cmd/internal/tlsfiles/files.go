@@ -44,6 +44,9 @@ type Certificates struct {
 	own     identity
 	loading sync.Mutex // held from reading the files until current is set
 	current atomic.Pointer[loaded]
+
+	isRevoked atomic.Pointer[func(node, key string) bool]
+	shown     sync.Map // node -> key; the authority bounds the names
 }
 
 // loaded is the content of the files at the last successful load.

@@ -10,6 +10,6 @@ import (
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
 	return term.Under(term.GroupManage, term.Parent("state", "Save and restore Lockstep's own records, and recover from a lost quorum",
-		saveCommand(a), inspectCommand(a), restoreCommand(a), recoverCommand(a),
+		saveCommand(a), inspectCommand(a), restoreCommand(a), confirmCommand(a), recoverCommand(a),
 	))
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"time"
 
@@ -25,16 +26,19 @@ func restoreCommand(a *term.App) *cobra.Command {
 		Use: "restore FILE [CONFIG]", Short: "Restore the deployment from a state backup", Args: term.Arguments("FILE", "[CONFIG]"),
 		Long: `Restore a state backup into the running deployment, on all nodes at once. Requires the admin
 role. The command first shows what has changed since the backup. Volume records are restored,
-but volume data is not. A failed restore changes nothing, and is safe to retry.
+but volume data is not. Newer volumes, owners and attachments stay. A failed restore changes
+nothing, and is safe to retry.
 
 If all data directories are lost, pass CONFIG to bootstrap the deployment again on that
 node. Its agent must be stopped, and its data directory must be empty. The other nodes
 rejoin with empty data directories; the restore is refused if one is running and still has
 data. FILE may then be a directory of scheduled backups, from which the newest backup that
-contains volumes is used. Each node saves its own backups, so compare them first.
+contains volumes is used. Each node saves its own backups, so compare them first. Volumes
+then stay closed until the storage and Nova have confirmed their owners and attachments, or
+you do: see 'lockstep state confirm'.
 
-If a cluster has failed over since the backup, the cluster stays out of service until you
-confirm its active site: see 'lockstep cluster adopt'.
+If a cluster has failed over since the backup, or its storage cannot rule that out, it stays
+out of service until you confirm its active site: see 'lockstep cluster adopt'.
 
 Use - as FILE to read standard input, together with --yes or --confirm.`,
 		Example: `  lockstep state restore east.backup --reason 'a script deleted all volumes'
@@ -80,9 +84,16 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 	if err := a.Confirm(f.consent, cfg.Deployment, "restoring a backup", "", warning, "empty data directories."); err != nil {
 		return err
 	}
-	did, err := c.Restore(s, f.recovery())
+	recovery := f.recovery()
+	recovery.Final = snapshotfile.IsFinal(path, about, s)
+	did, err := c.Restore(s, recovery)
 	if err != nil {
 		return term.Exit(term.ExitRefused, err)
+	}
+	if recovery.Final { // the deployment continues, perhaps with another directory for its backups
+		_ = os.Remove(snapshotfile.FinalMark(path, about.Deployment, about.Node)) // a copy may be read-only
+	} else {
+		a.Err.Say("The backup may lack transfers, attachments and failovers. Once the agent runs, 'lockstep status' shows what you must confirm.")
 	}
 	return showRecovery(a, did, "restored "+cfg.Deployment)
 }
@@ -135,11 +146,15 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	if err := fsm.CheckRestore(then, now); err != nil {
 		return term.Exit(term.ExitRefused, errors.New(explain.Error(err)))
 	}
+	if some := volumesOnlyIn(now, then); some != "" && !now.RestoreKeepsNewer() {
+		return term.Exit(term.ExitRefused, fmt.Errorf("until the upgrade is finalized, a restore would forget %s: "+
+			"first type 'lockstep upgrade finalize'", some))
+	}
 	outdated := compareStates(a.Err, about, then, current, now)
 	if err := warnOfKeysAt(ctx, a.Err, c, then); err != nil {
 		return err
 	}
-	warning := "This replaces the present state on all nodes. Save it first, if you may need it: lockstep state save FILE."
+	warning := "This restores the records of the backup on all nodes. Save it first, if you may need it: lockstep state save FILE."
 	if err := a.Confirm(f.consent, about.Deployment, "restoring a backup", "", warning); err != nil {
 		return err
 	}
@@ -183,7 +198,7 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 		notes = append(notes, fmt.Sprintf("Deleted or forgotten since: %s. A restore brings back their records, and not their data: those whose data is gone will be in error.", some))
 	}
 	if some := volumesOnlyIn(now, then); some != "" {
-		notes = append(notes, fmt.Sprintf("Created since: %s. A restore forgets them, and their data stays on the storage.", some))
+		notes = append(notes, fmt.Sprintf("Created since: %s. They stay, with their snapshots and attachments.", some))
 	}
 	for _, name := range outdated {
 		notes = append(notes, fmt.Sprintf("%s has switched sites since. It will serve nothing before you type: lockstep cluster adopt %s", name, name))

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -141,10 +142,17 @@ func clusterRemoveCommand(a *term.App) *cobra.Command {
 
 func clusterAdoptCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
+	var site string
 	cmd := &cobra.Command{
 		Use: "adopt CLUSTER", Short: "Adopt the state of storage that is ahead of the Raft log", Args: term.Arguments("CLUSTER"),
-		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error { return adopt(ctx, a, c, args[0], ok) }),
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			if site != "" {
+				return adoptSite(ctx, a, c, args[0], site, ok)
+			}
+			return adopt(ctx, a, c, args[0], ok)
+		}),
 	}
+	cmd.Flags().StringVar(&site, "site", "", "the active `SITE`, if the storage does not record it")
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
@@ -157,6 +165,9 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 	}
 	if cl.Error == "" {
 		return term.Exit(term.ExitRefused, fmt.Errorf("the storage of %s is not ahead of the Raft log: there is nothing to adopt", name))
+	}
+	if cl.SiteUnknown {
+		return term.Exit(term.ExitRefused, errors.New(cl.Error))
 	}
 	a.Err.Printf("%s\n", cl.Error)
 	for _, s := range cl.Sites {
@@ -180,4 +191,23 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 		return err
 	}
 	return a.Done("adopted %s", name)
+}
+
+// adoptSite records the active site of a storage that does not tell it.
+func adoptSite(ctx context.Context, a *term.App, c *client.Client, name, site string, ok term.Consent) error {
+	cl, err := c.Cluster(ctx, name)
+	if err != nil {
+		return err
+	}
+	if !cl.SiteUnknown {
+		return term.Exit(term.ExitRefused, fmt.Errorf("the active site of %s is not in doubt: leave out --site", name))
+	}
+	warning := fmt.Sprintf("Instances will be connected to site %s. If another site is active, they get outdated data.", site)
+	if err := a.Confirm(ok, name, "naming the active site", warning); err != nil {
+		return err
+	}
+	if err := c.AdoptSite(ctx, name, site, cl.Shown); err != nil {
+		return err
+	}
+	return a.Done("adopted %s at site %s", name, site)
 }

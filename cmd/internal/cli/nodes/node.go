@@ -27,6 +27,7 @@ func nodeCommand(a *term.App) *cobra.Command {
 		nodePromoteCommand(a),
 		nodeDemoteCommand(a),
 		nodeRemoveCommand(a),
+		nodeRevokeCommand(a),
 	)
 }
 
@@ -115,8 +116,8 @@ func nodeRemoveCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
 	cmd := &cobra.Command{
 		Use: "remove NODE", Short: "Permanently remove a node from the deployment", Args: term.Arguments("NODE"),
-		Long: `Permanently remove a node from the deployment. On a terminal, the command asks for
-confirmation. A script needs --yes only if the node is still reachable.`,
+		Long: `Permanently remove a node from the deployment, and revoke its certificate. On a terminal, the
+command asks for confirmation. A script needs --yes only if the node is still reachable.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := confirmPeerRemoval(a, cmd, ok, args[0]); err != nil {
 				return err
@@ -136,7 +137,7 @@ func confirmPeerRemoval(a *term.App, cmd *cobra.Command, ok term.Consent, id str
 			return err
 		}
 	}
-	warning := fmt.Sprintf("This removes the node %s for good. It can rejoin only with an empty data directory.", id)
+	warning := fmt.Sprintf("This removes the node %s for good. It can rejoin only with a new certificate and an empty data directory.", id)
 	return a.Confirm(ok, id, "removing a node that is up", warning)
 }
 

@@ -1,0 +1,63 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+const (
+	confirmUsesTick  = time.Second
+	confirmUsesPause = 30 * time.Second // after each round, because a list of all servers is much work for Nova
+	confirmUsesLimit = 30 * time.Minute
+)
+
+// confirmUses returns the part with which the leader asks Nova about the volumes of a restored backup.
+func confirmUses(process *raftnode.Process, nova servers.Compute, logger hclog.Logger) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for ticks.Sleep(ctx, confirmUsesTick) == nil {
+			state := process.Applied()
+			if !process.Leads() || !isAnyUseInDoubt(state) {
+				continue
+			}
+			if err := reportUses(ctx, process, nova, state); err != nil {
+				logger.Warn("restored volumes stay closed", "error", err)
+			} else {
+				logger.Info("attachments compared with Nova")
+			}
+			_ = ticks.Sleep(ctx, confirmUsesPause) // the loop notices the end of ctx
+		}
+		return nil
+	}
+}
+
+func isAnyUseInDoubt(state *fsm.State) bool {
+	for doubt := range state.Doubts() {
+		if doubt.Use {
+			return true
+		}
+	}
+	return false
+}
+
+// reportUses commits what Nova can confirm, even if it cannot confirm everything.
+func reportUses(ctx context.Context, process *raftnode.Process, nova servers.Compute, state *fsm.State) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmUsesLimit)
+	defer cancel()
+	uses, errNova := servers.FindUses(ctx, nova, state)
+	for part := range slices.Chunk(uses, fsm.MaxVolumeUses) {
+		if _, err := process.Propose(ctx, "", fsm.ReportUses{Incarnation: state.Incarnation(), Volumes: part}); err != nil {
+			return errors.Join(errNova, fmt.Errorf("record the attachments: %w", err))
+		}
+	}
+	return errNova
+}

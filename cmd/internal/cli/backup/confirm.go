@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+func confirmCommand(a *term.App) *cobra.Command {
+	var asked client.Confirmation
+	var consent term.Consent
+	cmd := &cobra.Command{
+		Use: "confirm [VOLUME...]", Short: "List or open the volumes that are closed since a restore",
+		Long: `After the loss of all nodes, the restored backup may lack a transfer or an attachment. So each
+volume is closed until its owner and its use are confirmed. The storage and Nova confirm what
+they can. Without arguments, this command lists the remaining volumes.
+
+Name volumes by ID, or use --all, to confirm that their owners and attachments on record are
+right. If a volume was transferred after the backup, name its owner with --project.`,
+		Example: "  lockstep state confirm\n  lockstep state confirm VOLUME --project PROJECT_ID\n  lockstep state confirm --all",
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			asked.Volumes = args
+			switch {
+			case asked.All && len(args) > 0:
+				return term.Exit(term.ExitUsage, errors.New("--all takes no VOLUME: leave out one of them"))
+			case asked.ProjectID != "" && len(args) == 0:
+				return term.Exit(term.ExitUsage, errors.New("--project needs a VOLUME: name the volumes that the project owns"))
+			case asked.All || len(args) > 0:
+				return confirmVolumes(ctx, a, c, asked, consent)
+			}
+			closed, err := c.UnconfirmedVolumes(ctx)
+			if err != nil {
+				return err
+			}
+			return a.Show(closed, func(w *term.Screen) { printUnconfirmed(w, closed) })
+		}),
+	}
+	cmd.Flags().BoolVar(&asked.All, "all", false, "confirm all closed volumes")
+	cmd.Flags().StringVar(&asked.ProjectID, "project", "", "`ID` of the project that owns the volumes now")
+	consent.Register(cmd)
+	return a.TakesReason(cmd)
+}
+
+func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked client.Confirmation, consent term.Consent) error {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	volumes := explain.Count(len(asked.Volumes), "volume")
+	if asked.All {
+		volumes = explain.Count(status.UnconfirmedVolumes, "volume")
+	}
+	warning := fmt.Sprintf("This opens %s. A transfer after the backup is then undone, and a volume that was attached after it can be attached twice.", volumes)
+	if asked.ProjectID != "" {
+		warning = fmt.Sprintf("This gives %s to project %s, with all data and snapshots.", volumes, asked.ProjectID)
+	}
+	if err := a.Confirm(consent, status.Deployment, "confirming restored volumes", warning); err != nil {
+		return err
+	}
+	if err := c.ConfirmVolumes(ctx, asked); err != nil {
+		return err
+	}
+	if asked.ProjectID != "" {
+		return a.Report(fmt.Sprintf("project %s owns %s", asked.ProjectID, volumes), "next: lockstep state confirm")
+	}
+	return a.Done("confirmed %s", volumes)
+}
+
+func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
+	if closed.Count == 0 {
+		w.Line("no volume needs a confirmation")
+		return
+	}
+	t := term.Table{Header: []string{"VOLUME", "NAME", "PROJECT", "INSTANCES", "IN DOUBT"}}
+	for _, v := range closed.Volumes {
+		var doubts []string
+		if v.OwnerInDoubt {
+			doubts = append(doubts, "owner")
+		}
+		if v.UseInDoubt {
+			doubts = append(doubts, "use")
+		}
+		t.Add(v.ID, v.Name, v.ProjectID, strings.Join(v.Instances, ", "), strings.Join(doubts, ", "))
+	}
+	w.Table(t)
+	if more := closed.Count - len(closed.Volumes); more > 0 {
+		w.Printf("and %d more\n", more)
+	}
+	w.Blank()
+	w.Say("Look for transfers and attachments after the backup, as in the audit log. Then type: lockstep state confirm --all")
+}
