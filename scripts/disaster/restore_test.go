@@ -22,6 +22,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	file := d.Path("east.backup")
 	d.Run(one, "backup", "save", file)
 	d.Run(one, "volume", "delete", "gone", "--wait")
+	since := d.volume(one, "since")
 	d.Kill(last)
 
 	d.post("/v1/restores/died/parts", `{"offset": 0, "part": "`+base64.StdEncoding.EncodeToString([]byte("the first part"))+`"}`)
@@ -37,7 +38,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d.Start(last) // it follows the log, and is not taken for a node of the past
 	d.allCurrent(d.Nodes...)
 	for _, n := range d.Nodes {
-		d.has(n, kept)
+		d.has(n, kept, since)
 		if out := d.Run(n, "volume", "show", "gone"); !strings.Contains(out, "error") {
 			t.Errorf("%s shows a volume without data:\n%s", n.Name, out)
 		}

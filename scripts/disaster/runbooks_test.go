@@ -282,6 +282,7 @@ func (d *deployment) forgetTheFailover() {
 	d.Lose(d.Nodes...)
 	d.Run(one, "backup", "restore", backup, one.Config, "--yes")
 	d.Start(d.Nodes...)
+	d.AwaitOutput(one, 0, "confirmed", "state", "confirm", "--all", "--yes")
 }
 
 // loseAll destroys all data directories. The machines are installed again, and their agents

@@ -53,6 +53,8 @@ func TestSnapshotIsOlderThanTheStorage(t *testing.T) {
 		t.Errorf("the cluster is not on the site that has the data:\n%s", out)
 	}
 	d.has(one, saved)
+	d.refused(one, 3, "lockstep state confirm", "volume", "delete", "saved")
+	d.Run(one, "state", "confirm", "--all", "--yes")
 	d.Run(one, "cluster", "enable", cluster)
 	d.volume(one, "new")
 }

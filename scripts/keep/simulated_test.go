@@ -344,6 +344,9 @@ func (d *simulation) refound(backup []byte) {
 	<-time.After(time.Hour)
 	d.s, _ = fsm.Recover(saved, fsm.Recovery{Node: "node1", Index: saved.Index() + 1, At: fsm.TimeOf(time.Now()), Backup: true}, fsm.Directory{})
 	d.start()
+	if _, err := d.do(fsm.ConfirmVolumes{All: true}); err != nil { // a careless operator: the storage must still protect the owners
+		d.t.Fatal(err)
+	}
 }
 
 func (d *simulation) open(ctx context.Context, cfg file.Config, req driverhost.OpenRequest) (driverhost.Process, error) {

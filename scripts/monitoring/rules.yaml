@@ -385,6 +385,12 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot read its new {{ $labels.files }} and uses the previous ones."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#reload-certificates-tokens-and-policies
+      - alert: LockstepEntriesLost
+        expr: lockstep_raft_entries_lost == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.instance }} had committed changes that the leader lacks."
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#committed-entries-are-lost
       - alert: LockstepNoBackups
         expr: max by (job) (lockstep_snapshot_interval_seconds) == 0
         for: 15m

@@ -379,6 +379,19 @@ tests:
             exp_annotations:
               summary: "Node node1:9776 cannot read its new tokens and uses the previous ones."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#reload-certificates-tokens-and-policies
+  - name: LockstepEntriesLost
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_raft_entries_lost{instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x10'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: LockstepEntriesLost}
+      - eval_time: 15m
+        alertname: LockstepEntriesLost
+        exp_alerts:
+          - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776"}
+            exp_annotations:
+              summary: "Node node1:9776 had committed changes that the leader lacks."
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#committed-entries-are-lost
   - name: LockstepNoBackups
     interval: 1m
     input_series:
