@@ -82,7 +82,7 @@ func (r *restoration) keepNewerTypes() {
 	}
 }
 
-// keepTypeSettings adds who may use a newer volume type, whose default it is, and its QoS.
+// keepTypeSettings adds the grants, the defaults and the QoS that name a newer volume type.
 func (r *restoration) keepTypeSettings(id string) {
 	for _, project := range r.now.TypeProjects(id) {
 		r.putGrant(&TypeAccess{TypeID: id, ProjectID: project})

@@ -45,7 +45,7 @@ func (n *Node) recordKey(ctx context.Context, id string) error {
 	return n.propose(ctx, cmd)
 }
 
-// revokeKeys revokes all keys of a node that an operator removes. A node has none on record without
+// revokeKeys revokes all keys of a node that an operator removes. The state records no key without
 // TLS, or before the log format allows them.
 func (n *Node) revokeKeys(ctx context.Context, id string) error {
 	if err := n.recordKey(ctx, id); err != nil {
