@@ -160,11 +160,10 @@ func (pc *pointComparison) compareAndRepair(ctx context.Context, original, copie
 	pc.recent = true
 	compare := func() (snapshotProgress, error) {
 		pc.maxWork = pc.work + pointCheckWork
-		state, err := pc.compareSnapshot(ctx, original, copied, before, func(pt point) (_ selection, err error) {
+		return pc.compareSnapshot(ctx, original, copied, before, func(pt point) (_ selection, err error) {
 			pc.selected, err = pc.changesSinceEqualPoint(ctx, pt)
 			return pc.selected, err
 		})
-		return state, err
 	}
 	state, err := compare()
 	if !errors.Is(err, errAwaitsRepair) && (err != nil || !state.Changed) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -60,13 +59,8 @@ func (i pointImage) inspect(ctx context.Context, snapshot string) (result driver
 			return nil
 		}
 
-		mode, err := modeOf(image)
-		if err != nil {
+		if end, err = history.endAfter(point); err != nil {
 			return err
-		}
-		end = replica.EndOfCopies(history.all, point.ID)
-		if mode == Journal { // its replica follows at once, so it ends after that of any mirror snapshot
-			end = replica.End{At: time.Now()}
 		}
 		result.Changed, err = history.hasChangedSince(ctx, image, point)
 		return err
@@ -74,11 +68,39 @@ func (i pointImage) inspect(ctx context.Context, snapshot string) (result driver
 	return result, end, err
 }
 
+// endKey is the key in the map of an image's header for the [replica.End] of its last forced promotion.
+const endKey = "lockstep.promoted.1"
+
+// noteEnd precedes the forced promotion of a replica with snapshot mirroring, which removes the snapshots of its copies.
+func (p *pool) noteEnd(image *rbd.Image) error {
+	names, err := image.GetSnapshotNames()
+	if err != nil || !slices.ContainsFunc(names, isPoint) {
+		return err
+	}
+	id, err := image.GetId()
+	if err != nil {
+		return err
+	}
+	replicated := imageCopy{p: p, id: id}
+	snapshots, err := replicated.settledSnapshots()
+	if err != nil {
+		return err
+	}
+	return replicated.writeJSON(endKey, replica.EndOfCopies(snapshots))
+}
+
+// endAfter returns the end of an image that was promoted by force after a point. Any other counts as current.
+// So does a journal's replica, which ends later than the copy of a mirror snapshot.
+func (h imageHistory) endAfter(point cls.Snapshot) (end replica.End, err error) {
+	if err := h.readJSON(endKey, &end); err != nil || end.Snapshot > point.ID {
+		return end, err
+	}
+	return replica.End{At: time.Now()}, nil
+}
+
 func (h imageHistory) hasChangedSince(ctx context.Context, image *rbd.Image, point cls.Snapshot) (changed bool, err error) {
 	// After a return has begun, an image that equals the point may have lost writes on which the others depend.
-	isLaterKept := func(s cls.Snapshot) bool {
-		return s.ID > point.ID && strings.HasPrefix(s.Name, pointSnapshot(driverhost.KeptPrefix))
-	}
+	isLaterKept := func(s cls.Snapshot) bool { return s.ID > point.ID && isKept(s.Name) }
 	if slices.ContainsFunc(h.all, isLaterKept) {
 		return true, nil
 	}

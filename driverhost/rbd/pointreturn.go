@@ -119,7 +119,7 @@ func (p *pool) keepPresentData(ctx context.Context, image *rbd.Image, name strin
 	}
 	unsent, err := p.hasUnsentWrites(ctx, image)
 	if err == nil && unsent {
-		err = cmp.Or(keepNextMirrorSnapshots(image), p.createMirrorSnapshot(ctx, image))
+		err = errors.Join(keepNextMirrorSnapshots(image), p.createMirrorSnapshot(ctx, image))
 	}
 	if err := cmp.Or(err, driverhost.Allowed(ctx)); err != nil {
 		return err

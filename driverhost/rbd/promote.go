@@ -96,7 +96,7 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 	if err := o.rollBack(ctx, image); err != nil {
 		return fmt.Errorf("restore the last complete copy of %s: %w", name, err)
 	}
-	return nil
+	return o.p.noteEnd(image)
 }
 
 // finishPromotion clears the feature "non-primary", which is the last step of Ceph's promotion. If an

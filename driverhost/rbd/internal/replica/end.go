@@ -10,27 +10,30 @@ import (
 // sameMoment is how far apart the copies of one round of the mirror snapshot schedule may begin.
 const sameMoment = 5 * time.Second
 
-// End is the moment up to which a promoted replica has the writes of its source. The zero value precedes no other.
+// End is the moment up to which an image has the writes of its volume.
 type End struct {
-	// At is when its last complete copy began. The replica does not know when the source took that snapshot.
-	At time.Time
-	// Copied says that it has snapshot mirroring, and lacks the copy of a demotion.
-	Copied bool
+	// At is when its last complete copy began. A replica does not know when the source took that snapshot.
+	At time.Time `json:"at"`
+	// Snapshot is the id of its last mirror snapshot as a replica. It is 0 if the image lacks no copy.
+	Snapshot uint64 `json:"snapshot"`
 	// Interrupted says that a later copy was rolled back.
-	Interrupted bool
+	Interrupted bool `json:"interrupted,omitempty"`
 }
 
-// EndOfCopies returns the end of the copies that have followed a snapshot. It gets all snapshots of the image, the oldest first.
-func EndOfCopies(snapshots []cls.Snapshot, after uint64) End {
+// EndOfCopies returns the end of a replica that is ready for a forced promotion. It gets its snapshots, the oldest first.
+func EndOfCopies(snapshots []cls.Snapshot) End {
 	var end, previous End
 	for _, s := range snapshots {
 		switch {
-		case s.ID <= after, !s.NonPrimary:
+		case s.Namespace != cls.NamespaceMirror:
 		case s.DriversOrphan(): // the rollback has marked the interrupted copy as complete
-			end = End{At: previous.At, Copied: true, Interrupted: true}
-		case !s.Orphan():
+			end = End{At: previous.At, Snapshot: s.ID, Interrupted: true}
+		case s.Orphan():
+		case s.Demoted:
+			end = End{At: s.Created}
+		default:
 			previous = end
-			end = End{At: s.Created, Copied: !s.Demoted}
+			end = End{At: s.Created, Snapshot: s.ID}
 		}
 	}
 	return end
@@ -39,5 +42,5 @@ func EndOfCopies(snapshots []cls.Snapshot, after uint64) End {
 // Precedes reports whether a replica may lack writes that its source got before the end of one of the others.
 func (e End) Precedes(others []End) bool {
 	isLater := func(other End) bool { return other.At.Sub(e.At) > sameMoment }
-	return e.Interrupted || (e.Copied && slices.ContainsFunc(others, isLater))
+	return e.Interrupted || (e.Snapshot != 0 && slices.ContainsFunc(others, isLater))
 }

@@ -9,7 +9,6 @@ import (
 )
 
 func TestAReplicaPrecedesOneWithALaterCopy(t *testing.T) {
-	const point = 10
 	copyAt := func(id uint64, second int64) cls.Snapshot {
 		return cls.Snapshot{ID: id, Namespace: cls.NamespaceMirror, NonPrimary: true, Complete: true, Created: time.Unix(second, 0)}
 	}
@@ -19,19 +18,18 @@ func TestAReplicaPrecedesOneWithALaterCopy(t *testing.T) {
 	cephsOrphan.SourceID = cls.Head
 	driversOrphan := cephsOrphan
 	driversOrphan.Name = ".mirror.non_primary.lockstep.13"
-	other := replica.EndOfCopies([]cls.Snapshot{copyAt(11, 160)}, point)
+	other := replica.EndOfCopies([]cls.Snapshot{copyAt(11, 160)})
 
 	for name, test := range map[string]struct {
 		snapshots []cls.Snapshot
 		want      bool
 	}{
-		"same round":                {[]cls.Snapshot{copyAt(11, 100), copyAt(12, 157), cephsOrphan}, false},
-		"earlier round":             {[]cls.Snapshot{copyAt(11, 100), cephsOrphan}, true},
-		"rolled back":               {[]cls.Snapshot{copyAt(11, 100), copyAt(12, 160), driversOrphan}, true},
-		"all writes":                {[]cls.Snapshot{demotion}, false},
-		"promoted before the point": {[]cls.Snapshot{copyAt(9, 100)}, false},
+		"same round":    {[]cls.Snapshot{copyAt(11, 100), copyAt(12, 157), cephsOrphan}, false},
+		"earlier round": {[]cls.Snapshot{copyAt(11, 100), cephsOrphan}, true},
+		"rolled back":   {[]cls.Snapshot{copyAt(11, 100), copyAt(12, 160), driversOrphan}, true},
+		"all writes":    {[]cls.Snapshot{demotion}, false},
 	} {
-		end := replica.EndOfCopies(test.snapshots, point)
+		end := replica.EndOfCopies(test.snapshots)
 		if got := end.Precedes([]replica.End{end, other}); got != test.want {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
