@@ -64,9 +64,19 @@ func (c *diskCleanup) dropLeftSnapshots(ctx context.Context, p *pool) error {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		err := p.dropSnapshotsByID(entry.Id, func(s rbd.SnapInfo) bool { return s.Name == resizeSnapshot || isPoint(s) })
-		cleaned[entry.Id] = err == nil || cephCode(err) == codeNotFound
-		if !cleaned[entry.Id] && firstErr == nil {
+
+		// Nova may have deleted the disk by mistake, so kept writes stay for as long as the disk must.
+		keeps := false
+		err := p.dropSnapshotsByID(entry.Id, func(s rbd.SnapInfo) bool {
+			if isKept(s.Name) && time.Now().Before(entry.DefermentEndTime) {
+				keeps = true
+				return false
+			}
+			return s.Name == resizeSnapshot || isPoint(s)
+		})
+		failed := err != nil && cephCode(err) != codeNotFound
+		cleaned[entry.Id] = !failed && !keeps
+		if failed && firstErr == nil {
 			firstErr = fmt.Errorf("clean up %s in the trash: %w", entry.Name, err)
 		}
 		driverhost.ReportProgress(ctx)
