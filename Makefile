@@ -462,6 +462,11 @@ ceph-busy-small: ceph-programs ## The same with 12 images and one seed; with SUI
 	for mode in $(MODES); do for suite in $(or $(SUITES),''); do \
 		$${suite:+scripts/hosted/root $$suite-ceph} $(SMALLBUSY) -busy.mode=$$mode $(BUSY); done; done
 
+.PHONY: ceph-points
+ceph-points: ceph-programs ## What recovery points cost a writer and a forced failover, at Ceph's default timings; in each of MODES
+	set -e; for mode in $(MODES); do for bench in 'Point(Stall|Throughput)' PointFailover; do \
+		bin/ceph-lab -default-timings $(TESTBUSY) -test.run=none -test.bench=$$bench -test.benchtime=1x -busy.mode=$$mode $(BUSY); done; done
+
 .PHONY: ceph-drills
 ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 100 images beside Ceph's own part
 	$(MAKE) ceph CEPH='-test.run="DrillNames|NodesDrill"'

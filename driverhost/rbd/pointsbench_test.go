@@ -1,0 +1,168 @@
+//go:build ceph
+
+package rbd_test
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	ceph "github.com/ceph/go-ceph/rbd"
+	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+var (
+	pointSamples   = flag.Int("points.samples", 15, "number of points, and of plain snapshots, that BenchmarkPointStall takes")
+	pointWindow    = flag.Duration("points.window", time.Minute, "length of each of the four measurements of BenchmarkPointThroughput")
+	pointInstances = flag.Int("points.instances", 100, "number of instances that BenchmarkPointFailover fails over")
+)
+
+// BenchmarkPointStall compares a writer's longest wait during a point of four disks with that during a plain snapshot of one.
+func BenchmarkPointStall(b *testing.B) {
+	const goal = 1.5
+	p := newPointLab(newNovaLab(newLab(b), busyProgram(b)), 3)
+	writer := p.startWriter()
+	chance := rand.New(rand.NewPCG(1, 1))
+	stallOf := func(do func()) time.Duration {
+		// The wait for the monitors depends on their last commit, which must not be that of the previous sample.
+		time.Sleep(2*time.Second + time.Duration(chance.Int64N(int64(2*time.Second))))
+		p.awaitRounds(writer)
+		do()
+		return p.awaitRounds(writer)
+	}
+
+	var plain, points []time.Duration
+	for range *pointSamples {
+		var id string
+		plain = append(plain, stallOf(func() {
+			p.change(p.disks[0], func(i *ceph.Image) error { _, err := i.CreateSnapshot(pointPrefix + "plain"); return err })
+		}))
+		points = append(points, stallOf(func() { id = p.take() }))
+		p.awaitVerdict(id)
+		p.prune([]string{id})
+	}
+	writer.stop()
+	p.deleteInstance()
+
+	b.Logf("plain snapshots: %v\npoints: %v", plain, points)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(medianOf(plain).Seconds(), "s/snapshot")
+	b.ReportMetric(medianOf(points).Seconds(), "s/point")
+	if medianOf(points).Seconds() > goal*medianOf(plain).Seconds() {
+		b.Errorf("a point stalls writes for %v, want at most %v times the %v of a plain snapshot", medianOf(points), goal, medianOf(plain))
+	}
+}
+
+// BenchmarkPointThroughput counts a writer's rounds in windows with and without a point, its check and a removal.
+// It spreads the lost rounds over the default interval.
+func BenchmarkPointThroughput(b *testing.B) {
+	const goal, interval = 0.02, 5 * time.Minute
+	p := newPointLab(newNovaLab(newLab(b), busyProgram(b)), 3)
+	p.usablePoint()
+	writer := p.startWriter()
+	measure := func(do func()) (rounds, seconds float64) {
+		began := time.Now()
+		first := writer.count()
+		do()
+		time.Sleep(*pointWindow - time.Since(began))
+		return float64(writer.count() - first), time.Since(began).Seconds()
+	}
+
+	// The order cancels a steady drift.
+	var rounds, seconds [2]float64
+	for _, points := range []int{0, 1, 1, 0} {
+		r, s := measure(func() {
+			for range points {
+				p.prune([]string{p.usablePoint()})
+			}
+		})
+		rounds[points] += r
+		seconds[points] += s
+	}
+	writer.stop()
+	p.deleteInstance()
+
+	rate := rounds[0] / seconds[0]
+	lostPerPoint := (rate*seconds[1] - rounds[1]) / 2
+	loss := lostPerPoint / (rate * interval.Seconds())
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(rate, "rounds/s")
+	b.ReportMetric(100*loss, "%lost")
+	if loss >= goal {
+		b.Errorf("the writer loses %.1f %% at one point in %v, want under %v %%", 100*loss, interval, 100*goal)
+	}
+}
+
+// BenchmarkPointFailover compares a forced failover of instances with two disks with the return to their points after it.
+func BenchmarkPointFailover(b *testing.B) {
+	const goal, id = 2, "benchmark"
+	n := newNovaLab(newLab(b), busyProgram(b))
+	instances := make([]*pointLab, *pointInstances)
+	each := func(limit int, do func(*pointLab) error) {
+		var calls errgroup.Group
+		calls.SetLimit(limit)
+		for _, p := range instances {
+			calls.Go(func() error { return do(p) })
+		}
+		n.must(calls.Wait())
+	}
+	var all []driverhost.Volume
+	for i, v := range n.filled(len(instances)) {
+		instances[i] = &pointLab{novaLab: n, disks: []driverhost.Volume{diskNamed(uuid.NewString(), ""), v}}
+		all = append(all, instances[i].disks...)
+	}
+	token := n.token()
+	each(16, func(p *pointLab) error {
+		root := p.disks[0]
+		req := driverhost.DisksRequest{Token: token, Instance: instanceOf(root), Names: []string{root.Name}, Label: "first"}
+		if err := createDisk(n.vms["default"], root, "booted"); err != nil {
+			return err
+		}
+		_, err := n.replicator().ReplicateDisks(n.leased(), req)
+		return err
+	})
+	n.awaitReplication(all, "at the point")
+
+	// Both disks of each instance change after its point.
+	want := n.checksums("default", all)
+	each(16, func(p *pointLab) error {
+		return patient(func() error {
+			prune := driverhost.PruneRequest{Token: p.pointRequest(id).Token, Site: "default"}
+			prune.Volumes = []driverhost.PrunedVolume{{Volume: p.disks[0]}, {Volume: p.disks[1]}}
+			return errors.Join(p.keeper().PrunePoints(p.leased(), prune), p.keeper().TakePoint(p.leased(), p.pointRequest(id)))
+		})
+	})
+	for _, p := range instances {
+		p.awaitVerdict(id)
+	}
+	n.awaitReplication(all, "after the point")
+
+	n.control("kill a")
+	defer n.control("start a")
+	began := time.Now()
+	n.must(failOverWith(n.leased(), n.driver, n.failoverOf(false, all)))
+	without := time.Since(began)
+	n.active = target
+	each(32, func(p *pointLab) error {
+		found, err := p.keeper().InspectPoint(p.leased(), p.pointRequest(id))
+		if err != nil || !found[0].Changed || !found[1].Changed {
+			return errors.Join(fmt.Errorf("got %+v, want two changed disks", found), err)
+		}
+		return p.keeper().ReturnToPoint(p.leased(), p.returnRequest(id, "kept-1"))
+	})
+	with := time.Since(began)
+	n.expectAt(target, all, want)
+
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(without.Seconds(), "s/without")
+	b.ReportMetric(with.Seconds(), "s/with")
+	if with > goal*without {
+		b.Errorf("the failover takes %v with points, want at most %v times the %v without", with, goal, without)
+	}
+}
