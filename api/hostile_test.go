@@ -73,7 +73,7 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 		"/v1/move/pause", "/v1/move/connections", "/v1/move/records", "/v1/move/cancel", "/v1/auto/:name/arm",
 		"/v1/deleted-volumes/:id/restore", "/v1/deleted-backups/:id/restore",
 		"/v1/guards/:host/enforce", "/v1/guards/:host/release", "/v1/guards/:host/readmit", "/v1/guards/:host/forget",
-		"/v1/guards/:host/start-compute",
+		"/v1/guards/:host/start-compute", "/v1/clusters/:name/points/:set/unlock",
 	}
 	for _, u := range s.Uses() {
 		if u.Method != http.MethodPost && u.Method != http.MethodPut || strings.HasSuffix(u.Path, "/:action") && u.Action == "" || slices.Contains(bodiless, u.Path) || strings.HasPrefix(u.Path, "/v1/peers/") || u.Path == "/internal/v1/:method" {

@@ -93,7 +93,7 @@ type PointForecast struct {
 	Moment fsm.RecoveryMoment
 
 	Returning  int // have a point to return to
-	NotEarlier int // have none from before the requested time
+	NotEarlier int // lack a point from before the requested time
 
 	// Loss is the span of writes that the failover loses, and NewestLoss that if no disk returned to a point.
 	// Each is negative if it is unknown.

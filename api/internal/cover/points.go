@@ -140,7 +140,7 @@ type clusterSets struct {
 	byInstance map[string]*fsm.PointSet
 }
 
-// setsOf finds the sets of a cluster once for a census. It has none while recovery points do not count.
+// setsOf finds the sets of a cluster once for a census. It skips that while recovery points do not count.
 func (c *Census) setsOf(cluster string) *clusterSets {
 	if found := c.sets[cluster]; found != nil {
 		return found

@@ -190,7 +190,8 @@ func TestThePointsOfADeletedInstanceCanOnlyBeCopied(t *testing.T) {
 	wantPhrases(t, err, "lockstep points copy")
 
 	h := must(c.Points(t.Context(), apitest.PointInstance)).Histories[0]
-	copied, _ := c.node.Known().Volume(must(c.CopyPoint(t.Context(), h, "p1", "data")))
+	id := must(c.CopyPoint(t.Context(), h, "p1", "data"))
+	copied, _ := c.node.Known().Volume(id)
 	if copied.ProjectID != apitest.Project || !strings.HasPrefix(copied.Name, "db-data-") {
 		t.Errorf("got the copy %+v", copied)
 	}
