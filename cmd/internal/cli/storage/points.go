@@ -104,7 +104,10 @@ func printPointPolicy(w *term.Screen, s client.PointStatus) {
 	if s.Policy.Interval == client.PointIntervalAuto {
 		interval += " (auto: half of the RPO target, or 5m without one)"
 	}
-	history := readablePeriod(s.Policy.History)
+	history := s.Policy.History
+	if span, err := time.ParseDuration(history); err == nil && span%(24*time.Hour) == 0 {
+		history = explain.RetentionPeriod(span)
+	}
 	if isOnHold(s.Policy) {
 		history += ", on hold: no point expires, and none joins"
 	}

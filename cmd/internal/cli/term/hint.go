@@ -150,6 +150,9 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 	case client.CodeUnknownRoute:
 		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
 	case client.CodeNotFound:
+		if refused.Field == "subject" || refused.Field == "point" { // of recovery points, whose messages have the next step
+			return ""
+		}
 		return adviceOnMissing(refused.Subject)
 	}
 	if strings.Contains(refused.Message, "has no service that is up and enabled") { // this refusal has no cause
