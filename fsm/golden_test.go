@@ -94,6 +94,7 @@ func (l *log) everything(format uint8) {
 		l.blocksVolumes()
 		l.keepsPoints()
 		l.replicatesDefault()
+		l.followsATransfer()
 	}
 	l.leavesUnfinished(format)
 	if format > 3 {

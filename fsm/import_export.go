@@ -30,8 +30,8 @@ func (c BeginExport) apply(s *State, m Meta) error {
 			return err
 		}
 	}
-	if s.operations.Len() > 0 {
-		return refuse(ErrConflict, ExportBusy, s.operations.Len())
+	if unfinished := s.operations.Len() + s.storageTransfers.Len(); unfinished > 0 {
+		return refuse(ErrConflict, ExportBusy, unfinished)
 	}
 	if err := s.refuseInternalVolumes(); err != nil {
 		return err

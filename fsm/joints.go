@@ -61,7 +61,9 @@ func (s *State) stoppedFor(f *Failover) func(instance string) bool {
 }
 
 // setFoundingDefaults gives a new deployment its settings.
-func (s *State) setFoundingDefaults() { s.putRetentionPolicy(new(foundingRetention())) }
+func (s *State) setFoundingDefaults(format uint8) {
+	s.putRetentionPolicy(new(foundingRetention(format)))
+}
 
 // siteFound says that a member has reached a site, which may be an old one.
 func (s *State) siteFound(site *Site, svc *Service, m Meta) {

@@ -69,7 +69,7 @@ func (c FinalizeFormat) apply(s *State, m Meta) error {
 		return refuseField(ErrStale, FormatFinalized, "format", c.Format, s.format)
 	}
 	if c.Founding {
-		s.setFoundingDefaults()
+		s.setFoundingDefaults(c.Format)
 	}
 	hadRecordedOffers := s.has(blocksVolumes)
 	if c.Format < 3 || s.has(recordsSites) {

@@ -365,6 +365,14 @@ const (
 	SettlingFailed    Reason = "settling_failed"
 	OwnerNotRecorded  Reason = "owner_not_recorded"
 
+	// Transfers at the storage.
+	VolumeNotTransferred  Reason = "volume_not_transferred"
+	StorageTransferFailed Reason = "storage_transfer_failed"
+
+	// Adoptions of encrypted data.
+	DataNotEncrypted Reason = "data_not_encrypted"
+	HeaderUnreadable Reason = "header_unreadable"
+
 	// Backups of volumes.
 	VolumeBackupNotFound      Reason = "volume_backup_not_found"
 	VolumeBackupExists        Reason = "volume_backup_exists"
@@ -418,6 +426,7 @@ const (
 	ScheduledBackupRunning Reason = "scheduled_backup_running"
 	ScheduleNotFound       Reason = "schedule_not_found"
 	ScheduleValueInvalid   Reason = "schedule_value_invalid"
+	VolumeNotFollowed      Reason = "volume_not_followed"
 	ScheduleSelectsNothing Reason = "schedule_selects_nothing"
 	TooManySchedules       Reason = "too_many_schedules"
 

@@ -51,6 +51,8 @@ type Abilities struct {
 
 	Points   bool   `cbor:"40,keyasint,omitempty" json:",omitempty" since:"7"`              // its driver has recovery points
 	NoPoints string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"7" chars:"1024"` // why it can take none nevertheless
+
+	Transfers bool `cbor:"35,keyasint,omitempty" json:",omitempty" since:"7"` // its driver must hear of a volume's new owner, see [StorageTransfer]
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -91,7 +93,8 @@ func (a *Abilities) Equal(b *Abilities) bool {
 		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
 		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
 		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify &&
-		a.Disks == b.Disks && a.AtRisk == b.AtRisk && a.FirstCopyAtRisk == b.FirstCopyAtRisk && a.Points == b.Points && a.NoPoints == b.NoPoints
+		a.Disks == b.Disks && a.AtRisk == b.AtRisk && a.FirstCopyAtRisk == b.FirstCopyAtRisk && a.Points == b.Points && a.NoPoints == b.NoPoints &&
+		a.Transfers == b.Transfers
 }
 
 // ReportAbilities replaces what a member offers. Repeating the command is harmless.
@@ -147,6 +150,7 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 
 // narrow keeps the optional calls that another member has too.
 func (a *Abilities) narrow(other *Abilities) {
+	a.Transfers = a.Transfers || other.Transfers // a duty, not an offer
 	a.Testify = a.Testify && other.Testify
 	a.Disks = a.Disks && other.Disks
 	a.Points = a.Points && other.Points

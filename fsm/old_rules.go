@@ -84,6 +84,10 @@ const (
 	keepsConnections  rule = 7 // an attachment stays current when its volume gains or loses its replica
 	protectsByDefault rule = 7 // see volume_type_replicated.go, failover_stranded.go and volume_superseded.go
 	schedulesAll      rule = 7 // a backup schedule without a selection takes every volume
+	followsVolumes    rule = 7 // see volume_backup_followed.go
+	checksHeaders     rule = 7 // an adoption reads the header of an encrypted volume
+	limitsByPool      rule = 7 // a new deployment limits its retained volumes by their pools
+	countsCharacters  rule = 7 // the bound of a type's name counts characters, not bytes
 )
 
 // has reports whether a rule applies.

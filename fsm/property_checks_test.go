@@ -247,6 +247,7 @@ func (h *history) checkOperations() {
 			}
 			switch _, ofGroup := h.s.Group(op.GroupID); {
 			case op.Kind == fsm.OpSettleVolume, op.Kind == fsm.OpRecordOwner, op.Kind == fsm.OpLendVolume, op.Kind == fsm.OpAwaitReplica: // no status announces them
+			case op.Kind == fsm.OpTransferVolume:
 			case op.Kind == fsm.OpBackUpCopy, op.Kind == fsm.OpImportBackup, op.Kind == fsm.OpDeleteBackup: // see checkBackups
 			case op.GroupSnapshotID != "":
 				owed["group snapshot "+op.GroupSnapshotID]++

@@ -44,7 +44,7 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 		fsm.UpdateSnapshotStatus{ID: g.snapOf(s), Status: fsm.StatusAvailable, Progress: "9%"},
 		fsm.CreateAttachment{Attachment: fsm.Attachment{ID: fmt.Sprint("a", g.rng.IntN(9)), VolumeID: id, Instance: "server"}},
 		fsm.DeleteAttachments{VolumeID: id, Force: true},
-		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2), Owners: s.Format() > 3}},
+		fsm.ReportAbilities{Host: host, Abilities: fsm.Abilities{Images: g.odds(2), Owners: s.Format() > 3, Transfers: s.Format() > 6}},
 		rescueAs(g.volume()),
 		fsm.SaveRecord{Host: host, Epoch: 1, VolumeID: id, Metadata: setting("file", image)},
 		fsm.SaveRecord{Host: host, Epoch: cl.Epoch, SnapshotID: g.snapOf(s), Metadata: setting("file", image), AwaitAssist: true},

@@ -349,6 +349,9 @@ func TestHistoriesReachEverything(t *testing.T) {
 	blocked.blocksVolumes()
 	blocked.keepsPoints()
 	blocked.replicatesDefault()
+	followed := settled(t)
+	followed.seen = moved.seen
+	followed.followsATransfer()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}

@@ -59,6 +59,12 @@ func (r *restoration) keepSchedulesAndKeys(from *State) {
 			r.backupSchedules.Set(schedule.Name, &schedule)
 		}
 	}
+	for f := range values(from.followed) {
+		_, exists := r.BackupSchedule(f.Schedule)
+		if exists && !r.sameLog {
+			r.putFollowed(&f)
+		}
+	}
 	for k := range values(from.retiredKeys) {
 		if _, exists := r.retiredKeys.Get(k.tableKey()); !exists {
 			r.putRetiredKey(&k)

@@ -38,6 +38,7 @@ type State struct {
 	defaultTable
 	qosTable
 	transferTable
+	storageTransferTable
 	groupSnapshotTable
 	serverEventTable
 	moveTable
@@ -114,6 +115,7 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.retentionTable, stays},
 		{&s.archiveTable, stays},
 		{&s.ownerTable, stays},
+		{&s.storageTransferTable, stays},
 		{&s.suspectTable, stays},
 		{&s.clusterVerificationTable, stays},
 		{&s.verificationTable, stays},

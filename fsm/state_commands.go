@@ -234,6 +234,8 @@ var commands = [...]declaration{
 	211: bounded(aUser[ConfirmVolumes]).since(7),
 	212: bounded(theLeader[RecordNodeKey]).since(7),
 	213: bounded(aUser[RevokeNodeKeys]).since(7),
+	214: bounded(aUser[UnfollowVolume]).since(7),
+	215: bounded(theLeader[TransferAtStorage]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -3,7 +3,7 @@ package fsm
 import "cmp"
 
 // Plan returns the commands that the leader should commit next, at most one per cluster,
-// and one for internal volumes.
+// one for transfers, and one for internal volumes.
 // Each is a compare-and-set on the state that led to it. Plan returns nothing if no
 // decision is due, so the leader can call it at any time.
 func (s *State) Plan(o Observation) []Command {
@@ -14,6 +14,9 @@ func (s *State) Plan(o Observation) []Command {
 		}
 		return true
 	})
+	if cmd := s.planStorageTransfer(o.Date); cmd != nil {
+		cmds = append(cmds, cmd)
+	}
 	return append(cmds, s.planInternal(o)...)
 }
 

@@ -57,12 +57,19 @@ const (
 
 type backupScheduleTable struct {
 	backupSchedules tree[string, *BackupSchedule]
+	followed        tree[string, *followedVolume] // by volume/schedule
 }
 
-func (t *backupScheduleTable) copyFrom(s *State) { t.backupSchedules = copyOf(s.backupSchedules) }
+func (t *backupScheduleTable) copyFrom(s *State) {
+	t.backupSchedules = copyOf(s.backupSchedules)
+	t.followed = copyOf(s.followed)
+}
 
 func (t *backupScheduleTable) sections(*State) []section {
-	return []section{sectionOf(55, t.backupSchedules, func(v *BackupSchedule) { t.backupSchedules.Set(v.Name, v) })}
+	return []section{
+		sectionOf(55, t.backupSchedules, func(v *BackupSchedule) { t.backupSchedules.Set(v.Name, v) }),
+		sectionOf(110, t.followed, t.putFollowed),
+	}
 }
 
 // BackupSchedule returns the schedule with a name.
@@ -77,6 +84,14 @@ func (s *State) BackupSchedules() iter.Seq[BackupSchedule] { return values(s.bac
 // unless each schedule names a single volume. A yielded volume is valid until the next one.
 func (s *State) ScheduledVolumes() iter.Seq2[*BackupSchedule, *Volume] {
 	return func(yield func(*BackupSchedule, *Volume) bool) {
+		for f := range values(s.followed) {
+			schedule, _ := s.BackupSchedule(f.Schedule)
+			v, _ := s.Volume(f.VolumeID)
+			if s.IsOnlyFollowed(&schedule, &v) && !yield(&schedule, &v) {
+				return
+			}
+		}
+
 		byProject := map[string][]*BackupSchedule{} // those for all projects are under ""
 		for schedule := range s.BackupSchedules() {
 			if schedule.VolumeID == "" {
@@ -84,7 +99,7 @@ func (s *State) ScheduledVolumes() iter.Seq2[*BackupSchedule, *Volume] {
 				continue
 			}
 			v, _ := s.Volume(schedule.VolumeID)
-			if schedule.selects(s, &v) && !yield(&schedule, &v) {
+			if v.canBeScheduled() && schedule.matches(s, &v) && !yield(&schedule, &v) {
 				return
 			}
 		}
@@ -99,7 +114,7 @@ func (s *State) matchVolumes(byProject map[string][]*BackupSchedule, yield func(
 	for v = range s.Volumes(0) {
 		for _, project := range slices.Compact([]string{"", v.ProjectID}) {
 			for _, schedule := range byProject[project] {
-				if schedule.selects(s, &v) && !yield(schedule, &v) {
+				if v.canBeScheduled() && schedule.matches(s, &v) && !yield(schedule, &v) {
 					return
 				}
 			}
@@ -117,10 +132,20 @@ func (s *State) IsScheduled(v *Volume) bool {
 	return false
 }
 
+// IsOnlyFollowed reports whether a schedule backs up a volume that does not match its selection.
+func (s *State) IsOnlyFollowed(sc *BackupSchedule, v *Volume) bool {
+	return s.Follows(sc.Name, v.ID) && v.canBeScheduled() && !sc.matches(s, v)
+}
+
+func (v *Volume) canBeScheduled() bool { return v.ID != "" && v.Role == "" && !v.unmade() }
+
 func (sc *BackupSchedule) selects(s *State, v *Volume) bool {
+	return v.canBeScheduled() && (sc.matches(s, v) || s.Follows(sc.Name, v.ID))
+}
+
+// matches reports whether a volume passes the schedule's filters.
+func (sc *BackupSchedule) matches(s *State, v *Volume) bool {
 	switch {
-	case v.ID == "", v.Role != "", v.unmade():
-		return false
 	case sc.VolumeID != "" && sc.VolumeID != v.ID, sc.ProjectID != "" && sc.ProjectID != v.ProjectID:
 		return false
 	case sc.TypeID == "":
@@ -239,6 +264,6 @@ func (c DeleteBackupSchedule) apply(s *State, m Meta) error {
 		return nil
 	}
 	s.cancelChange(ChangeDeleteSchedule, c.Name)
-	s.backupSchedules.Delete(c.Name)
+	s.dropBackupSchedule(c.Name)
 	return nil
 }

@@ -184,3 +184,8 @@ func (s *State) checkRoomForHeader(v *Volume, volumeType string) error {
 		{ResourceGigabytes + "_" + volumeType, s.UsageOfType(v.ProjectID, volumeType).Gigabytes, v.Size + 1},
 	}))
 }
+
+// hasHeader is false only for plain dm-crypt, whose data cannot be told from any other.
+func (e Encryption) hasHeader() bool {
+	return e.Provider != "plain" && !strings.HasSuffix(e.Provider, "CryptsetupEncryptor")
+}

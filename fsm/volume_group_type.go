@@ -68,7 +68,7 @@ func noGroupType(id string) error {
 
 // checkGroupTypeName rejects a name that is invalid or taken.
 func (s *State) checkGroupTypeName(name string) error {
-	if name == "" || len(name) > 255 {
+	if !s.isTypeName(name) {
 		return refuseField(ErrInvalid, GroupTypeNameInvalid, "name", name)
 	}
 	if _, taken := s.GroupType(name); taken {

@@ -53,12 +53,12 @@ type JobProgress struct {
 // IsListedJob reports whether [State.Jobs] yields the operation, so that users can see and cancel it.
 // Every operation for a volume backup is listed. An image copy is listed from its first progress report,
 // because only its member knows whether the driver copies by itself. The operations of a [Migration]
-// are not: the migration is shown as one job.
+// are not: the migration is shown as one job. Nor is the brief check of a header.
 func (op *Operation) IsListedJob() bool {
 	if op.Job.BackupID != "" {
 		return true
 	}
-	return op.Job.Reports > 0 && op.Job.Migration == ""
+	return op.Job.Reports > 0 && op.Job.Migration == "" && !op.ChecksHeader
 }
 
 // UsesBackupStore reports whether the operation creates, restores, imports or deletes a volume backup.
@@ -144,7 +144,7 @@ func (c ReportJob) apply(s *State, m Meta) error {
 
 // reportsProgress says whether an operation without a backup may have progress.
 func (op *Operation) reportsProgress() bool {
-	return op.Image.ID != "" || op.Formats || op.Job.Migration != ""
+	return op.Image.ID != "" || op.Formats || op.ChecksHeader || op.Job.Migration != ""
 }
 
 // SteerJob cancels a job, or sets its bandwidth. Cancelling a copy into a volume leaves that in error.

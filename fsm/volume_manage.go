@@ -40,8 +40,16 @@ func (c ManageVolume) apply(s *State, m Meta) error {
 	if err := s.checkQuota(&v, Usage{Volumes: 1}); err != nil {
 		return err
 	}
+
+	// A compute host formats an encrypted volume that has no header, which would erase plain data.
+	op := &Operation{Kind: OpManageVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName()}
+	t, _ := s.TypeNamed(v.VolumeType)
+	op.ChecksHeader = v.KeyID != "" && t.Encryption.hasHeader() && s.has(checksHeaders)
+	if can, _ := s.Abilities(op.Cluster); op.ChecksHeader && !can.Blocks {
+		return refuseField(ErrConflict, HeaderUnreadable, "cluster", op.Cluster)
+	}
 	s.addVolume(&v)
-	s.owe(&Operation{Kind: OpManageVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName()}, m)
+	s.owe(op, m)
 	return nil
 }
 

@@ -281,3 +281,13 @@ func TestNoVolumeWithADeletedVolumeType(t *testing.T) {
 	l.do(fsm.FinalizeFormat{Format: fsm.Format}, fsm.DeleteVolumeType{ID: "t"})
 	l.refused(fsm.CreateVolume{Volume: fsm.Volume{ID: "v1", Host: n1, Size: 1, VolumeType: "fast"}}, fsm.ErrNotFound)
 }
+
+func TestAnEncryptedAdoptionNeedsADriverThatCanCheckIt(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "secret", Name: "secret"}}, withLUKS("secret"))
+	manage := fsm.ManageVolume{Volume: fsm.Volume{ID: "v", Host: n1, Reference: "lun", VolumeType: "secret", KeyID: "k"}}
+	l.conflict(manage, fsm.HeaderUnreadable)
+	l.do(offersStores(n1), manage)
+	equal(t, "the member checks the header", l.s.Owed(n1, 1)[0].ChecksHeader, true)
+}

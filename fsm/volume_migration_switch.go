@@ -14,6 +14,7 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	s.retireKey(v, KeyDataReplaced, m.At)
 	v.takeStorage(other)
 	other.takeStorage(&source)
+	s.passSchedules(&source, v)
 	s.setCreationZone(v, s.creationZone(&source))
 	if v.clusterName() != source.clusterName() || !source.Replicated {
 		s.skipFailoverMessages(v, m.At)

@@ -43,7 +43,8 @@ type Operation struct {
 	CachedID string `cbor:"25,keyasint,omitempty" json:",omitempty" since:"4"` // a volume that has the image
 	CopyID   string `cbor:"26,keyasint,omitempty" json:",omitempty" since:"4"` // see [RetypeVolume]
 
-	Point PointSource `cbor:"40,keyasint,omitzero" json:",omitzero" since:"7"` // that fills a new volume
+	Point        PointSource `cbor:"40,keyasint,omitzero" json:",omitzero" since:"7"`   // that fills a new volume
+	ChecksHeader bool        `cbor:"30,keyasint,omitempty" json:",omitempty" since:"7"` // the adoption fails unless the data have a LUKS header
 }
 
 type operationTable struct {

@@ -74,6 +74,9 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 		}
 	case aBackup:
 	}
+	if op.Kind == OpTransferVolume {
+		c.endStorageTransfer(s, op, m)
+	}
 	if op.Job.BackupID != "" {
 		c.endJob(s, op, m)
 	}
@@ -147,7 +150,10 @@ func (c EndOperation) why() *Refusal {
 
 // Causes returns the reasons for a failed operation that users may learn, unlike the words of a driver.
 func Causes() []Reason {
-	return []Reason{KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot, SourceBusy}
+	return []Reason{
+		KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot, SourceBusy,
+		DataNotEncrypted,
+	}
 }
 
 // dropWith drops a deleted volume, its attachments, and the snapshots that were deleted

@@ -33,9 +33,10 @@ const (
 	OpRestoreVolume
 	OpImportBackup
 	OpDeleteBackup
-	OpLendVolume // the last three serve a [Migration]
+	OpLendVolume // this and the next two serve a [Migration]
 	OpReceiveVolume
 	OpAwaitReplica
+	OpTransferVolume // see [StorageTransfer]
 )
 
 // operationRules declares a kind of operation. Except for reads, the zero value of each field is the safe default.
@@ -155,6 +156,8 @@ func (k OperationKind) rules() operationRules {
 
 		OpSettleVolume: {on: theStorage, reads: itsVolumes, failure: SettlingFailed},
 		OpRecordOwner:  {on: theStorage, flags: quickAndRepeatable, failure: OwnerNotRecorded},
+
+		OpTransferVolume: {on: theStorage, reads: itsVolumes, flags: quickAndRepeatable, failure: StorageTransferFailed},
 
 		OpBackUpVolume: {flags: keepsStatusOnFailure | readsOnly, status: StatusBackingUp, failure: BackingUpFailed},
 		OpBackUpCopy:   {on: theStorage, reads: itsSources, flags: readsOnly, failure: BackingUpFailed},

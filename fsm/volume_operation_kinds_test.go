@@ -33,6 +33,7 @@ func requestFor(s *fsm.State, kind fsm.OperationKind) fsm.Command {
 		fsm.OpDeleteGroupSnapshot: fsm.DeleteGroupSnapshot{ID: "gs"},
 		fsm.OpSettleVolume:        fsm.SettleVolumes{Cluster: dev, Volumes: []string{"v", "v"}},
 		fsm.OpRecordOwner:         takenBy("new"),
+		fsm.OpTransferVolume:      fsm.TransferAtStorage{VolumeID: "v"},
 		fsm.OpBackUpVolume:        backUp("new", "v"),
 		fsm.OpBackUpCopy:          fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: "new", VolumeID: "v", SnapshotID: "s"}},
 		fsm.OpRestoreVolume:       fsm.RestoreVolume{ID: "v", BackupID: "b"},
@@ -112,6 +113,9 @@ func owe(t *testing.T, kind fsm.OperationKind) *owing {
 	o.earlier = o.s.Clone()
 	if kind == fsm.OpRecordOwner {
 		o.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}}, offerOf(o.vol("v").ProjectID))
+	}
+	if kind == fsm.OpTransferVolume {
+		o.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Transfers: true}}, offerOf(o.vol("v").ProjectID), takenBy("new"))
 	}
 	request := requestFor(o.s, kind)
 	if request == nil {

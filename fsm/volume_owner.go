@@ -99,12 +99,15 @@ type owner struct{ project, user string }
 
 // giveVolume gives a volume another owner, and moves its usage there. The caller stores the volume.
 func (s *State) giveVolume(v *Volume, to owner) {
+	before := *v
 	u := Usage{Volumes: 1, Gigabytes: v.Size}
 	s.use(v.chargedProject(), v.VolumeType, u.negative())
 	v.ProjectID = intern(to.project)
 	v.UserID = intern(to.user)
 	s.use(v.chargedProject(), v.VolumeType, u)
 	s.markOrphans(v.ID, func(b *VolumeBackup) bool { return b.ProjectID == to.project })
+	s.passSchedules(&before, v)
+	s.needStorageTransfer(&before, to)
 }
 
 func (s *State) giveSnapshot(id string, to owner, m Meta) {

@@ -320,6 +320,8 @@ func (s *State) dropVolume(v *Volume) {
 	s.restores.Delete(v.ID)
 	s.forgetDeletedSnapshotsOf(v.ID)
 	s.cancelChange(ChangePurgeVolume, v.ID)
+	s.unfollowAll(v.ID)
+	s.storageTransfers.Delete(v.ID)
 	if v.Retained() || (v.Status == StatusDeleting && !v.Nominal) { //mutant:backups-of-a-forgotten-volume-expire
 		s.markOrphans(v.ID, func(*VolumeBackup) bool { return false })
 	}

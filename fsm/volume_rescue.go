@@ -1,6 +1,9 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+	"strings"
+)
 
 // LostCopy names data that only a site has which a failover has left.
 type LostCopy struct {
@@ -31,8 +34,23 @@ func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	}
 	v.RescuedFrom = c.Volume.RescuedFrom // placeVolume clears it, so that only a rescue has one
 	s.addVolume(&v)
+	if b, fromBackup := s.backups.Get(c.BackupID); fromBackup {
+		s.passSchedules(s.originalOf(&v, b), &v)
+	}
 	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From, Point: c.Point, Job: Job{BackupID: c.BackupID}}, m)
 	return nil
+}
+
+// originalOf returns the volume that a rescue replaces. Of one that is gone, only the id and the project are known.
+func (s *State) originalOf(rescued *Volume, b *VolumeBackup) *Volume {
+	id, isNamed := strings.CutPrefix(rescued.RescuedFrom, BackupSource(b.ID, ""))
+	if !isNamed {
+		id = b.retentionVolumeID()
+	}
+	if v, exists := s.stored(id); exists {
+		return &v
+	}
+	return &Volume{ID: id, ProjectID: b.ProjectID}
 }
 
 func (c RescueVolume) takeSource(s *State, v *Volume) error {

@@ -35,6 +35,7 @@ func (s *State) RetentionClockRuns() bool {
 }
 
 // AdvanceRetentionClock moves the clock towards a later reading, and makes the delayed changes that are then due.
+// It also ends the retention of volumes whose pool needs their space.
 type AdvanceRetentionClock struct {
 	To time.Duration `cbor:"1,keyasint"`
 }
@@ -47,6 +48,7 @@ func (c AdvanceRetentionClock) apply(s *State, m Meta) error {
 	next := min(c.To, reading+maxClockStep) //mutant:retention-clock-jumps
 	s.retentionClock.Set(wholeDeployment, &retentionClock{Elapsed: next})
 	s.makeDueChanges(m)
+	s.limitRetainedByPools(m)
 	s.reconcileRetainedTypes()
 	return nil
 }

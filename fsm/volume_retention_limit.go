@@ -64,7 +64,7 @@ func (s *State) purgeBeyondQuota(deleted *Volume, volumeType string, m Meta) {
 	}
 }
 
-// purgeEarly respects the retention lock, because an administrator can lower a quota. Volumes that are
+// purgeEarly respects the retention lock, because an administrator can lower a quota or fill a pool. Volumes that are
 // younger than the lock's delay are exempt, or the lock would lift the limit.
 func (s *State) purgeEarly(id string, m Meta) {
 	v, _, _ := s.editVolume(id)

@@ -16,6 +16,10 @@ func founded(tb testing.TB) *log {
 	return l
 }
 
+func limitByQuota() fsm.SetRetention {
+	return fsm.SetRetention{WithinQuota: new(true), WithinPool: new(false)}
+}
+
 func limitOfP(resource string, most int64) fsm.SetQuota {
 	return fsm.SetQuota{ProjectID: "p", Limits: []fsm.Limit{{Resource: resource, Max: most}}}
 }
@@ -68,7 +72,7 @@ func TestG17_ScratchVolumesStayWithinTheQuotaAndDisplaceNoOlderVolume(t *testing
 	t.Parallel()
 	for _, resource := range []string{fsm.ResourceGigabytes, fsm.ResourceGigabytes + "_" + fsm.DefaultTypeName} {
 		l := founded(t)
-		l.do(limitOfP(resource, 10))
+		l.do(limitByQuota(), limitOfP(resource, 10))
 		l.createInP("db", 3)
 		l.done(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s", VolumeID: "db", ProjectID: "p"}})
 		for _, id := range []string{"scratch1", "scratch2", "scratch3", "scratch4"} {
@@ -91,7 +95,7 @@ func TestG17_ALowerQuotaDoesNotBypassTheRetentionLock(t *testing.T) {
 	t.Parallel()
 	l := founded(t)
 	l.createInP("db", 1)
-	l.do(lockFor(lockDelay))
+	l.do(limitByQuota(), lockFor(lockDelay))
 	l.wait(2 * lockDelay)
 	l.createInP("scratch", 1)
 	l.do(limitOfP(fsm.ResourceGigabytes, 0))

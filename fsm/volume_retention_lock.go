@@ -27,6 +27,7 @@ const (
 	ChangeSetRetention   ChangeKind = "set-retention"
 	ChangeSetSchedule    ChangeKind = "set-schedule"
 	ChangeDeleteSchedule ChangeKind = "delete-schedule"
+	ChangeUnfollowVolume ChangeKind = "unfollow-volume" // see [FollowedSubject]
 	ChangePurgeVolume    ChangeKind = "purge-volume"
 	ChangePurgeBackup    ChangeKind = "purge-backup"
 	ChangeForgetBackup   ChangeKind = "forget-backup"
@@ -55,7 +56,7 @@ func changeKey(kind ChangeKind, subject string) string {
 		kind = ChangeSetSchedule
 	case ChangeForgetBackup:
 		kind = ChangePurgeBackup
-	case ChangeSetRetention, ChangeSetSchedule, ChangePurgeVolume, ChangePurgeBackup, ChangeSetPoints:
+	case ChangeSetRetention, ChangeSetSchedule, ChangeUnfollowVolume, ChangePurgeVolume, ChangePurgeBackup, ChangeSetPoints:
 	}
 	return childKey(string(kind), subject)
 }
@@ -129,9 +130,11 @@ func (s *State) makeChange(c *DelayedChange, n int, m Meta) error {
 	case ChangeSetSchedule:
 		s.putBackupSchedule(c.Schedule, m)
 	case ChangeDeleteSchedule:
-		s.backupSchedules.Delete(c.Subject)
+		s.dropBackupSchedule(c.Subject)
 	case ChangeSetPoints:
 		s.putPointPolicy(c.Subject, c.Points)
+	case ChangeUnfollowVolume:
+		s.unfollow(c.Subject)
 	case ChangePurgeVolume:
 		if v, err := s.editRetained(c.Subject); err == nil {
 			s.setExpiry(v, m.At, m) // the leader then plans the purge

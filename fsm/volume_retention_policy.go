@@ -34,11 +34,16 @@ type RetentionPolicy struct {
 
 	WithinQuota bool          `cbor:"4,keyasint,omitempty" json:",omitempty" since:"6"` // see volume_retention_limit.go
 	Lock        time.Duration `cbor:"5,keyasint,omitempty" json:",omitempty" since:"6"` // the delay of a [DelayedChange]; 0: unlocked
+
+	WithinPool bool `cbor:"6,keyasint,omitempty" json:",omitempty" since:"7"` // see volume_retention_space.go
 }
 
-// foundingRetention returns the policy of a new deployment.
-func foundingRetention() RetentionPolicy {
-	return RetentionPolicy{Scope: RetainAll, Period: foundingPeriod, ZoneChangedPeriod: defaultRetention, WithinQuota: true}
+// foundingRetention returns the policy of a new deployment with a log format.
+func foundingRetention(format uint8) RetentionPolicy {
+	byPool := format >= uint8(limitsByPool)
+	return RetentionPolicy{
+		Scope: RetainAll, Period: foundingPeriod, ZoneChangedPeriod: defaultRetention, WithinQuota: !byPool, WithinPool: byPool,
+	}
 }
 
 // PeriodAfterZoneChange returns how long a volume is retained if its zone has changed.
@@ -51,7 +56,7 @@ func (p RetentionPolicy) isWeakerThan(other RetentionPolicy) bool {
 	widening := []RetentionScope{RetainNone, RetainZoneChanged, RetainAll}
 	isNarrower := slices.Index(widening, p.Scope) < slices.Index(widening, other.Scope)
 	isShorter := p.Period < other.Period || p.PeriodAfterZoneChange() < other.PeriodAfterZoneChange()
-	isNewlyLimited := p.WithinQuota && !other.WithinQuota
+	isNewlyLimited := (p.WithinQuota && !other.WithinQuota) || (p.WithinPool && !other.WithinPool)
 	return isNarrower || isShorter || isNewlyLimited || p.Lock < other.Lock
 }
 
@@ -102,6 +107,8 @@ type SetRetention struct {
 	WithinQuota *bool          `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"`
 	Lock        *time.Duration `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"`
 	RequestedBy string         `cbor:"4,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
+
+	WithinPool *bool `cbor:"5,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 func (c SetRetention) apply(s *State, m Meta) error {
@@ -127,6 +134,9 @@ func (c SetRetention) appliedTo(p RetentionPolicy) RetentionPolicy {
 	}
 	if c.WithinQuota != nil {
 		p.WithinQuota = *c.WithinQuota
+	}
+	if c.WithinPool != nil {
+		p.WithinPool = *c.WithinPool
 	}
 	if c.Lock != nil {
 		p.Lock = *c.Lock

@@ -80,7 +80,9 @@ func endRetype(e *ending) {
 	if e.why == nil {
 		wasReplicated := e.v.Replicated
 		oldSite, oldEpoch := e.reach(e.v)
+		before := *e.v
 		e.retype(e.v, e.op.VolumeType)
+		e.passSchedules(&before, e.v)
 		if !e.v.Replicated {
 			e.skipFailoverMessages(e.v, e.m.At)
 			e.restartVerification(e.v.ID, e.m)

@@ -74,6 +74,14 @@ func (s *State) VolumeType(idOrName string) (VolumeType, bool) {
 	return VolumeType{}, false
 }
 
+// isTypeName reports whether a text has the length of a volume type's or a group type's name.
+func (s *State) isTypeName(name string) bool {
+	if !s.has(countsCharacters) {
+		return name != "" && len(name) <= defaultText
+	}
+	return name != "" && CheckText("name", name) == nil
+}
+
 // CreateVolumeType adds a volume type. Its name must be new.
 type CreateVolumeType struct {
 	Type VolumeType `cbor:"1,keyasint"`
@@ -81,7 +89,7 @@ type CreateVolumeType struct {
 
 func (c CreateVolumeType) apply(s *State, m Meta) error {
 	t := c.Type
-	if t.ID == "" || t.Name == "" || len(t.Name) > 255 {
+	if t.ID == "" || !s.isTypeName(t.Name) {
 		return refuseField(ErrInvalid, VolumeTypeNameInvalid, "name", t.Name)
 	}
 	if _, taken := s.VolumeType(t.Name); taken {
@@ -213,7 +221,7 @@ func (c EditVolumeType) apply(s *State, m Meta) error {
 }
 
 func (s *State) renameType(t *VolumeType, name string, m Meta) error {
-	if name == "" || len(name) > 255 {
+	if !s.isTypeName(name) {
 		return refuseField(ErrInvalid, VolumeTypeNameInvalid, "name", name)
 	}
 	if _, taken := s.VolumeType(name); taken {

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -33,6 +34,9 @@ func DelayedChange(c fsm.DelayedChange) string {
 		return "delete schedule " + c.Subject
 	case fsm.ChangeSetPoints:
 		return pointPolicyChange(c.Subject, c.Points)
+	case fsm.ChangeUnfollowVolume:
+		volume, schedule, _ := strings.Cut(c.Subject, "/")
+		return fmt.Sprintf("end the backups of volume %s by schedule %s", volume, schedule)
 	case fsm.ChangePurgeVolume:
 		return "purge volume " + c.Subject
 	case fsm.ChangePurgeBackup:
@@ -47,6 +51,9 @@ func retentionSettings(p fsm.RetentionPolicy) string {
 	limit := "none"
 	if p.WithinQuota {
 		limit = "quota"
+	}
+	if p.WithinPool {
+		limit = "pool"
 	}
 	lock := "off"
 	if p.Lock > 0 {

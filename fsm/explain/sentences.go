@@ -416,9 +416,11 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.BlockNotAsShown: `the request must name what it accepts for volume {value}: the causes "{1}", and the project "{2}"`,
 	fsm.SiteHasIntactCopy: "site {value} has the only intact copy of the blocked volume {2}, which a resync would overwrite: " +
 		"rescue that copy with \"lockstep lost-writes list {1}\" if you need it, then delete the volume, or type: lockstep volume accept {2}",
-	fsm.SnapshotBlocked:  "a failover to {value} has promoted a damaged replica of it, which may have data that a former owner had erased: delete it",
-	fsm.SettlingFailed:   "it could not be brought back to its site",
-	fsm.OwnerNotRecorded: "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
+	fsm.SnapshotBlocked:       "a failover to {value} has promoted a damaged replica of it, which may have data that a former owner had erased: delete it",
+	fsm.SettlingFailed:        "it could not be brought back to its site",
+	fsm.VolumeNotTransferred:  "the storage has yet to give volume {value} to its new project: try again soon, or ask an operator",
+	fsm.StorageTransferFailed: "the storage has not given it to its new project, so it cannot be attached; the call is repeated every minute",
+	fsm.OwnerNotRecorded:      "the storage has not recorded its new owner, so only a state backup from after the transfer knows it",
 
 	// Recovery points.
 	fsm.CannotTakePoints: "the driver of {value} takes no recovery points; to see why, type: lockstep points status {value}",

@@ -17,6 +17,8 @@ type ScheduleHealth struct {
 	OnSiteOnly  int // volumes whose restorable backups from the last two periods are all at their own site
 	Unscheduled int // volumes that have its backups, and that no schedule selects any more
 
+	Followed []string // ids of the volumes that it backs up only since a transfer, retype or rescue
+
 	Orphaned    int // backups whose project no longer has the volume
 	Undeletable int // backups whose deletion has failed
 
@@ -93,6 +95,9 @@ func (h *ScheduleHealth) addVolume(state *fsm.State, v *fsm.Volume, now fsm.Time
 		age = state.BackupAge(&newest, now)
 	}
 	h.Volumes++
+	if state.IsOnlyFollowed(&h.Schedule, v) {
+		h.Followed = append(h.Followed, v.ID)
+	}
 	h.MaxAge = max(h.MaxAge, age)
 
 	if isRecent(&newest) && !isRecent(new(series.LastOffSite())) {

@@ -1,0 +1,70 @@
+package fsm_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// measures reports a thin pool of 100 GiB.
+func (l *log) measures(freeGiB fsm.Amount) {
+	l.tb.Helper()
+	held := l.s.Allocation(dev, "").GiB
+	l.do(fsm.ReportSpace{Host: n1, Epoch: 1, Pools: []fsm.PoolSpace{{
+		Total: 100 * fsm.OneGiB, Free: freeGiB * fsm.OneGiB, Provisioned: fsm.Amount(held) * fsm.OneGiB, Thin: true, Settled: held,
+	}}})
+}
+
+// retainedAfter returns the volumes that are left once the leader has had some time to purge.
+func (l *log) retainedAfter(d time.Duration) string {
+	l.tb.Helper()
+	l.wait(d)
+	l.done(l.purgesAfter(0)...)
+	return l.retainedIDs()
+}
+
+func withDeleted(t *testing.T, size int64, ids ...string) *log {
+	t.Helper()
+	l := founded(t)
+	l.do(limitOfP(fsm.ResourceGigabytes, size))
+	for _, id := range ids {
+		l.createInP(id, size)
+		l.deleteAndPurgeExpired(id)
+	}
+	return l
+}
+
+func TestG17_RetainedVolumesYieldOnlyToAFullPool(t *testing.T) {
+	t.Parallel()
+	l := withDeleted(t, 6, "db", "scratch1", "scratch2")
+	l.measures(10)
+	equal(t, "retained beyond the quota", l.retainedAfter(time.Hour), "[db scratch1 scratch2]")
+
+	l.measures(5)
+	equal(t, "retained in a full pool", l.retainedAfter(time.Hour), "[db scratch1]")
+	equal(t, "retained without a new measurement", l.retainedAfter(time.Hour), "[db scratch1]")
+
+	l.measures(5) // the purged volume was empty
+	equal(t, "retained in a pool that is still full", l.retainedAfter(time.Hour), "[db]")
+}
+
+func TestRetainedVolumesYieldToTheLimitOfOverSubscription(t *testing.T) {
+	t.Parallel()
+	l := withDeleted(t, 70, "db", "scratch1", "scratch2")
+	l.measures(99)
+	equal(t, "retained without a limit", l.retainedAfter(time.Hour), "[db scratch1 scratch2]")
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Pools: []fsm.Pool{{Ratio: "2"}}}})
+	equal(t, "retained", l.retainedAfter(time.Hour), "[db scratch1]")
+}
+
+func TestG17_AFullPoolDoesNotBypassTheRetentionLock(t *testing.T) {
+	t.Parallel()
+	l := withDeleted(t, 6, "db", "logs")
+	l.do(lockFor(time.Hour))
+	l.wait(2 * time.Hour)
+	l.measures(5)
+	equal(t, "retained", l.retainedAfter(30*time.Minute), "[db logs]")
+	equal(t, "waiting changes", l.delayedKinds(), "[purge-volume]")
+	equal(t, "retained after the delay", l.retainedAfter(time.Hour), "[db]")
+}

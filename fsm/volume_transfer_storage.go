@@ -1,0 +1,121 @@
+package fsm
+
+import "cmp"
+
+// Some storage keeps the volumes of each project in an account, whose password opens them all. A volume that
+// changes its project must then change its account. Until the driver has done that, the volume gets no
+// connection, and the leader repeats a call that has failed.
+
+// StorageTransfer is a change of a volume's owner that its storage has yet to make.
+type StorageTransfer struct {
+	VolumeID  string `cbor:"1,keyasint"`
+	ProjectID string `cbor:"2,keyasint,omitempty"` // for which the storage has the volume
+	UserID    string `cbor:"3,keyasint,omitempty"`
+
+	Operation uint64 `cbor:"4,keyasint,omitempty"` // the last call for the present owner
+	FailedAt  Time   `cbor:"5,keyasint,omitempty"`
+}
+
+type storageTransferTable struct {
+	storageTransfers tree[string, *StorageTransfer] // by volume
+}
+
+func (t *storageTransferTable) copyFrom(s *State) { t.storageTransfers = copyOf(s.storageTransfers) }
+
+func (t *storageTransferTable) sections(*State) []section {
+	return []section{sectionOf(111, t.storageTransfers, t.putStorageTransfer)}
+}
+
+func (t *storageTransferTable) putStorageTransfer(st *StorageTransfer) {
+	t.storageTransfers.Set(st.VolumeID, st)
+}
+
+// StorageTransfer returns the unfinished transfer of a volume at its storage.
+func (s *State) StorageTransfer(volume string) (StorageTransfer, bool) {
+	return deref(s.storageTransfers.Get(volume))
+}
+
+// needStorageTransfer records that the storage must give a volume to another owner, if its driver has that call.
+func (s *State) needStorageTransfer(v *Volume, to owner) {
+	if can, _ := s.Abilities(v.clusterName()); !can.Transfers || v.ProjectID == to.project {
+		return
+	}
+	needed := StorageTransfer{VolumeID: v.ID, ProjectID: v.ProjectID, UserID: v.UserID}
+	if earlier, isPending := s.StorageTransfer(v.ID); isPending {
+		needed.ProjectID = earlier.ProjectID
+		needed.UserID = earlier.UserID
+	}
+	s.putStorageTransfer(&needed)
+}
+
+// RefuseUntransferred returns an error while a connection to a volume would have its former owner's credentials.
+func (s *State) RefuseUntransferred(volume string) error {
+	if _, isPending := s.storageTransfers.Get(volume); !isPending {
+		return nil
+	}
+	return refuseField(ErrConflict, VolumeNotTransferred, "volume_id", volume)
+}
+
+// TransferAtStorage makes a member owe the driver's call for a [StorageTransfer].
+type TransferAtStorage struct {
+	VolumeID string `cbor:"1,keyasint"`
+}
+
+func (c TransferAtStorage) apply(s *State, m Meta) error {
+	st, isPending := s.StorageTransfer(c.VolumeID)
+	op := s.dueStorageTransfer(&st, m.At)
+	if !isPending || op == nil {
+		return overtaken()
+	}
+	s.owe(op, m)
+	st.Operation = op.ID
+	s.putStorageTransfer(&st)
+	return nil
+}
+
+// dueStorageTransfer returns the operation for a transfer, or nil if it cannot begin now.
+func (s *State) dueStorageTransfer(st *StorageTransfer, now Time) *Operation {
+	v, exists := s.stored(st.VolumeID)
+	justFailed := st.FailedAt != 0 && st.FailedAt <= now && now-st.FailedAt < retryDiscard
+	if !exists || v.busy() || v.unmade() || justFailed {
+		return nil
+	}
+
+	// The operation holds its volume, so a second one is not admitted.
+	op := &Operation{Kind: OpTransferVolume, Host: s.ownerFor(&v, "")}
+	if cmp.Or(s.refuseLost(&v), s.admitOperation(&v, op)) != nil {
+		return nil
+	}
+	return op
+}
+
+// planStorageTransfer returns the next transfer that is due, or nil.
+func (s *State) planStorageTransfer(now Time) Command {
+	if s.move.Phase != "" {
+		return nil
+	}
+	for st := range values(s.storageTransfers) {
+		if s.dueStorageTransfer(&st, now) != nil {
+			return TransferAtStorage{VolumeID: st.VolumeID}
+		}
+	}
+	return nil
+}
+
+// endStorageTransfer stores the driver's new fields. The transfer stays pending if the owner has changed again.
+func (c EndOperation) endStorageTransfer(s *State, op *Operation, m Meta) {
+	if v, _, err := s.editVolume(op.VolumeID); err == nil && c.Error == "" {
+		v.update(c.Update)
+		s.putVolume(v, m)
+	}
+	st, isPending := s.StorageTransfer(op.VolumeID)
+	if !isPending || st.Operation != op.ID {
+		return
+	}
+	if c.Error == "" {
+		s.storageTransfers.Delete(st.VolumeID)
+		return
+	}
+	st.FailedAt = m.At
+	s.putStorageTransfer(&st)
+}
