@@ -174,6 +174,7 @@ type Capabilities struct {
 	Settle          bool // [Settler]
 	Rescue          bool // [Rescuer]
 	Owners          bool // [OwnerKeeper]
+	Transfer        bool // [Transferrer]
 	Blocks          bool // [BlockDriver]
 	Drafts          bool // [Drafter]; needs Blocks
 	Testify         bool // [SiteReport].Silent and Pulse, for automatic failovers

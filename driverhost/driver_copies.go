@@ -81,3 +81,19 @@ type OwnerRequest struct {
 	Volume Volume
 	Owner  Owner
 }
+
+// Transferrer is a driver with the capability Transfer. Its storage ties a volume to a project, for example
+// by an account with one password.
+type Transferrer interface {
+	// TransferVolume gives a volume to the project in its [Details], and returns its new credentials. The former
+	// project's credentials must no longer open it. It succeeds if the volume has that project already.
+	TransferVolume(ctx context.Context, req TransferRequest) (VolumeUpdate, error)
+}
+
+// TransferRequest are the parameters for giving a volume to its new owner.
+type TransferRequest struct {
+	Token           Token
+	Volume          Volume // always with [Details]
+	FormerProjectID string
+	FormerUserID    string
+}

@@ -51,6 +51,7 @@ func (pr *placementReporter) noteAbilities(driver Driver, stats *Stats, pools []
 		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
 		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
 		now.Disks = can.Disks && s.Supports(fsm.RecordDisks{}) == nil
+		now.Transfers = can.Transfer && s.Supports(fsm.TransferAtStorage{}) == nil
 		now.AtRisk = stats.AtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
 		now.FirstCopyAtRisk = stats.FirstCopyAtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
 		if can.Points && s.Supports(fsm.BeginPoints{}) == nil {

@@ -33,6 +33,8 @@ type job struct {
 	// transfer is the progress of the running transfer, which may be ahead of that record.
 	transfer transferStatus
 
+	adoptedGiB int64 // the size of a volume that the job has adopted, which its record lacks until the end
+
 	interrupt    context.CancelCauseFunc // ends the attempt without a result
 	onDriverLost func()                  // counts one loss of the driver's process, however many calls fail
 	driverFailed atomic.Bool             // a driver call has failed, so a failed restore says nothing about the backup

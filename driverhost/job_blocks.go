@@ -36,6 +36,7 @@ func (j *job) describeForDriver(ctx context.Context) (BlocksJob, error) {
 	if cmp.Or(volume.Cluster, volume.Host) != j.op.Cluster {
 		return BlocksJob{}, fmt.Errorf("volume %s is not in %s", backup.VolumeID, j.op.Cluster)
 	}
+	volume.Size = cmp.Or(volume.Size, j.adoptedGiB)
 
 	req := BlocksJob{
 		Token:  j.token,

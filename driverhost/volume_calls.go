@@ -82,6 +82,9 @@ func callVolume(ctx context.Context, driver Driver, s describer, op fsm.Operatio
 		return did, settle(ctx, driver, volume)
 	case fsm.OpRecordOwner:
 		return did, recordOwner(ctx, driver, s, volume)
+	case fsm.OpTransferVolume:
+		did.VolumeUpdate, err = transferVolume(ctx, driver, s, &v, token)
+		return did, err
 	case fsm.OpReimageVolume, fsm.OpUploadVolume: // see imageCopy
 	case fsm.OpBackUpVolume, fsm.OpBackUpCopy, fsm.OpRestoreVolume, fsm.OpImportBackup, fsm.OpDeleteBackup,
 		fsm.OpLendVolume, fsm.OpReceiveVolume, fsm.OpAwaitReplica: // see job
@@ -188,4 +191,21 @@ func recordOwner(ctx context.Context, driver Driver, s describer, req VolumeRequ
 	}
 	o, _ := s.Owner(req.Volume.ID)
 	return keeper.RecordOwner(ctx, OwnerRequest{Token: req.Token, Volume: req.Volume, Owner: Owner{ProjectID: o.ProjectID, UserID: o.UserID, Since: int64(o.Since)}})
+}
+
+// transferVolume tells the driver of a volume's new owner. A driver without that call has no accounts to change,
+// as after the volume has migrated to other storage.
+func transferVolume(ctx context.Context, driver Driver, s describer, v *fsm.Volume, token Token) (VolumeUpdate, error) {
+	former, isPending := s.StorageTransfer(v.ID)
+	if !isPending || !driver.Capabilities().Transfer {
+		return VolumeUpdate{}, nil
+	}
+	transferrer, err := offered[Transferrer](driver, true, "transfer")
+	if err != nil {
+		return VolumeUpdate{}, err
+	}
+	s.whole = true
+	return transferrer.TransferVolume(ctx, TransferRequest{
+		Token: token, Volume: s.volume(*v), FormerProjectID: former.ProjectID, FormerUserID: former.UserID,
+	})
 }

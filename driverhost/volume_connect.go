@@ -164,6 +164,8 @@ func (d describer) connection(token Token, c Connection) (req ConnectionRequest,
 			c.VolumeID, site, fsm.ErrConflict)
 	case !c.Ends && v.Blocked != 0:
 		return req, false, d.RefuseBlocked(v.ID)
+	case !c.Ends && d.RefuseUntransferred(v.ID) != nil:
+		return req, false, d.RefuseUntransferred(v.ID)
 	}
 	req = ConnectionRequest{
 		Token:        token,

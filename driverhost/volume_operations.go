@@ -113,6 +113,8 @@ func (r *operationRunner) tryOperation(ctx context.Context, driver Process, op f
 		return r.tryJob(ctx, driver, op, runMigrationJob)
 	case op.Formats:
 		return r.tryJob(ctx, driver, op, runFormatJob)
+	case op.ChecksHeader:
+		return r.tryJob(ctx, driver, op, runManageJob)
 	}
 	return r.caller.callAlone(ctx, driver, op, func(ctx context.Context, s describer, token Token) (callOutput, error) {
 		return callFor(ctx, driver, s, op, token)

@@ -37,7 +37,7 @@ CALLS = """create_volume create_volume_from delete_volume extend_volume create_s
     unmanage_volume manageable_volumes initialize_connection terminate_connection stats freeze_backend thaw_backend failover
     failover_completed demote close_site resync_site change_group write_image read_image clone_image revert_volume manage_snapshot
     unmanage_snapshot manageable_snapshots create_group_snapshot delete_group_snapshot disconnect_volume inherit
-    begin_drill connect_drill end_drill settle_volume lost_writes rescue_volume discard open_blocks close_blocks""".split()
+    begin_drill connect_drill end_drill settle_volume lost_writes rescue_volume discard open_blocks close_blocks transfer_volume""".split()
 
 # After the drain, only a measurement or a set-up can occupy the driver's thread. One that takes so many seconds hangs at a lost site.
 HUNG = 3
@@ -207,6 +207,7 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         """Leave out what the driver inherits from Cinder's base class, which only raises errors."""
         has = {"copy", "connect", "retype", "whole", "export", "tend", "images", "disconnect", "inherit", "name_id", "saves"}
         optional = {"clone_image": "clone_image", "revert": "revert_to_snapshot", "group_snapshots": "create_group_snapshot"}
+        optional["transfer"] = "accept_transfer"
         has |= {name for name, method in optional.items() if self.overrides(method)}
         if self.overrides("manage_existing_snapshot") and self.overrides("get_manageable_snapshots"):
             has |= {"manage_snapshots", "known"}
@@ -367,6 +368,18 @@ class CinderDriver(ImageCalls, snapshotcalls.SnapshotCalls, blocks.Blocks, Drive
         if typed and not replica and "replication_enabled" not in specs:  # as in Cinder, the status stays
             replica = {"has_replica": request.volume.replicated}
         return {"update": {**records.update(update, old, request.volume), **replica}}
+
+    def transfer_volume(self, request: pb.TransferRequest) -> dict[str, Any]:
+        """As in Cinder, the driver gets the former owner's record. If it cannot find that volume, an earlier call may have moved it."""
+        message, owner = request.volume, request.volume.details
+        volume = self.volume(message, project_id=request.former_project_id or "lockstep", user_id=request.former_user_id or "lockstep")
+        try:
+            reported = self.driver.accept_transfer(self.context, volume, owner.user_id, owner.project_id)
+        except exception.NotFound:
+            allowed()
+            volume = self.volume(message)
+            reported = self.driver.accept_transfer(self.context, volume, owner.user_id, owner.project_id)
+        return {"update": records.update(reported, volume, message)}
 
     def manage_volume(self, request):
         names = [request.volume.pool] if request.volume.pool else self._pools.names()

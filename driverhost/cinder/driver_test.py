@@ -286,6 +286,25 @@ class Replicas(unittest.TestCase):
             self.assertIs(answer["update"].get("has_replica"), expected, (reported, specs))
 
 
+class Transfers(unittest.TestCase):
+    def test_a_repeated_transfer_finds_the_volume_with_its_new_project(self) -> None:
+        vars(driver).update(records=records, exception=exception)
+        host, vendor, account = object.__new__(driver.CinderDriver), mock.Mock(), ["old"]
+        vars(host).update(service="node@backend", _pools=pools.Pools("pool", None), cluster="", driver=vendor, context=None)
+
+        def accept_transfer(_: object, volume: objects.Volume, user: str, project: str) -> dict[str, str]:
+            if volume.project_id != account[0]:
+                raise exception.VolumeNotFound(volume_id=volume.id)
+            account[0] = project
+            return {"provider_auth": f"CHAP {project} made-up"}
+
+        vendor.accept_transfer = accept_transfer
+        request = pb.TransferRequest(volume={"id": records.NIL, "size_gib": 1, "pool": "pool", "details": {"project_id": "new"}}, former_project_id="old")
+        for _ in range(2):
+            with mock.patch.object(driver, "allowed"):
+                self.assertEqual(host.transfer_volume(request)["update"]["provider_auth"], "CHAP new made-up")
+
+
 class Failback(unittest.TestCase):
     def test_rbddriver_returns_to_the_primary(self):
         ceph = object.__new__(rbd.RBDDriver)

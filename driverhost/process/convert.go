@@ -348,7 +348,8 @@ func capabilitiesToWire(c driverhost.Capabilities) *driverpb.Capabilities {
 		ManageSnapshots: c.ManageSnapshots, GroupSnapshots: c.GroupSnapshots, Disconnect: c.Disconnect, Inherit: c.Inherit, NameId: c.NameID, Drill: c.Drill,
 		Prepare: c.Prepare, Idles: c.Idles, Ancestry: c.Ancestry, Settle: c.Settle, Rescue: c.Rescue, Owners: c.Owners, Blocks: c.Blocks, Drafts: c.Drafts,
 		Testify: c.Testify, ReportsReplicas: c.ReportsReplicas, Verify: c.Verify, DeleteById: c.DeleteByID, Disks: c.Disks,
-		Points: c.Points,
+		Points:   c.Points,
+		Transfer: c.Transfer,
 	}
 }
 
@@ -362,7 +363,8 @@ func capabilitiesOf(c *driverpb.Capabilities) driverhost.Capabilities {
 		Inherit: c.GetInherit(), NameID: c.GetNameId(), Drill: c.GetDrill(), Prepare: c.GetPrepare(), Idles: c.GetIdles(),
 		Ancestry: c.GetAncestry(), Settle: c.GetSettle(), Rescue: c.GetRescue(), Owners: c.GetOwners(), Blocks: c.GetBlocks(), Drafts: c.GetDrafts(),
 		Testify: c.GetTestify(), ReportsReplicas: c.GetReportsReplicas(), Verify: c.GetVerify(), DeleteByID: c.GetDeleteById(), Disks: c.GetDisks(),
-		Points: c.GetPoints(),
+		Points:   c.GetPoints(),
+		Transfer: c.GetTransfer(),
 	}
 }
 

@@ -67,6 +67,24 @@ func (s *server) RecordOwner(ctx context.Context, req *driverpb.OwnerRequest) (*
 	})
 }
 
+// TransferVolume implements [driverhost.Transferrer].
+func (r *remote) TransferVolume(ctx context.Context, req driverhost.TransferRequest) (driverhost.VolumeUpdate, error) {
+	out, err := r.driver.TransferVolume(ctx, &driverpb.TransferRequest{
+		Call: callWith(req.Token), Volume: volumeToWire(req.Volume),
+		FormerProjectId: utf8Of(req.FormerProjectID), FormerUserId: utf8Of(req.FormerUserID),
+	})
+	return updateOf(out.GetUpdate()), err
+}
+
+// TransferVolume implements [driverpb.CopiesServer].
+func (s *server) TransferVolume(ctx context.Context, req *driverpb.TransferRequest) (*driverpb.VolumeResponse, error) {
+	update, err := optional(ctx, s.driver, driverhost.Transferrer.TransferVolume, driverhost.TransferRequest{
+		Token: tokenIn(req), Volume: volumeOf(req.GetVolume()),
+		FormerProjectID: req.GetFormerProjectId(), FormerUserID: req.GetFormerUserId(),
+	})
+	return &driverpb.VolumeResponse{Failure: failureOf(err), Update: updateToWire(update)}, nil
+}
+
 func ownerToWire(o driverhost.Owner) *driverpb.Owner {
 	if o.Since == 0 {
 		return nil

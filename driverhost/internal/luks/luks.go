@@ -116,6 +116,9 @@ func Format(passphrase string) ([]byte, error) {
 	return head, err
 }
 
+// HasHeader reports whether a disk begins like one of LUKS1 or LUKS2.
+func HasHeader(head []byte) bool { return bytes.HasPrefix(head, []byte(magic)) }
+
 // Open returns the cipher of a disk, given its first [HeaderSize] bytes. They may be forged.
 func Open(head []byte, passphrase string) (*Cipher, error) {
 	var h header

@@ -2779,6 +2779,74 @@ func (x *CopyPointRequest) GetPoint() string {
 	return ""
 }
 
+type TransferRequest struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Call            *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
+	Volume          *Volume                `protobuf:"bytes,2,opt,name=volume,proto3" json:"volume,omitempty"` // always with details
+	FormerProjectId string                 `protobuf:"bytes,3,opt,name=former_project_id,json=formerProjectId,proto3" json:"former_project_id,omitempty"`
+	FormerUserId    string                 `protobuf:"bytes,4,opt,name=former_user_id,json=formerUserId,proto3" json:"former_user_id,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *TransferRequest) Reset() {
+	*x = TransferRequest{}
+	mi := &file_driver_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TransferRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TransferRequest) ProtoMessage() {}
+
+func (x *TransferRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
+func (*TransferRequest) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *TransferRequest) GetCall() *Call {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *TransferRequest) GetVolume() *Volume {
+	if x != nil {
+		return x.Volume
+	}
+	return nil
+}
+
+func (x *TransferRequest) GetFormerProjectId() string {
+	if x != nil {
+		return x.FormerProjectId
+	}
+	return ""
+}
+
+func (x *TransferRequest) GetFormerUserId() string {
+	if x != nil {
+		return x.FormerUserId
+	}
+	return ""
+}
+
 type Owner struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ProjectId     string                 `protobuf:"bytes,1,opt,name=project_id,json=projectId,proto3" json:"project_id,omitempty"`
@@ -2790,7 +2858,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2802,7 +2870,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2815,7 +2883,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Owner) GetProjectId() string {
@@ -2850,7 +2918,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2862,7 +2930,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2875,7 +2943,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OwnerRequest) GetCall() *Call {
@@ -2912,7 +2980,7 @@ type Stray struct {
 
 func (x *Stray) Reset() {
 	*x = Stray{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2924,7 +2992,7 @@ func (x *Stray) String() string {
 func (*Stray) ProtoMessage() {}
 
 func (x *Stray) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2937,7 +3005,7 @@ func (x *Stray) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stray.ProtoReflect.Descriptor instead.
 func (*Stray) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Stray) GetStorageId() string {
@@ -2974,7 +3042,7 @@ type LostWritesRequest struct {
 
 func (x *LostWritesRequest) Reset() {
 	*x = LostWritesRequest{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3054,7 @@ func (x *LostWritesRequest) String() string {
 func (*LostWritesRequest) ProtoMessage() {}
 
 func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3067,7 @@ func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesRequest.ProtoReflect.Descriptor instead.
 func (*LostWritesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LostWritesRequest) GetCall() *Call {
@@ -3040,7 +3108,7 @@ type LostWritesResponse struct {
 
 func (x *LostWritesResponse) Reset() {
 	*x = LostWritesResponse{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3052,7 +3120,7 @@ func (x *LostWritesResponse) String() string {
 func (*LostWritesResponse) ProtoMessage() {}
 
 func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3065,7 +3133,7 @@ func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesResponse.ProtoReflect.Descriptor instead.
 func (*LostWritesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LostWritesResponse) GetFailure() *Failure {
@@ -3095,7 +3163,7 @@ type LostCopy struct {
 
 func (x *LostCopy) Reset() {
 	*x = LostCopy{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3107,7 +3175,7 @@ func (x *LostCopy) String() string {
 func (*LostCopy) ProtoMessage() {}
 
 func (x *LostCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3120,7 +3188,7 @@ func (x *LostCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostCopy.ProtoReflect.Descriptor instead.
 func (*LostCopy) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LostCopy) GetReference() string {
@@ -3163,7 +3231,7 @@ type RescueRequest struct {
 
 func (x *RescueRequest) Reset() {
 	*x = RescueRequest{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3175,7 +3243,7 @@ func (x *RescueRequest) String() string {
 func (*RescueRequest) ProtoMessage() {}
 
 func (x *RescueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3188,7 +3256,7 @@ func (x *RescueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescueRequest.ProtoReflect.Descriptor instead.
 func (*RescueRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *RescueRequest) GetCall() *Call {
@@ -3233,7 +3301,7 @@ type NextSaveRequest struct {
 
 func (x *NextSaveRequest) Reset() {
 	*x = NextSaveRequest{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3245,7 +3313,7 @@ func (x *NextSaveRequest) String() string {
 func (*NextSaveRequest) ProtoMessage() {}
 
 func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3258,7 +3326,7 @@ func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextSaveRequest.ProtoReflect.Descriptor instead.
 func (*NextSaveRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *NextSaveRequest) GetId() uint64 {
@@ -3323,7 +3391,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3403,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3416,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Save) GetId() uint64 {
@@ -3475,7 +3543,7 @@ type PairChanges struct {
 
 func (x *PairChanges) Reset() {
 	*x = PairChanges{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3487,7 +3555,7 @@ func (x *PairChanges) String() string {
 func (*PairChanges) ProtoMessage() {}
 
 func (x *PairChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3500,7 +3568,7 @@ func (x *PairChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairChanges.ProtoReflect.Descriptor instead.
 func (*PairChanges) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PairChanges) GetSet() map[string]string {
@@ -3563,13 +3631,14 @@ type Capabilities struct {
 	DeleteById      bool `protobuf:"varint,41,opt,name=delete_by_id,json=deleteById,proto3" json:"delete_by_id,omitempty"`              // DeleteSnapshot needs no provider fields of the snapshot; the agent repeats it for one that a failover may have brought back
 	Disks           bool `protobuf:"varint,42,opt,name=disks,proto3" json:"disks,omitempty"`                                            // the service Disks
 	Points          bool `protobuf:"varint,50,opt,name=points,proto3" json:"points,omitempty"`                                          // the service Points
+	Transfer        bool `protobuf:"varint,51,opt,name=transfer,proto3" json:"transfer,omitempty"`                                      // TransferVolume
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3581,7 +3650,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3594,7 +3663,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -3877,6 +3946,13 @@ func (x *Capabilities) GetPoints() bool {
 	return false
 }
 
+func (x *Capabilities) GetTransfer() bool {
+	if x != nil {
+		return x.Transfer
+	}
+	return false
+}
+
 // Token is the fencing token of a call. Tokens are ordered by epoch, then by claim.
 // Storage that can remember a token rejects calls with a lower token than it has seen,
 // with the code FENCED.
@@ -3890,7 +3966,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3902,7 +3978,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3915,7 +3991,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -3955,7 +4031,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3967,7 +4043,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3980,7 +4056,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Call) GetId() uint64 {
@@ -4037,7 +4113,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4049,7 +4125,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4062,7 +4138,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -4099,7 +4175,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4111,7 +4187,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4124,7 +4200,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *VolumeType) GetId() string {
@@ -4198,7 +4274,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4210,7 +4286,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4223,7 +4299,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Volume) GetId() string {
@@ -4399,7 +4475,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4411,7 +4487,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4424,7 +4500,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Details) GetProjectId() string {
@@ -4566,7 +4642,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4654,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4667,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Attachment) GetId() string {
@@ -4691,7 +4767,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4703,7 +4779,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4716,7 +4792,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -4784,7 +4860,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4796,7 +4872,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4809,7 +4885,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Snapshot) GetId() string {
@@ -4872,7 +4948,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4884,7 +4960,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4897,7 +4973,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -4938,7 +5014,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4950,7 +5026,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4963,7 +5039,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -5068,7 +5144,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5080,7 +5156,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5093,7 +5169,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -5132,7 +5208,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5220,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5233,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *About) GetName() string {
@@ -5212,7 +5288,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5300,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5313,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -5263,7 +5339,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5275,7 +5351,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5288,7 +5364,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -5306,7 +5382,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5318,7 +5394,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5331,7 +5407,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 type WantedLocksRequest struct {
@@ -5343,7 +5419,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5355,7 +5431,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5368,7 +5444,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{60}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -5390,7 +5466,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5402,7 +5478,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5415,7 +5491,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{61}
+	return file_driver_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -5442,7 +5518,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5454,7 +5530,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5467,7 +5543,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{62}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -5497,7 +5573,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5509,7 +5585,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5522,7 +5598,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{63}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -5549,7 +5625,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5561,7 +5637,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5574,7 +5650,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{64}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -5594,7 +5670,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5606,7 +5682,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5619,7 +5695,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{65}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -5646,7 +5722,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5658,7 +5734,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5671,7 +5747,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{66}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -5701,7 +5777,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5713,7 +5789,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5726,7 +5802,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{67}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -5768,7 +5844,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5780,7 +5856,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5793,7 +5869,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{68}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -5827,7 +5903,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5839,7 +5915,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5852,7 +5928,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{69}
+	return file_driver_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -5879,7 +5955,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5891,7 +5967,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5904,7 +5980,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{70}
+	return file_driver_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -5932,7 +6008,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5944,7 +6020,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5957,7 +6033,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{71}
+	return file_driver_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -5992,7 +6068,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6004,7 +6080,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6017,7 +6093,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{72}
+	return file_driver_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -6056,7 +6132,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6068,7 +6144,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6081,7 +6157,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{73}
+	return file_driver_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -6122,7 +6198,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6134,7 +6210,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6147,7 +6223,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{74}
+	return file_driver_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -6176,7 +6252,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6188,7 +6264,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6201,7 +6277,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{75}
+	return file_driver_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -6238,7 +6314,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6250,7 +6326,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6263,7 +6339,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{76}
+	return file_driver_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -6316,7 +6392,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6328,7 +6404,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6341,7 +6417,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{77}
+	return file_driver_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -6401,7 +6477,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6413,7 +6489,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6426,7 +6502,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{78}
+	return file_driver_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -6475,7 +6551,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6487,7 +6563,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6500,7 +6576,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{79}
+	return file_driver_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -6556,7 +6632,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6568,7 +6644,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6581,7 +6657,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -6616,7 +6692,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6628,7 +6704,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6641,7 +6717,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -6668,7 +6744,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6680,7 +6756,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6693,7 +6769,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -6735,7 +6811,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6747,7 +6823,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6760,7 +6836,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Site) GetBackendId() string {
@@ -6852,7 +6928,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6864,7 +6940,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6877,7 +6953,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -6912,7 +6988,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6924,7 +7000,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6937,7 +7013,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -6975,7 +7051,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6987,7 +7063,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7000,7 +7076,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -7052,7 +7128,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7064,7 +7140,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7077,7 +7153,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -7125,7 +7201,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7137,7 +7213,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7150,7 +7226,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *GroupSite) GetId() string {
@@ -7182,7 +7258,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7194,7 +7270,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7207,7 +7283,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -7269,7 +7345,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7281,7 +7357,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7294,7 +7370,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -7357,7 +7433,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7369,7 +7445,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7382,7 +7458,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -7524,7 +7600,7 @@ type JournalStats struct {
 
 func (x *JournalStats) Reset() {
 	*x = JournalStats{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7536,7 +7612,7 @@ func (x *JournalStats) String() string {
 func (*JournalStats) ProtoMessage() {}
 
 func (x *JournalStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7549,7 +7625,7 @@ func (x *JournalStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JournalStats.ProtoReflect.Descriptor instead.
 func (*JournalStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *JournalStats) GetBackendId() string {
@@ -7589,7 +7665,7 @@ type ReplicaStats struct {
 
 func (x *ReplicaStats) Reset() {
 	*x = ReplicaStats{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7601,7 +7677,7 @@ func (x *ReplicaStats) String() string {
 func (*ReplicaStats) ProtoMessage() {}
 
 func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7614,7 +7690,7 @@ func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
 func (*ReplicaStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *ReplicaStats) GetStorageId() string {
@@ -7668,7 +7744,7 @@ type SetupFault struct {
 
 func (x *SetupFault) Reset() {
 	*x = SetupFault{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7680,7 +7756,7 @@ func (x *SetupFault) String() string {
 func (*SetupFault) ProtoMessage() {}
 
 func (x *SetupFault) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7693,7 +7769,7 @@ func (x *SetupFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
 func (*SetupFault) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SetupFault) GetCode() string {
@@ -7744,7 +7820,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7756,7 +7832,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7769,7 +7845,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{95}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Pool) GetName() string {
@@ -7858,7 +7934,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7870,7 +7946,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7883,7 +7959,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{96}
+	return file_driver_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Offer) GetValues() []string {
@@ -7911,7 +7987,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7923,7 +7999,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7936,7 +8012,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{97}
+	return file_driver_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -8039,7 +8115,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8051,7 +8127,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8064,7 +8140,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{98}
+	return file_driver_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -8157,7 +8233,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8169,7 +8245,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8182,7 +8258,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{99}
+	return file_driver_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *GroupMove) GetId() string {
@@ -8226,7 +8302,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[100]
+	mi := &file_driver_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8238,7 +8314,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[100]
+	mi := &file_driver_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8251,7 +8327,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{100}
+	return file_driver_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -8304,7 +8380,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[101]
+	mi := &file_driver_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8316,7 +8392,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[101]
+	mi := &file_driver_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8329,7 +8405,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{101}
+	return file_driver_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -8398,7 +8474,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[102]
+	mi := &file_driver_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8410,7 +8486,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[102]
+	mi := &file_driver_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8423,7 +8499,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{102}
+	return file_driver_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -8477,7 +8553,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[103]
+	mi := &file_driver_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8489,7 +8565,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[103]
+	mi := &file_driver_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8502,7 +8578,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{103}
+	return file_driver_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -8577,7 +8653,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[104]
+	mi := &file_driver_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8589,7 +8665,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[104]
+	mi := &file_driver_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8602,7 +8678,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{104}
+	return file_driver_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -8698,7 +8774,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[105]
+	mi := &file_driver_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8710,7 +8786,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[105]
+	mi := &file_driver_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8723,7 +8799,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{105}
+	return file_driver_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -8769,7 +8845,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[106]
+	mi := &file_driver_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8781,7 +8857,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[106]
+	mi := &file_driver_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8794,7 +8870,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{106}
+	return file_driver_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -8849,7 +8925,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[107]
+	mi := &file_driver_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8861,7 +8937,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[107]
+	mi := &file_driver_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8874,7 +8950,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{107}
+	return file_driver_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -8901,7 +8977,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[108]
+	mi := &file_driver_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8913,7 +8989,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[108]
+	mi := &file_driver_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8926,7 +9002,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{108}
+	return file_driver_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -8954,7 +9030,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[109]
+	mi := &file_driver_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8966,7 +9042,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[109]
+	mi := &file_driver_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8979,7 +9055,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{109}
+	return file_driver_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -9215,7 +9291,12 @@ const file_driver_proto_rawDesc = "" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
 	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x122\n" +
 	"\x06source\x18\x03 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06source\x12\x14\n" +
-	"\x05point\x18\x04 \x01(\tR\x05point\"U\n" +
+	"\x05point\x18\x04 \x01(\tR\x05point\"\xc5\x01\n" +
+	"\x0fTransferRequest\x12,\n" +
+	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x122\n" +
+	"\x06volume\x18\x02 \x01(\v2\x1a.lockstep.driver.v1.VolumeR\x06volume\x12*\n" +
+	"\x11former_project_id\x18\x03 \x01(\tR\x0fformerProjectId\x12$\n" +
+	"\x0eformer_user_id\x18\x04 \x01(\tR\fformerUserId\"U\n" +
 	"\x05Owner\x12\x1d\n" +
 	"\n" +
 	"project_id\x18\x01 \x01(\tR\tprojectId\x12\x17\n" +
@@ -9290,7 +9371,7 @@ const file_driver_proto_rawDesc = "" +
 	"\x04drop\x18\x02 \x03(\tR\x04drop\x1a6\n" +
 	"\bSetEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb9\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd5\b\n" +
 	"\fCapabilities\x12\x1a\n" +
 	"\bfailover\x18\x01 \x01(\bR\bfailover\x12#\n" +
 	"\ractive_active\x18\x02 \x01(\bR\factiveActive\x12\x16\n" +
@@ -9336,7 +9417,8 @@ const file_driver_proto_rawDesc = "" +
 	"\fdelete_by_id\x18) \x01(\bR\n" +
 	"deleteById\x12\x14\n" +
 	"\x05disks\x18* \x01(\bR\x05disks\x12\x16\n" +
-	"\x06points\x182 \x01(\bR\x06points\"3\n" +
+	"\x06points\x182 \x01(\bR\x06points\x12\x1a\n" +
+	"\btransfer\x183 \x01(\bR\btransfer\"3\n" +
 	"\x05Token\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x12\x14\n" +
 	"\x05claim\x18\x02 \x01(\x04R\x05claim\"\xae\x01\n" +
@@ -9930,13 +10012,14 @@ const file_driver_proto_rawDesc = "" +
 	"\fInspectPoint\x12 .lockstep.driver.v1.PointRequest\x1a(.lockstep.driver.v1.InspectPointResponse\x12K\n" +
 	"\rReturnToPoint\x12 .lockstep.driver.v1.PointRequest\x1a\x18.lockstep.driver.v1.Done\x12I\n" +
 	"\vPrunePoints\x12 .lockstep.driver.v1.PruneRequest\x1a\x18.lockstep.driver.v1.Done\x12U\n" +
-	"\tCopyPoint\x12$.lockstep.driver.v1.CopyPointRequest\x1a\".lockstep.driver.v1.VolumeResponse2\xd4\x02\n" +
+	"\tCopyPoint\x12$.lockstep.driver.v1.CopyPointRequest\x1a\".lockstep.driver.v1.VolumeResponse2\xaf\x03\n" +
 	"\x06Copies\x12K\n" +
 	"\fSettleVolume\x12!.lockstep.driver.v1.VolumeRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
 	"\n" +
 	"LostWrites\x12%.lockstep.driver.v1.LostWritesRequest\x1a&.lockstep.driver.v1.LostWritesResponse\x12U\n" +
 	"\fRescueVolume\x12!.lockstep.driver.v1.RescueRequest\x1a\".lockstep.driver.v1.VolumeResponse\x12I\n" +
-	"\vRecordOwner\x12 .lockstep.driver.v1.OwnerRequest\x1a\x18.lockstep.driver.v1.Done2T\n" +
+	"\vRecordOwner\x12 .lockstep.driver.v1.OwnerRequest\x1a\x18.lockstep.driver.v1.Done\x12Y\n" +
+	"\x0eTransferVolume\x12#.lockstep.driver.v1.TransferRequest\x1a\".lockstep.driver.v1.VolumeResponse2T\n" +
 	"\aRecords\x12I\n" +
 	"\bNextSave\x12#.lockstep.driver.v1.NextSaveRequest\x1a\x18.lockstep.driver.v1.Save2\xe2\x05\n" +
 	"\x06Blocks\x12S\n" +
@@ -9966,7 +10049,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 123)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
@@ -10004,433 +10087,438 @@ var file_driver_proto_goTypes = []any{
 	(*PruneRequest)(nil),                // 33: lockstep.driver.v1.PruneRequest
 	(*PrunedVolume)(nil),                // 34: lockstep.driver.v1.PrunedVolume
 	(*CopyPointRequest)(nil),            // 35: lockstep.driver.v1.CopyPointRequest
-	(*Owner)(nil),                       // 36: lockstep.driver.v1.Owner
-	(*OwnerRequest)(nil),                // 37: lockstep.driver.v1.OwnerRequest
-	(*Stray)(nil),                       // 38: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 39: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 40: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 41: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 42: lockstep.driver.v1.RescueRequest
-	(*NextSaveRequest)(nil),             // 43: lockstep.driver.v1.NextSaveRequest
-	(*Save)(nil),                        // 44: lockstep.driver.v1.Save
-	(*PairChanges)(nil),                 // 45: lockstep.driver.v1.PairChanges
-	(*Capabilities)(nil),                // 46: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 47: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 48: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 49: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 50: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 51: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 52: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 53: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 54: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 55: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 56: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 57: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 58: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 59: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 60: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 61: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 62: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 63: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 64: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 65: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 66: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 67: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 68: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 69: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 70: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 71: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 72: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 73: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 74: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 75: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 76: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 77: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 78: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 79: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 80: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 81: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 82: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 83: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 84: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 85: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 86: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 87: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 88: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 89: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 90: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 91: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 92: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 93: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 94: lockstep.driver.v1.StatsResponse
-	(*JournalStats)(nil),                // 95: lockstep.driver.v1.JournalStats
-	(*ReplicaStats)(nil),                // 96: lockstep.driver.v1.ReplicaStats
-	(*SetupFault)(nil),                  // 97: lockstep.driver.v1.SetupFault
-	(*Pool)(nil),                        // 98: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 99: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 100: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 101: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 102: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 103: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 104: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 105: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 106: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 107: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 108: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 109: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 110: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 111: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 112: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 113: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 114: lockstep.driver.v1.DrillRequest.PointsEntry
-	nil,                                 // 115: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 116: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 117: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 118: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 119: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 120: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 121: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 122: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 123: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 124: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 125: lockstep.driver.v1.Pool.FiguresEntry
+	(*TransferRequest)(nil),             // 36: lockstep.driver.v1.TransferRequest
+	(*Owner)(nil),                       // 37: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 38: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 39: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 40: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 41: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 42: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 43: lockstep.driver.v1.RescueRequest
+	(*NextSaveRequest)(nil),             // 44: lockstep.driver.v1.NextSaveRequest
+	(*Save)(nil),                        // 45: lockstep.driver.v1.Save
+	(*PairChanges)(nil),                 // 46: lockstep.driver.v1.PairChanges
+	(*Capabilities)(nil),                // 47: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 48: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 49: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 50: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 51: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 52: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 53: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 54: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 55: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 56: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 57: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 58: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 59: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 60: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 61: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 62: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 63: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 64: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 65: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 66: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 67: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 68: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 69: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 70: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 71: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 72: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 73: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 74: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 75: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 76: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 77: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 78: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 79: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 80: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 81: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 82: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 83: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 84: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 85: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 86: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 87: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 88: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 89: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 90: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 91: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 92: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 93: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 94: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 95: lockstep.driver.v1.StatsResponse
+	(*JournalStats)(nil),                // 96: lockstep.driver.v1.JournalStats
+	(*ReplicaStats)(nil),                // 97: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 98: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 99: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 100: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 101: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 102: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 103: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 104: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 105: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 106: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 107: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 108: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 109: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 110: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 111: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 112: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 113: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 114: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 115: lockstep.driver.v1.DrillRequest.PointsEntry
+	nil,                                 // 116: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 117: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 118: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 119: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 120: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 121: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 122: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 123: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 124: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 125: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 126: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	48,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	50,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	50,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	48,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	51,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	51,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	49,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	51,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	51,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	49,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	48,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	52,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	50,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
 	7,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	48,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	55,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	56,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	48,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	55,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	56,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	57,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	49,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	56,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
 	13,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	48,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	55,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	113, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	48,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	55,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	56,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	114, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	49,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	56,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
 	19,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	51,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	55,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	48,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	114, // 34: lockstep.driver.v1.DrillRequest.points:type_name -> lockstep.driver.v1.DrillRequest.PointsEntry
-	49,  // 35: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	52,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	56,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	115, // 34: lockstep.driver.v1.DrillRequest.points:type_name -> lockstep.driver.v1.DrillRequest.PointsEntry
+	50,  // 35: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
 	22,  // 36: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	49,  // 37: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	48,  // 38: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
-	49,  // 39: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	50,  // 37: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 38: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
+	50,  // 39: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
 	26,  // 40: lockstep.driver.v1.DisksResponse.disks:type_name -> lockstep.driver.v1.Disk
-	48,  // 41: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 42: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	55,  // 43: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 44: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
-	48,  // 45: lockstep.driver.v1.PointRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 46: lockstep.driver.v1.PointRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	49,  // 47: lockstep.driver.v1.CheckPointResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 48: lockstep.driver.v1.InspectPointResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 41: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 42: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	56,  // 43: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 44: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 45: lockstep.driver.v1.PointRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 46: lockstep.driver.v1.PointRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	50,  // 47: lockstep.driver.v1.CheckPointResponse.failure:type_name -> lockstep.driver.v1.Failure
+	50,  // 48: lockstep.driver.v1.InspectPointResponse.failure:type_name -> lockstep.driver.v1.Failure
 	32,  // 49: lockstep.driver.v1.InspectPointResponse.volumes:type_name -> lockstep.driver.v1.PointVolume
-	48,  // 50: lockstep.driver.v1.PruneRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 50: lockstep.driver.v1.PruneRequest.call:type_name -> lockstep.driver.v1.Call
 	34,  // 51: lockstep.driver.v1.PruneRequest.volumes:type_name -> lockstep.driver.v1.PrunedVolume
-	51,  // 52: lockstep.driver.v1.PrunedVolume.volume:type_name -> lockstep.driver.v1.Volume
-	48,  // 53: lockstep.driver.v1.CopyPointRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 54: lockstep.driver.v1.CopyPointRequest.volume:type_name -> lockstep.driver.v1.Volume
-	51,  // 55: lockstep.driver.v1.CopyPointRequest.source:type_name -> lockstep.driver.v1.Volume
-	48,  // 56: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 57: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
-	36,  // 58: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
-	48,  // 59: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	49,  // 60: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	41,  // 61: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	48,  // 62: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 63: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 64: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
-	55,  // 65: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	47,  // 66: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
-	54,  // 67: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	45,  // 68: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
-	45,  // 69: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	115, // 70: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
-	47,  // 71: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 72: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	116, // 73: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	117, // 74: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	50,  // 75: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	118, // 76: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	52,  // 77: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	119, // 78: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	120, // 79: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	53,  // 80: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	4,   // 81: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	51,  // 82: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	52,  // 83: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	48,  // 84: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	121, // 85: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	49,  // 86: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	46,  // 87: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	59,  // 88: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	122, // 89: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	49,  // 90: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 91: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	48,  // 92: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	48,  // 93: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 94: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 95: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	54,  // 96: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	48,  // 97: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 98: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	51,  // 99: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	55,  // 100: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	48,  // 101: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 102: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	48,  // 103: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	55,  // 104: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 105: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	56,  // 106: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	48,  // 107: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 108: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 109: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	54,  // 110: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	48,  // 111: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 112: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	49,  // 113: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	78,  // 114: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	48,  // 115: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 116: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	50,  // 117: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	55,  // 118: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	48,  // 119: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 120: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 121: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	54,  // 122: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	48,  // 123: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 124: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	51,  // 125: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	49,  // 126: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 127: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	86,  // 128: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	47,  // 129: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	47,  // 130: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	87,  // 131: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	48,  // 132: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	48,  // 133: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 134: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	55,  // 135: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	91,  // 136: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	49,  // 137: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	92,  // 138: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	93,  // 139: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	91,  // 140: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	54,  // 141: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	36,  // 142: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
-	49,  // 143: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	100, // 144: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	123, // 145: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	100, // 146: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	38,  // 147: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	98,  // 148: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	96,  // 149: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
-	97,  // 150: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
-	95,  // 151: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
-	1,   // 152: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
-	124, // 153: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	125, // 154: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	48,  // 155: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 156: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	102, // 157: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	51,  // 158: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	4,   // 159: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	49,  // 160: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	104, // 161: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	2,   // 162: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	54,  // 163: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	48,  // 164: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	91,  // 165: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	48,  // 166: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	51,  // 167: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	102, // 168: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	48,  // 169: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	51,  // 170: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	55,  // 171: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 172: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	48,  // 173: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	49,  // 174: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	110, // 175: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	49,  // 176: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	56,  // 177: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	99,  // 178: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	99,  // 179: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	57,  // 180: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	60,  // 181: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	61,  // 182: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	62,  // 183: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	84,  // 184: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	63,  // 185: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	65,  // 186: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	67,  // 187: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	67,  // 188: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	67,  // 189: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	68,  // 190: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	68,  // 191: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	71,  // 192: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	72,  // 193: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	72,  // 194: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	101, // 195: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	105, // 196: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	106, // 197: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	70,  // 198: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	74,  // 199: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	68,  // 200: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	76,  // 201: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	79,  // 202: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	80,  // 203: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	80,  // 204: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	82,  // 205: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	82,  // 206: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	89,  // 207: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	88,  // 208: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	3,   // 209: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	106, // 210: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	5,   // 211: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	8,   // 212: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 213: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 214: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	72,  // 215: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	9,   // 216: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	72,  // 217: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	11,  // 218: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	14,  // 219: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	14,  // 220: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	68,  // 221: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	16,  // 222: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 223: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	20,  // 224: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 225: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 226: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	24,  // 227: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 228: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 229: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 230: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 231: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 232: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 233: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
-	27,  // 234: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
-	29,  // 235: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 236: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 237: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 238: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
-	33,  // 239: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
-	35,  // 240: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
-	68,  // 241: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	39,  // 242: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	42,  // 243: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	37,  // 244: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	43,  // 245: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	107, // 246: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	109, // 247: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	109, // 248: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	109, // 249: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	109, // 250: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	109, // 251: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	109, // 252: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	107, // 253: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	107, // 254: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	58,  // 255: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	66,  // 256: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	66,  // 257: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	66,  // 258: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	85,  // 259: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	64,  // 260: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	66,  // 261: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	94,  // 262: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	66,  // 263: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	66,  // 264: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	69,  // 265: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	66,  // 266: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	69,  // 267: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	73,  // 268: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	66,  // 269: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	103, // 270: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	66,  // 271: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	66,  // 272: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	69,  // 273: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	75,  // 274: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	66,  // 275: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	77,  // 276: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	69,  // 277: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	81,  // 278: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	66,  // 279: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	66,  // 280: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	83,  // 281: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	90,  // 282: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	66,  // 283: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	66,  // 284: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	66,  // 285: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 286: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	69,  // 287: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	66,  // 288: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	69,  // 289: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	69,  // 290: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 291: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	66,  // 292: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 293: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 294: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	66,  // 295: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	66,  // 296: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 297: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 298: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 299: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 300: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	66,  // 301: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	25,  // 302: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
-	25,  // 303: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
-	66,  // 304: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
-	25,  // 305: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
-	66,  // 306: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
-	66,  // 307: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
-	25,  // 308: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
-	28,  // 309: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
-	66,  // 310: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
-	30,  // 311: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
-	31,  // 312: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
-	66,  // 313: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
-	66,  // 314: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
-	69,  // 315: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
-	66,  // 316: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	40,  // 317: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	69,  // 318: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	66,  // 319: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	44,  // 320: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	108, // 321: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	111, // 322: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	111, // 323: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	112, // 324: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	66,  // 325: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	66,  // 326: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	66,  // 327: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	66,  // 328: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	69,  // 329: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	255, // [255:330] is the sub-list for method output_type
-	180, // [180:255] is the sub-list for method input_type
-	180, // [180:180] is the sub-list for extension type_name
-	180, // [180:180] is the sub-list for extension extendee
-	0,   // [0:180] is the sub-list for field type_name
+	52,  // 52: lockstep.driver.v1.PrunedVolume.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 53: lockstep.driver.v1.CopyPointRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 54: lockstep.driver.v1.CopyPointRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 55: lockstep.driver.v1.CopyPointRequest.source:type_name -> lockstep.driver.v1.Volume
+	49,  // 56: lockstep.driver.v1.TransferRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 57: lockstep.driver.v1.TransferRequest.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 58: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 59: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	37,  // 60: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	49,  // 61: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	50,  // 62: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	42,  // 63: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	49,  // 64: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 65: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	50,  // 66: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
+	56,  // 67: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	48,  // 68: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
+	55,  // 69: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	46,  // 70: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
+	46,  // 71: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
+	116, // 72: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	48,  // 73: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 74: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	117, // 75: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	118, // 76: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	51,  // 77: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	119, // 78: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	53,  // 79: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	120, // 80: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	121, // 81: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	54,  // 82: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	4,   // 83: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	52,  // 84: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	53,  // 85: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	49,  // 86: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	122, // 87: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	50,  // 88: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	47,  // 89: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	60,  // 90: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	123, // 91: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	50,  // 92: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	50,  // 93: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 94: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 95: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 96: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	50,  // 97: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	55,  // 98: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	49,  // 99: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 100: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 101: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	56,  // 102: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 103: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 104: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	49,  // 105: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	56,  // 106: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 107: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	57,  // 108: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	49,  // 109: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 110: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	50,  // 111: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	55,  // 112: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	49,  // 113: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 114: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	50,  // 115: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	79,  // 116: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	49,  // 117: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 118: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 119: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	56,  // 120: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	49,  // 121: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 122: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	50,  // 123: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	55,  // 124: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	49,  // 125: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 126: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	52,  // 127: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	50,  // 128: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	50,  // 129: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	87,  // 130: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	48,  // 131: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	48,  // 132: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	88,  // 133: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	49,  // 134: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	49,  // 135: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 136: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	56,  // 137: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	92,  // 138: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	50,  // 139: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	93,  // 140: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	94,  // 141: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	92,  // 142: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	55,  // 143: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	37,  // 144: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	50,  // 145: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	101, // 146: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	124, // 147: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	101, // 148: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	39,  // 149: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	99,  // 150: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	97,  // 151: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	98,  // 152: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	96,  // 153: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
+	1,   // 154: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	125, // 155: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	126, // 156: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	49,  // 157: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 158: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	103, // 159: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	52,  // 160: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 161: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	50,  // 162: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	105, // 163: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 164: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	55,  // 165: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	49,  // 166: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	92,  // 167: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	49,  // 168: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 169: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	103, // 170: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	49,  // 171: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	52,  // 172: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	56,  // 173: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 174: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 175: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	50,  // 176: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	111, // 177: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	50,  // 178: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	57,  // 179: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	100, // 180: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	100, // 181: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	58,  // 182: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	61,  // 183: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	62,  // 184: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	63,  // 185: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	85,  // 186: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	64,  // 187: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	66,  // 188: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	68,  // 189: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	68,  // 190: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	68,  // 191: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	69,  // 192: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	69,  // 193: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	72,  // 194: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	73,  // 195: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	73,  // 196: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	102, // 197: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	106, // 198: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	107, // 199: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	71,  // 200: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	75,  // 201: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	69,  // 202: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	77,  // 203: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	80,  // 204: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	81,  // 205: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	81,  // 206: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	83,  // 207: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	83,  // 208: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	90,  // 209: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	89,  // 210: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 211: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	107, // 212: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 213: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 214: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 215: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 216: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	73,  // 217: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 218: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	73,  // 219: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 220: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 221: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 222: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	69,  // 223: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 224: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 225: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 226: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 227: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 228: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	24,  // 229: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 230: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 231: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 232: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 233: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 234: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 235: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
+	27,  // 236: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	29,  // 237: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 238: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 239: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 240: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
+	33,  // 241: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
+	35,  // 242: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
+	69,  // 243: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	40,  // 244: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	43,  // 245: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	38,  // 246: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	36,  // 247: lockstep.driver.v1.Copies.TransferVolume:input_type -> lockstep.driver.v1.TransferRequest
+	44,  // 248: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	108, // 249: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	110, // 250: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 251: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 252: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 253: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 254: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 255: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	108, // 256: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	108, // 257: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	59,  // 258: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	67,  // 259: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	67,  // 260: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	67,  // 261: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	86,  // 262: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	65,  // 263: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	67,  // 264: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	95,  // 265: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	67,  // 266: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	67,  // 267: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	70,  // 268: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	67,  // 269: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	70,  // 270: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	74,  // 271: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	67,  // 272: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	104, // 273: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	67,  // 274: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	67,  // 275: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	70,  // 276: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	76,  // 277: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	67,  // 278: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	78,  // 279: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	70,  // 280: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	82,  // 281: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	67,  // 282: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	67,  // 283: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	84,  // 284: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	91,  // 285: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	67,  // 286: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	67,  // 287: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	67,  // 288: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 289: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	70,  // 290: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	67,  // 291: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	70,  // 292: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	70,  // 293: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 294: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	67,  // 295: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 296: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 297: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	67,  // 298: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	67,  // 299: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 300: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 301: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 302: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 303: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	67,  // 304: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 305: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
+	25,  // 306: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
+	67,  // 307: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
+	25,  // 308: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
+	67,  // 309: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
+	67,  // 310: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
+	25,  // 311: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
+	28,  // 312: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	67,  // 313: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
+	30,  // 314: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
+	31,  // 315: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
+	67,  // 316: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
+	67,  // 317: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
+	70,  // 318: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
+	67,  // 319: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	41,  // 320: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	70,  // 321: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	67,  // 322: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	70,  // 323: lockstep.driver.v1.Copies.TransferVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	45,  // 324: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	109, // 325: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	112, // 326: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	112, // 327: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	113, // 328: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	67,  // 329: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	67,  // 330: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	67,  // 331: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	67,  // 332: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	70,  // 333: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	258, // [258:334] is the sub-list for method output_type
+	182, // [182:258] is the sub-list for method input_type
+	182, // [182:182] is the sub-list for extension type_name
+	182, // [182:182] is the sub-list for extension extendee
+	0,   // [0:182] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -10439,17 +10527,17 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[41].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[51].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[53].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[89].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[42].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[52].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[54].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[90].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   123,
+			NumMessages:   124,
 			NumExtensions: 0,
 			NumServices:   16,
 		},

@@ -3641,10 +3641,11 @@ var Points_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Copies_SettleVolume_FullMethodName = "/lockstep.driver.v1.Copies/SettleVolume"
-	Copies_LostWrites_FullMethodName   = "/lockstep.driver.v1.Copies/LostWrites"
-	Copies_RescueVolume_FullMethodName = "/lockstep.driver.v1.Copies/RescueVolume"
-	Copies_RecordOwner_FullMethodName  = "/lockstep.driver.v1.Copies/RecordOwner"
+	Copies_SettleVolume_FullMethodName   = "/lockstep.driver.v1.Copies/SettleVolume"
+	Copies_LostWrites_FullMethodName     = "/lockstep.driver.v1.Copies/LostWrites"
+	Copies_RescueVolume_FullMethodName   = "/lockstep.driver.v1.Copies/RescueVolume"
+	Copies_RecordOwner_FullMethodName    = "/lockstep.driver.v1.Copies/RecordOwner"
+	Copies_TransferVolume_FullMethodName = "/lockstep.driver.v1.Copies/TransferVolume"
 )
 
 // CopiesClient is the client API for Copies service.
@@ -3669,6 +3670,9 @@ type CopiesClient interface {
 	// Find returns it, also after a failover, but not for a copy of the volume. So a state backup from
 	// before the transfer cannot give the data back. It succeeds if the volume is gone.
 	RecordOwner(ctx context.Context, in *OwnerRequest, opts ...grpc.CallOption) (*Done, error)
+	// TransferVolume gives a volume to the project in its details, and returns its new credentials. The
+	// former project's credentials must no longer open it. It succeeds if the volume has that project already.
+	TransferVolume(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*VolumeResponse, error)
 }
 
 type copiesClient struct {
@@ -3719,6 +3723,16 @@ func (c *copiesClient) RecordOwner(ctx context.Context, in *OwnerRequest, opts .
 	return out, nil
 }
 
+func (c *copiesClient) TransferVolume(ctx context.Context, in *TransferRequest, opts ...grpc.CallOption) (*VolumeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VolumeResponse)
+	err := c.cc.Invoke(ctx, Copies_TransferVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // CopiesServer is the server API for Copies service.
 // All implementations must embed UnimplementedCopiesServer
 // for forward compatibility.
@@ -3741,6 +3755,9 @@ type CopiesServer interface {
 	// Find returns it, also after a failover, but not for a copy of the volume. So a state backup from
 	// before the transfer cannot give the data back. It succeeds if the volume is gone.
 	RecordOwner(context.Context, *OwnerRequest) (*Done, error)
+	// TransferVolume gives a volume to the project in its details, and returns its new credentials. The
+	// former project's credentials must no longer open it. It succeeds if the volume has that project already.
+	TransferVolume(context.Context, *TransferRequest) (*VolumeResponse, error)
 	mustEmbedUnimplementedCopiesServer()
 }
 
@@ -3762,6 +3779,9 @@ func (UnimplementedCopiesServer) RescueVolume(context.Context, *RescueRequest) (
 }
 func (UnimplementedCopiesServer) RecordOwner(context.Context, *OwnerRequest) (*Done, error) {
 	return nil, status.Error(codes.Unimplemented, "method RecordOwner not implemented")
+}
+func (UnimplementedCopiesServer) TransferVolume(context.Context, *TransferRequest) (*VolumeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method TransferVolume not implemented")
 }
 func (UnimplementedCopiesServer) mustEmbedUnimplementedCopiesServer() {}
 func (UnimplementedCopiesServer) testEmbeddedByValue()                {}
@@ -3856,6 +3876,24 @@ func _Copies_RecordOwner_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Copies_TransferVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TransferRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CopiesServer).TransferVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Copies_TransferVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CopiesServer).TransferVolume(ctx, req.(*TransferRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Copies_ServiceDesc is the grpc.ServiceDesc for Copies service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -3878,6 +3916,10 @@ var Copies_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RecordOwner",
 			Handler:    _Copies_RecordOwner_Handler,
+		},
+		{
+			MethodName: "TransferVolume",
+			Handler:    _Copies_TransferVolume_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

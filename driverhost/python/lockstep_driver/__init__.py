@@ -97,6 +97,7 @@ CAPABILITIES = {
     "copy": ["create_volume_from"],
     "manage": ["manage_volume", "unmanage_volume", "manageable_volumes"],
     "retype": ["retype_volume"],
+    "transfer": ["transfer_volume"],
     "connect": ["initialize_connection", "terminate_connection"],
     "reprotect": ["close_site", "resync_site"],
     "drill": ["begin_drill", "connect_drill", "end_drill"],
