@@ -42,7 +42,7 @@ class Tenant:
         return self.admin.image(self.convert(self.data, "raw", "qcow2"), disk_format="qcow2")
 
     def downloads(self, image: str) -> int:
-        return self.lab.log("glance").count(f"GET /v2/images/{image}/file")
+        return self.lab.log("glance").count(f"GET /v2/images/{image}/file ")
 
     def order(self, **fields: object) -> str:
         """Asks for a volume, and does not wait."""

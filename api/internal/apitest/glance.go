@@ -11,7 +11,8 @@ import (
 
 // Glance holds images without data. Only the token that created an image sees it.
 type Glance struct {
-	Err error // of every call
+	Err        error // of every call
+	DeniesData bool  // its policies let no user download or upload
 
 	mu      sync.Mutex
 	byToken map[string][]api.Image
@@ -58,5 +59,18 @@ func (g *Glance) DeleteImage(_ context.Context, token, id string) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.byToken[token] = slices.DeleteFunc(g.byToken[token], func(img api.Image) bool { return img.ID == id })
+	return g.Err
+}
+
+// CheckDownload implements [api.Glance].
+func (g *Glance) CheckDownload(context.Context, string, string) error { return g.checkData() }
+
+// CheckUpload implements [api.Glance].
+func (g *Glance) CheckUpload(context.Context, string, api.Image) error { return g.checkData() }
+
+func (g *Glance) checkData() error {
+	if g.DeniesData {
+		return &api.GlanceRefusal{Status: http.StatusForbidden}
+	}
 	return g.Err
 }

@@ -18,6 +18,11 @@ type Glance interface {
 	CreateImage(ctx context.Context, token string, img Image) (Image, error)
 
 	DeleteImage(ctx context.Context, token, id string) error
+
+	// CheckDownload and CheckUpload ask whether the user may read the data of an image, or fill a new image
+	// like the given one. Members move the data in their own name, so Glance would not check that later.
+	CheckDownload(ctx context.Context, token, id string) error
+	CheckUpload(ctx context.Context, token string, img Image) error
 }
 
 // Image is Glance's record of an image.

@@ -65,6 +65,15 @@ func glanceFault(x *kit.Exchange, err error) error {
 	return web.NewFault(http.StatusServiceUnavailable, "Glance does not answer, and the node's log says why. Repeat the request later.")
 }
 
+// policyFault is glanceFault for the check of one of Glance's policies.
+func policyFault(x *kit.Exchange, policy string, err error) error {
+	if r, ok := errors.AsType[*kit.GlanceRefusal](err); ok && r.Status == http.StatusForbidden {
+		return web.NewFault(http.StatusForbidden,
+			"Glance's policy doesn't allow %s to be performed. Ask an administrator for that right.", policy)
+	}
+	return glanceFault(x, err)
+}
+
 // bootSnapshot returns the ID of the snapshot behind an image that Nova has made of a server that
 // boots from a volume. It returns "" for any other image.
 func bootSnapshot(img *kit.Image) string {

@@ -69,6 +69,23 @@ func TestAnUnfitImageChangesNothing(t *testing.T) {
 	}
 }
 
+func TestGlancesPoliciesForImageDataApplyToTheUser(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	id := c.volume(obj{"size": 1})
+	image := c.image("licensed")
+	before := c.node.Count()
+	c.glance.DeniesData = true
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"create", c.create(obj{"size": 1, "imageRef": image}), 403, "download_image"},
+		{"reimage", c.act(id, "os-reimage", obj{"image_id": image}), 403, "download_image"},
+		{"upload", c.act(id, upload, obj{"image_name": "copy"}), 403, "upload_image"},
+	})
+	if c.node.Count() != before {
+		t.Error("something changed")
+	}
+}
+
 func TestImagesNeedGlanceTheFormatAndADriver(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)

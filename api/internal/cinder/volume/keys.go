@@ -55,6 +55,9 @@ func checkImageFits(img *kit.Image, t *fsm.VolumeType, size int64) error {
 
 // toCopy returns what a member needs to copy and check an image, and the image metadata of the volume.
 func toCopy(x *kit.Exchange, img *kit.Image) (facts fsm.Image, metadata []fsm.Property, err error) {
+	if err := x.Glance.CheckDownload(x.Context(), x.Credential(), img.ID); err != nil {
+		return facts, nil, policyFault(x, "download_image", err)
+	}
 	if facts = factsOf(img); !x.SkipSignatures {
 		facts.Signature, err = signatureOf(x, img)
 	}

@@ -51,6 +51,9 @@ func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadV
 	if v.KeyID != "" && (img.DiskFormat != "raw" || img.ContainerFormat != "bare") {
 		return web.BadRequest("An encrypted volume uploaded as an image must use 'raw' disk_format and 'bare' container_format, which are the defaults for these options.")
 	}
+	if err := x.Glance.CheckUpload(x.Context(), x.Credential(), *img); err != nil {
+		return policyFault(x, "add_image or upload_image", err)
+	}
 	key, err := x.Keys().ForCopy("image", v.ID).Copy(v.KeyID)
 	if err != nil {
 		return err
