@@ -40,6 +40,10 @@ type BackupSchedule struct {
 
 	OnSiteExample      string `json:"on_site_example,omitempty"` // the id of one such volume
 	UnscheduledExample string `json:"unscheduled_example,omitempty"`
+
+	// Followed counts the volumes that it backs up only since a transfer, retype or rescue. FollowedIDs has up to 100 of them.
+	Followed    int      `json:"followed"`
+	FollowedIDs []string `json:"followed_ids,omitempty"`
 }
 
 const backupSchedulesPath = "/v1/backup-schedules"
@@ -58,4 +62,11 @@ func (c *Client) SetBackupSchedule(ctx context.Context, name string, settings Ba
 // DeleteBackupSchedule removes a schedule. Its backups stay.
 func (c *Client) DeleteBackupSchedule(ctx context.Context, name string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: backupSchedulesPath + "/" + segment(name)}, nil)
+}
+
+// UnfollowVolume ends a schedule's backups of a volume that it has followed through a transfer, retype or rescue.
+// That waits for the retention lock.
+func (c *Client) UnfollowVolume(ctx context.Context, schedule, volume string) error {
+	path := backupSchedulesPath + "/" + segment(schedule) + "/followed/" + segment(volume)
+	return c.do(ctx, request{method: http.MethodDelete, path: path}, nil)
 }

@@ -15,6 +15,11 @@ paths:
       summary: Remove a backup schedule
       description: Its backups stay, and no longer expire. The removal waits for the retention lock.
       answers: {204: }
+  /v1/backup-schedules/{name}/followed/{id}:
+    delete:
+      summary: End the backups of a volume that a schedule has followed
+      description: A schedule follows a volume through a transfer, a retype and a rescue. The existing backups stay. The change waits for the retention lock.
+      answers: {204: }
 components:
   schemas:
     backup_schedule_health:
@@ -37,5 +42,7 @@ components:
         on_site_example?: {is: text, description: One of those volumes.}
         unscheduled: {type: integer, description: "Volumes that have its backups, and that no schedule selects any more."}
         unscheduled_example?: {is: text, description: One of those volumes.}
+        followed: {type: integer, description: Volumes that it backs up only since a transfer, retype or rescue.}
+        followed_ids?: [text]
         orphaned: {type: integer, description: Backups whose project no longer has the volume.}
         undeletable: {type: integer, description: Backups whose deletion has failed.}

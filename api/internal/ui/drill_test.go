@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -51,4 +52,25 @@ func TestAReportClaimsOnlyWhatItsTwinsHaveShown(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestADrillShowsAReaderNoVolumeOfAnotherProject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const foreign = "f0f0f0f0-0000-4000-8000-000000000001"
+		n, b := cloud(t)
+		n.Drillable(t)
+		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: foreign, ProjectID: "other", Size: 1, Host: "vol1@aa", Replicated: true}})
+		n.Locate(t)
+		n.Do(t, fsm.RequestDrill{ID: "d", Cluster: apitest.ClusterAA, Target: "site-b"})
+		n.TestDrill(t, fsm.DrilledVolume{ID: foreign, Name: "payroll", Problem: "its copy differs"}, fsm.DrilledVolume{ID: "web", Name: "shop"})
+		wantText(t, b.open("/ui/drills/d", nil), foreign, "payroll")
+
+		b.open("/ui/login", url.Values{"token": {auth.RoleReader}})
+		wantText(t, b.open("/ui/drills/d", nil), "shop", "its copy differs")
+		for _, path := range []string{"/ui/drills/d", "/ui/drills/d/report.md", clusterPage, clusterPage + "/drills"} {
+			wantNoText(t, b.open(path, nil), foreign)
+			wantNoText(t, b.open(path, nil), "payroll")
+		}
+	})
 }

@@ -15,6 +15,9 @@ import (
 
 const timeOfDay = "15:04"
 
+// maxFollowedIDs bounds the followed volumes that the view of a schedule names.
+const maxFollowedIDs = 100
+
 // listBackupSchedules answers GET /v1/backup-schedules.
 func listBackupSchedules(x *web.Exchange) (any, error) {
 	if err := x.EnsureFresh(); err != nil {
@@ -35,6 +38,7 @@ func backupScheduleView(state *fsm.State, health *preflight.ScheduleHealth) clie
 		MaxAge:     explain.Span(health.MaxAge.Round(time.Second)),
 		OnSiteOnly: health.OnSiteOnly, Unscheduled: health.Unscheduled, Orphaned: health.Orphaned, Undeletable: health.Undeletable,
 		OnSiteExample: health.OnSiteExample, UnscheduledExample: health.UnscheduledExample,
+		Followed: len(health.Followed), FollowedIDs: health.Followed[:min(len(health.Followed), maxFollowedIDs)],
 		BackupScheduleSettings: client.BackupScheduleSettings{
 			VolumeID: schedule.VolumeID, ProjectID: schedule.ProjectID, VolumeType: cmp.Or(t.Name, schedule.TypeID),
 			Every: explain.Span(schedule.Every), At: time.Time{}.Add(schedule.Offset).Format(timeOfDay),
@@ -65,6 +69,10 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 		return err
 	}
 
+	if err := checkScheduledProject(x, asked.ProjectID); err != nil {
+		return err
+	}
+
 	t, _ := x.State.TypeNamed(asked.VolumeType) // the log refuses an unknown one
 	schedule := fsm.BackupSchedule{
 		Name: x.Param("name"), VolumeID: asked.VolumeID, ProjectID: asked.ProjectID, TypeID: cmp.Or(t.ID, asked.VolumeType),
@@ -81,10 +89,31 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 	return nil
 }
 
+// checkScheduledProject refuses the name of a project in Keystone, which would select no volume.
+func checkScheduledProject(x *web.Exchange, project string) error {
+	present, _ := x.State.BackupSchedule(x.Param("name"))
+	isKnown := project == present.ProjectID || x.State.Usage(project).Volumes > 0
+	if project == "" || isKnown || !x.KnowsServices() || keystoneID.MatchString(project) {
+		return nil
+	}
+	return web.FieldFault("project_id", web.Cut(project), fmt.Sprintf(
+		"project %q has no volume, and does not look like an ID: give the ID that `openstack project list` shows", web.Cut(project)))
+}
+
 // deleteBackupSchedule answers DELETE /v1/backup-schedules/{name}.
 func deleteBackupSchedule(x *web.Exchange) error {
 	name := x.Param("name")
 	if err := x.Commit(name, fsm.DeleteBackupSchedule{Name: name, RequestedBy: x.Requester()}); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// unfollowVolume answers DELETE /v1/backup-schedules/{name}/followed/{id}.
+func unfollowVolume(x *web.Exchange) error {
+	cmd := fsm.UnfollowVolume{Schedule: x.Param("name"), VolumeID: x.Param("id"), RequestedBy: x.Requester()}
+	if err := x.Commit(cmd.Schedule, cmd); err != nil {
 		return err
 	}
 	x.WriteHeader(http.StatusNoContent)

@@ -155,7 +155,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {
 		if r.ID != v.Drill.ID {
-			v.Cleaning = append(v.Cleaning, runView(&r))
+			v.Cleaning = append(v.Cleaning, t.audience().view(&r))
 		}
 	}
 	v.Strays, v.GroupReplication = t.strays(cl.Name), t.groupReplication(cl)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // listDrills answers GET /v1/drills. Its marker is a position, so it outlives its drill.
@@ -24,17 +23,17 @@ func listDrills(x *web.Exchange) error {
 		return err
 	}
 	q := client.DrillQuery{Cluster: x.Query.Get("cluster"), Since: since, Before: before, Reports: reports}
-	page, err := drillPage(x.State, q, x.Query.Get("marker"), min(limit, web.MaxLimit))
+	page, err := drillPage(drillAudience{state: x.State, sees: x.Sees}, q, x.Query.Get("marker"), min(limit, web.MaxLimit))
 	if err != nil {
 		return err
 	}
 	return x.JSON(http.StatusOK, page)
 }
 
-func drillPage(state *fsm.State, q client.DrillQuery, marker string, limit int) (page client.DrillPage, err error) {
+func drillPage(audience drillAudience, q client.DrillQuery, marker string, limit int) (page client.DrillPage, err error) {
 	page.Drills = []client.Run{}
 	last := ""
-	for r := range state.DrillsOnRecord(marker) {
+	for r := range audience.state.DrillsOnRecord(marker) {
 		if !q.Selects(r.Cluster, r.RequestedAt.Time()) {
 			continue
 		}
@@ -48,6 +47,7 @@ func drillPage(state *fsm.State, q client.DrillQuery, marker string, limit int) 
 		} else if v, err = wholeRun(r.Abridged()); err != nil {
 			return page, err
 		}
+		audience.restrict(&v, &r)
 		page.Drills, last = append(page.Drills, v), r.Position()
 	}
 	return page, nil

@@ -88,7 +88,7 @@ func namedIn(all fsm.Stragglers) (named []client.Straggler) {
 // lastDrill returns the newest drill of a cluster, or nil.
 func (t viewContext) lastDrill(cluster string) *client.Run {
 	for r := range t.Drills(cluster) {
-		return new(runView(&r))
+		return new(t.audience().view(&r))
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 	for _, p := range preflight.CheckCompliance(t.State, cl, t.measured(cl.Name)) {
 		site := client.Standing{BackendID: p.Target, Passed: p.Passed, PassedAt: p.PassedAt.Time(), Failed: p.Failed, NextAt: p.DueAt.Time()}
 		if r, ok := t.Run(p.Passed); ok {
-			site.Caveat = advice.Caveat(drillView(&r))
+			site.Caveat = advice.Caveat(t.audience().view(&r).Drill)
 		}
 		for _, b := range p.Breaches {
 			site.Breaches = append(site.Breaches, client.Breach{Kind: string(b), Message: explain.Breach(p, b)})

@@ -182,7 +182,7 @@ func (h *Handlers) eventsAfter(x *web.Exchange, w *watched) (changed <-chan stru
 	}
 	x.State = x.Known()
 	t := h.applied(x) // may be newer than what changed watches; the next call then returns at once
-	fresh = append(t.eventsAfter(w.last), w.runEvents(t.State)...)
+	fresh = append(t.eventsAfter(w.last), w.runEvents(t)...)
 	slices.SortStableFunc(fresh, func(a, b event) int { return cmp.Compare(a.index, b.index) })
 	if len(fresh) > 0 {
 		w.last = fresh[len(fresh)-1].index
@@ -245,16 +245,16 @@ func (t viewContext) eventsAfter(last uint64) []event {
 
 // runEvents returns the runs that have changed, each after its servers. A run may have too many
 // servers for one event.
-func (w *watched) runEvents(state *fsm.State) (fresh []event) {
+func (w *watched) runEvents(t viewContext) (fresh []event) {
 	sent := w.servers
 	w.servers = map[string][]fsm.RunServer{}
-	for r := range state.Runs(0) {
+	for r := range t.Runs(0) {
 		if !r.State.Terminal() {
 			w.servers[r.ID] = r.Servers
 		}
 		if r.Index > w.last {
 			fresh = append(fresh, serverEvents(&r, sent[r.ID])...)
-			fresh = append(fresh, event{index: r.Index, name: "run", data: runView(&r)})
+			fresh = append(fresh, event{index: r.Index, name: "run", data: t.audience().view(&r)})
 		}
 	}
 	return fresh

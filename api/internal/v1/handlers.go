@@ -197,6 +197,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: del, Path: "/v1/backup-schedules/:name", Access: web.Needs("lockstep:backups:schedule"), Done: gone, Handle: deleteBackupSchedule},
 		{Method: get, Path: "/v1/default-type", Access: web.Needs("lockstep:clusters:get"), Handle: shown(showDefaultType)},
 		{Method: put, Path: "/v1/default-type", Access: web.Needs("volume_extension:type_update"), Done: gone, Handle: h.setDefaultType},
+		{Method: del, Path: "/v1/backup-schedules/:name/followed/:id", Access: web.Needs("lockstep:backups:schedule"), Done: gone, Handle: unfollowVolume},
 		{Method: get, Path: "/v1/volumes/:id/block", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(showBlock)},
 		{Method: post, Path: "/v1/volumes/:id/accept", Access: web.Needs("lockstep:volumes:accept"), Done: gone, Handle: h.acceptVolume},
 		{Method: put, Path: "/v1/volumes/:id/key", Access: web.Needs("lockstep:volumes:set_key"), Done: gone, Handle: h.setVolumeKey},
@@ -242,7 +243,10 @@ type viewContext struct {
 	now  time.Time
 
 	replication func(cluster string) []Replication
+	sees        func(project string) bool // nil: all
 }
+
+func (t viewContext) audience() drillAudience { return drillAudience{state: t.State, sees: t.sees} }
 
 // fresh returns the context of a read. In a stale read without a leader, views show as
 // unknown which services are up.
@@ -264,7 +268,7 @@ func (h *Handlers) applied(x *web.Exchange) viewContext {
 
 func (h *Handlers) withPresence(x *web.Exchange) (viewContext, error) {
 	up, known, err := x.Presence()
-	t := viewContext{State: x.State, up: up, now: time.Now(), replication: h.Replication}
+	t := viewContext{State: x.State, up: up, now: time.Now(), replication: h.Replication, sees: x.Sees}
 	if known {
 		t.live = web.Live(up)
 	}

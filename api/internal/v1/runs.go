@@ -132,6 +132,7 @@ func answerRun(x *web.Exchange, status int, id string) error {
 	if err != nil {
 		return err
 	}
+	drillAudience{state: x.State, sees: x.Sees}.restrict(&v, &r)
 	x.Header().Set(headerIndex, strconv.FormatUint(r.Index, 10))
 	if status == http.StatusAccepted {
 		x.Header().Set("Location", x.Prefix()+"/v1/runs/"+id)

@@ -1,0 +1,92 @@
+package v1
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// hiddenVolume replaces the ID of a volume that the caller may not see.
+const hiddenVolume = "(of another project)"
+
+var uuidInText = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+
+// drillAudience removes from a drill's view the volumes that a caller may not see. The counts stay.
+type drillAudience struct {
+	state *fsm.State
+	sees  func(project string) bool // nil: all
+}
+
+// view returns a run as lists show it to the caller.
+func (a drillAudience) view(r *fsm.Run) client.Run {
+	v := runView(r)
+	a.restrict(&v, r)
+	return v
+}
+
+// restrict changes the view of a run, if that is a drill.
+func (a drillAudience) restrict(v *client.Run, r *fsm.Run) {
+	if v.Drill == nil || a.sees == nil || a.sees("") {
+		return
+	}
+	d := v.Drill
+	v.Record = nil
+	d.Volumes = slices.DeleteFunc(d.Volumes, func(one client.DrilledVolume) bool { return a.hides(one.ID) })
+	d.StayingVolumes.Named = slices.DeleteFunc(d.StayingVolumes.Named, func(one client.Straggler) bool { return a.hides(one.ID) })
+	for _, text := range textsOfDrill(v) {
+		*text = a.censor(*text, r.Drill)
+	}
+}
+
+// hides is true for a volume that is gone too, because its project is then unknown.
+func (a drillAudience) hides(id string) bool {
+	v, _ := a.state.Volume(id)
+	return !a.sees(v.ProjectID)
+}
+
+// censor removes the hidden volumes from a sentence. A name stands only behind the ID of a failed volume.
+func (a drillAudience) censor(text string, d *fsm.Drill) string {
+	if text == "" {
+		return ""
+	}
+	first := slices.IndexFunc(d.Volumes, func(v fsm.DrilledVolume) bool { return v.Problem != "" })
+	if first >= 0 && a.hides(d.Volumes[first].ID) {
+		text = strings.ReplaceAll(text, d.Volumes[first].ID+" ("+d.Volumes[first].Name+")", hiddenVolume)
+	}
+	return uuidInText.ReplaceAllStringFunc(text, func(id string) string {
+		_, exists := a.state.Volume(id)
+		_, wasDrilled := d.Finding(id)
+		if (exists || wasDrilled || strings.Contains(text, "volume "+id)) && a.hides(id) {
+			return hiddenVolume
+		}
+		return id
+	})
+}
+
+// textsOfDrill returns the sentences of a view that can name a volume.
+func textsOfDrill(v *client.Run) []*string {
+	d := v.Drill
+	texts := []*string{&v.Error, &d.CleanUpError}
+	for i := range v.Steps {
+		step := &v.Steps[i]
+		texts = append(texts, &step.Message, &step.WaitsFor)
+		for j := range step.Attempts {
+			texts = append(texts, &step.Attempts[j].Error)
+		}
+	}
+	for i := range d.Warnings {
+		texts = append(texts, &d.Warnings[i])
+	}
+	for i := range d.Twins {
+		texts = append(texts, &d.Twins[i].Problem)
+	}
+	for _, named := range [][]client.Straggler{d.StayingServers.Named, d.UnknownServers.Named} {
+		for i := range named {
+			texts = append(texts, &named[i].Why)
+		}
+	}
+	return texts
+}
