@@ -12,7 +12,7 @@ type Retention struct {
 	Scope  string `json:"scope,omitempty"`  // zone-changed, all or none
 	Period string `json:"period,omitempty"` // a duration from 1s to 8760h
 
-	// Limit is [RetainWithinQuota] or [RetainUnlimited].
+	// Limit is [RetainWithinPool], [RetainWithinQuota] or [RetainUnlimited].
 	Limit string `json:"limit,omitempty"`
 	// Lock is the delay of each [DelayedChange], from 1h to 720h, or [RetentionUnlocked].
 	Lock string `json:"lock,omitempty"`
@@ -22,6 +22,7 @@ type Retention struct {
 
 // Values in a [Retention].
 const (
+	RetainWithinPool  = "pool"  // retained volumes are purged early if their pool runs out of space
 	RetainWithinQuota = "quota" // a project's retained volumes take no more gigabytes than its quota
 	RetainUnlimited   = "none"
 	RetentionUnlocked = "off"
@@ -35,7 +36,7 @@ type RetentionStatus struct {
 
 // DelayedChange is a request that would destroy data or shorten its retention, and waits for the retention lock.
 type DelayedChange struct {
-	Kind        string    `json:"kind"`              // set-retention, set-points, set-schedule, delete-schedule, purge-volume, purge-backup or forget-backup
+	Kind        string    `json:"kind"`              // set-retention, set-points, set-schedule, delete-schedule, unfollow-volume, purge-volume, purge-backup or forget-backup
 	Subject     string    `json:"subject,omitempty"` // the name of a schedule or cluster, or the id of a volume or backup
 	Description string    `json:"description"`
 	RequestedBy string    `json:"requested_by"` // empty for a purge that the limit of retained volumes has caused

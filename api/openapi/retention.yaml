@@ -55,13 +55,13 @@ components:
       record:
         scope: {type: string, enum: [zone-changed, all, none]}
         period: duration
-        limit: {type: string, enum: [quota, none], description: "With `quota`, a project's retained volumes take no more gigabytes than its quota."}
+        limit: {type: string, enum: [pool, quota, none], description: "With `pool`, retained volumes are purged early if less than 10% of their pool is free. With `quota`, a project's retained volumes take no more gigabytes than its quota."}
         lock: {is: text, description: "The delay of a change that protects less, or `off`."}
         zone_changed_period?: {is: text, description: The longer period of volumes whose zone has changed.}
     delayed_change:
       record:
-        kind: {type: string, enum: [set-retention, set-points, set-schedule, delete-schedule, purge-volume, purge-backup, forget-backup]}
-        subject?: {is: text, description: "The name of a schedule or cluster, or the ID of a volume or backup."}
+        kind: {type: string, enum: [set-retention, set-points, set-schedule, delete-schedule, unfollow-volume, purge-volume, purge-backup, forget-backup]}
+        subject?: {is: text, description: "The name of a schedule or cluster, the ID of a volume or backup, or `VOLUME/SCHEDULE`."}
         description: text
         requested_by: {is: text, description: "The user, as in the audit log. Empty for a purge that the limit of retained volumes has caused."}
         requested_at: {type: string, format: date-time}

@@ -42,10 +42,26 @@ func (h *Handlers) selectDisks(x *web.Exchange) error {
 	if asked.SelectsAny() && h.Compute == nil {
 		return noNova()
 	}
+	if err := h.checkSelectedProjects(x, &cmd); err != nil {
+		return err
+	}
 	if err := x.Commit(cmd.Cluster, cmd); err != nil {
 		return err
 	}
 	return x.JSON(http.StatusOK, cover.DiskReplication(x.State, cmd.Cluster))
+}
+
+// checkSelectedProjects refuses what the dry run refuses. It asks Nova only about a project that may be a name.
+func (h *Handlers) checkSelectedProjects(x *web.Exchange, cmd *fsm.SelectDisks) error {
+	p := &diskPlanner{selection: &cmd.Selection}
+	p.cluster, _ = x.State.Cluster(cmd.Cluster)
+	if cmd.Check(x.State) != nil || p.checkProjects() == nil { // the log refuses the former
+		return nil
+	}
+	if err := p.readNova(x.Context(), h.Compute, x.State); err != nil {
+		return novaFault("list the instances", err)
+	}
+	return p.checkProjects()
 }
 
 // selectionCommand returns the command for the cluster in the path. Without a rate, it keeps the present one.

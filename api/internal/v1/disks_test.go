@@ -77,8 +77,8 @@ func TestASelectionOfInstancesIsStoredAndKeepsItsRate(t *testing.T) {
 		t.Errorf("at first: got %+v", got)
 	}
 	must(d.api.SelectDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{All: true, Rate: 8 << 20}))
-	got := must(d.api.SelectDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{Projects: []string{"shop"}, Property: "dr=yes"})).Selection
-	if want := (client.DiskSelection{Projects: []string{"shop"}, Property: "dr=yes", Rate: 8 << 20}); !reflect.DeepEqual(got, want) {
+	got := must(d.api.SelectDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{Projects: []string{emptyProject}, Property: "dr=yes"})).Selection
+	if want := (client.DiskSelection{Projects: []string{emptyProject}, Property: "dr=yes", Rate: 8 << 20}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -177,7 +177,10 @@ func TestTheDryRunRefusesTheNameOfAProjectAndWarnsOfWhatSelectsNothing(t *testin
 	web := fromImage("web", "p1")
 	web.Metadata = map[string]string{"dr": "yes"}
 	d.boot(t, web, "", "")
-	must(d.api.SelectDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{Projects: []string{"emptied"}}))
+	d.Do(t, fsm.SelectDisks{Cluster: apitest.ClusterAA, Selection: fsm.DiskSelection{Projects: []string{"emptied"}}})
+	if _, err := d.api.SelectDisks(t.Context(), apitest.ClusterAA, client.DiskSelection{Projects: []string{"shop"}}); err == nil {
+		t.Error("the name of a project is selected without a dry run")
+	}
 	for _, try := range []struct {
 		selection client.DiskSelection
 		warnings  int

@@ -55,6 +55,9 @@ func retentionOf(state *fsm.State) client.Retention {
 	if policy.WithinQuota {
 		view.Limit = client.RetainWithinQuota
 	}
+	if policy.WithinPool {
+		view.Limit = client.RetainWithinPool
+	}
 	if policy.Lock > 0 {
 		view.Lock = policy.Lock.String()
 	}
@@ -75,7 +78,10 @@ func (h *Handlers) setRetention(x *web.Exchange) error {
 		return err
 	}
 
-	// A program may send back what it has read. An older log format cannot even store these two defaults.
+	// A program may send back what it has read. An older log format cannot even store these defaults.
+	if asked.Limit != client.RetainWithinPool && x.State.Supports(cmd) != nil {
+		cmd.WithinPool = nil
+	}
 	isDefault := cmp.Or(asked.Limit, client.RetainUnlimited) == client.RetainUnlimited &&
 		cmp.Or(asked.Lock, client.RetentionUnlocked) == client.RetentionUnlocked
 	if isDefault && x.State.Supports(cmd) != nil {
@@ -103,6 +109,7 @@ func retentionChange(asked client.Retention) (fsm.SetRetention, error) {
 	}
 	if asked.Limit != "" {
 		cmd.WithinQuota = new(asked.Limit == client.RetainWithinQuota)
+		cmd.WithinPool = new(asked.Limit == client.RetainWithinPool)
 	}
 	if asked.Lock == client.RetentionUnlocked {
 		cmd.Lock = new(time.Duration)
@@ -143,7 +150,7 @@ func describeChange(x *web.Exchange, c fsm.DelayedChange) string {
 		if name := visibleVolumeName(x, b.VolumeID); name != "" {
 			c.Subject += fmt.Sprintf(" of volume %q", name)
 		}
-	case fsm.ChangeSetRetention, fsm.ChangeSetPoints, fsm.ChangeSetSchedule, fsm.ChangeDeleteSchedule:
+	case fsm.ChangeSetRetention, fsm.ChangeSetPoints, fsm.ChangeSetSchedule, fsm.ChangeDeleteSchedule, fsm.ChangeUnfollowVolume:
 	}
 	return explain.DelayedChange(c)
 }

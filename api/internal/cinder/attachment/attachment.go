@@ -82,7 +82,7 @@ func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def strin
 	if readOnly(&v, a) {
 		mode = fsm.ModeReadOnly
 	}
-	if err := refuseUncertain(x, &v); err != nil {
+	if err := cmp.Or(refuseUncertain(x, &v), x.State.RefuseUntransferred(v.ID)); err != nil {
 		return err
 	}
 	cmd := fsm.UpdateAttachment{ID: a.ID, HostName: connector.Text("host"), Mountpoint: cmp.Or(connector.Text("mountpoint"), "na"), Mode: mode}

@@ -90,6 +90,8 @@ func (m message) event() (id, text string) {
 		return "VOLUME_VOLUME_DELETE_FAILED", "delete volume:Driver failed to delete the volume."
 	case fsm.OpManageVolume:
 		return "VOLUME_VOLUME_MANAGE_FAILED", "manage volume:The existing volume could not be adopted."
+	case fsm.OpTransferVolume:
+		return "VOLUME_VOLUME_TRANSFER_FAILED", "transfer volume:Driver failed to give the volume to its new project. It cannot be attached until a retry succeeds."
 	case fsm.OpRetypeVolume:
 		return "VOLUME_VOLUME_RETYPE_FAILED", "retype volume:Driver failed to change the type of the volume."
 	case fsm.OpReceiveVolume:

@@ -2,11 +2,15 @@ package transfer
 
 import (
 	"net/http"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
+
+// storageTransferWait bounds how long an accepted transfer waits for the driver's call.
+const storageTransferWait = 10 * time.Second
 
 func missing(id string) error {
 	return web.NewFault(http.StatusNotFound, "Transfer %s could not be found.", id)
@@ -96,6 +100,12 @@ func accept(x *kit.Exchange) error {
 	}); err != nil {
 		return refusal(err)
 	}
+
+	// Clients attach the volume as soon as they have the answer.
+	x.Await(storageTransferWait, func(s *fsm.State) bool {
+		pending, isPending := s.StorageTransfer(t.VolumeID)
+		return !isPending || pending.FailedAt != 0
+	})
 	return x.JSON(http.StatusAccepted, map[string]any{"transfer": summary(x, &t)})
 }
 
