@@ -100,7 +100,9 @@ func ReadNovaDisks(paths []string) (*NovaDisks, error) {
 		disks.Setting = servers.DisksInSitePool
 		disks.Pool = storage.Pool
 	case "default", "qcow2", "raw", "flat":
-		disks.Setting = servers.DisksInFiles
+		if !storage.IsAssumed { // a file that was not passed may choose Ceph
+			disks.Setting = servers.DisksInFiles
+		}
 	}
 	return disks, nil
 }
@@ -115,6 +117,10 @@ func (d *NovaDisks) limit() string {
 		return fmt.Sprintf("Nova keeps its own disks in the Ceph pool %q, and this report counts them as not replicated. "+
 			"Lockstep's Ceph driver can replicate them: set openstack.nova_disks to rbd and the driver's nova_pool, "+
 			"and run `lockstep instances protect`. %s", d.Pool, d.Cost)
+	case d.Setting == "" && d.ImagesType == "default":
+		return "No file of --nova-conf sets images_type, but another file of nova-compute may. " +
+			"Run `grep -r images_type /etc/nova` on the compute hosts, and pass the file that sets it. " +
+			"If none does, set openstack.nova_disks to files."
 	case d.Setting == servers.DisksInFiles:
 		return "Nova keeps its own disks in files (images_type = " + d.ImagesType + "), which a planned failover can copy. " +
 			"Set openstack.nova_disks to files, if all compute hosts agree."

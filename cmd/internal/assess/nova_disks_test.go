@@ -15,7 +15,8 @@ func TestNovasConfigurationGivesTheSettingForItsDisks(t *testing.T) {
 	t.Parallel()
 	inPool := assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: servers.DisksInSitePool}
 	for content, want := range map[string]assess.NovaDisks{
-		"[DEFAULT]\ncompute_driver = libvirt.LibvirtDriver\n":                         {ImagesType: "default", Setting: servers.DisksInFiles},
+		"[DEFAULT]\ncompute_driver = libvirt.LibvirtDriver\n":                         {ImagesType: "default"},
+		"[libvirt]\nimages_type = default\n":                                          {ImagesType: "default", Setting: servers.DisksInFiles},
 		"[libvirt]\n#images_type = rbd\nimages_type = qcow2\n":                        {ImagesType: "qcow2", Setting: servers.DisksInFiles},
 		"[libvirt]\nimages_type = rbd\nimages_rbd_pool = vms\n":                       inPool,
 		"[libvirt]\r\nimages_type=raw\r\nimages_type=\"rbd\" \r\nimages_rbd_pool=vms": inPool,

@@ -9,6 +9,8 @@ import (
 type NovaStorage struct {
 	ImagesType string // as in rbd or qcow2; empty unless the files configure the libvirt driver
 	Pool       string // of Ceph; it only applies to rbd
+
+	IsAssumed bool // no file sets images_type, so ImagesType is the default of libvirt
 }
 
 // ReadNovaStorage returns the settings in the files of a nova-compute, with Nova's defaults.
@@ -24,6 +26,7 @@ func ReadNovaStorage(files []File) (NovaStorage, error) {
 		Pool:       cmp.Or(c.setting(libvirt, "images_rbd_pool"), "rbd"),
 	}
 	if driver := c.setting(all.find(commonSection), "compute_driver"); strings.Contains(driver, "libvirt") {
+		storage.IsAssumed = storage.ImagesType == ""
 		storage.ImagesType = cmp.Or(storage.ImagesType, "default")
 	}
 	return storage, c.err
