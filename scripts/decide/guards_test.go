@@ -246,7 +246,7 @@ func TestG24_ASiteThatLosesPowerRecovers(t *testing.T) {
 	s.awaitRefusedStarts("has not armed its watchdog")
 	s.startGuard()
 	s.awaitRefusedStarts("has no lease")
-	s.await("guard readmit old", "has not confirmed")
+	s.await("guard readmit old --queues-emptied", "has not confirmed")
 	mend()
 	s.awaitRefusedStarts("is fenced")
 	s.checkLastWrites(lostAt.Add(-10*time.Second), failoverAt)
@@ -262,7 +262,7 @@ func TestG24_AnIsolatedSiteStopsWritingBeforeItRecovers(t *testing.T) {
 	mend()
 	old.awaitGuests("--all", 0)
 	s.await("guard list", "fenced")
-	s.await("guard readmit --all", "")
+	s.await("guard readmit --all --queues-emptied", "")
 	s.must(os.Remove(old.dir + "/retired"))
 	s.checkLastWrites(lostAt.Add(20*time.Second), failoverAt)
 }

@@ -75,7 +75,7 @@ if the command only reads.`,
 		&cobra.Group{ID: term.GroupMove, Title: "Migrate from Cinder:"},
 	)
 	term.Assemble(root, slices.Concat(
-		health.Commands(a), failover.Commands(a), guards.Commands(a), storage.Commands(a),
+		health.Commands(a), failover.Commands(a), guards.Commands(a, failover.WorkOffQueues), storage.Commands(a),
 		nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a),
 	))
 	root.AddCommand(term.ExitCodesTopic())

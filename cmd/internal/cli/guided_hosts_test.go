@@ -115,3 +115,32 @@ func TestAGuidedFailbackStartsNoComputeIfItCannotReadTheRunsOfTheLoss(t *testing
 	}
 	site.wantChanges(t, "clusters/c@x/reprotect")
 }
+
+func TestReadmitWorksOffTheQueueOfAHostThatIsStillFenced(t *testing.T) {
+	t.Parallel()
+	site, addr := newReturningSite(t)
+	site.hosts = []client.ComputeHost{{Name: "back", UpdatedAt: at}}
+	site.guards = []client.Guard{{Host: "back", Mode: "fenced", Confirmed: true}}
+	site.before = func(request string) {
+		switch request {
+		case "POST /v1/guards/back/start-compute":
+			site.guards[0].StartsCompute = true
+		case "GET /v1/compute-hosts":
+			site.hosts[0].UpdatedAt = site.hosts[0].UpdatedAt.Add(10 * time.Second)
+		}
+	}
+	screens{t, addr}.expect("guard readmit --all", term.ExitDone, map[string]int{"does not send heartbeats yet": 1})
+	site.wantChanges(t, "guards/back/start-compute guards/back/readmit")
+}
+
+func TestReadmitRefusesAHostWithAHarmfulRequestInItsQueue(t *testing.T) {
+	t.Parallel()
+	site, addr := newReturningSite(t)
+	site.hosts = []client.ComputeHost{{Name: "back"}}
+	site.guards = []client.Guard{{Host: "back", Mode: "fenced", Confirmed: true}}
+	site.queuedOn = "back"
+	screens{t, addr}.expect("guard readmit back", term.ExitRefused, map[string]int{"purge_queue compute.back": 1})
+	site.wantChanges(t, "")
+	screens{t, addr}.expect("guard readmit back --queues-emptied", term.ExitDone, nil)
+	site.wantChanges(t, "guards/back/readmit")
+}

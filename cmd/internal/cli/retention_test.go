@@ -18,7 +18,7 @@ func TestAShorterHistoryAsksFirstAndWaitsForTheLock(t *testing.T) {
 	t.Parallel()
 	const schedule, delayed = "volume backup schedule set nightly ", "the retention lock delays this change"
 	n := startVaultNode(t)
-	n.expect("volume retention show", term.ExitDone, "every deleted volume", "1 day, or 7 days", "quota:", "lock off")
+	n.expect("volume retention show", term.ExitDone, "every deleted volume", "1 day, or 7 days", "pool:", "lock off")
 	n.expect("volume type create plain", term.ExitDone)
 	n.expect("volume type create gold", term.ExitDone)
 	n.create("volume create --size 1 --name db --type plain")
@@ -46,7 +46,22 @@ func TestAShorterHistoryAsksFirstAndWaitsForTheLock(t *testing.T) {
 	n.expect("volume backup undelete "+backup, term.ExitDone)
 	n.expect("volume backup show "+backup, term.ExitDone, "available")
 
-	n.expect("volume retype db gold --wait", term.ExitDone, "leaves the backup schedule nightly")
+	n.expect("volume retype db gold --wait", term.ExitDone)
+	n.expect("volume backup schedule unfollow db --schedule nightly --yes", term.ExitDone, delayed)
+}
+
+func TestAScheduleFollowsARetypeUntilAnOperatorEndsThat(t *testing.T) {
+	t.Parallel()
+	n := startVaultNode(t)
+	n.expect("volume type create gold", term.ExitDone)
+	n.expect("volume type create silver", term.ExitDone)
+	n.create("volume create --size 1 --name db --type gold")
+	n.expect("volume backup schedule set nightly --type gold", term.ExitDone)
+	n.awaitBackupOf("db")
+	n.expect("volume retype db silver --wait", term.ExitDone)
+	n.expect("volume backup schedule list", term.ExitDone, "follows 1 volume")
+
+	n.expect("volume backup schedule unfollow db --schedule nightly --yes", term.ExitDone, "no longer follows")
 	n.expect("volume backup schedule list", term.ExitDone, "no longer selects 1 volume")
 	n.expect("protection", term.ExitUnprotected, "left its schedule")
 }

@@ -38,11 +38,15 @@ type hostProgress struct {
 	refusedAt time.Time
 }
 
+func (r *hostReturn) progressOf(host string) *hostProgress {
+	if r.progress[host] == nil {
+		r.progress[host] = &hostProgress{}
+	}
+	return r.progress[host]
+}
+
 // advance takes a host one step further.
 func (r *hostReturn) advance(ctx context.Context, h absentHost) (hostWait, error) {
-	if r.progress[h.name] == nil {
-		r.progress[h.name] = &hostProgress{}
-	}
 	if h.isFenced() {
 		if wait, err := r.startCompute(ctx, h); err != nil || wait.reason != "" {
 			return wait, err
@@ -69,7 +73,7 @@ func harmfulQueueWait(host string) hostWait {
 func (r *hostReturn) startCompute(ctx context.Context, h absentHost) (hostWait, error) {
 	const checkGuard = "start the host, and check 'systemctl status lockstep-guard' there"
 	guard := h.guard
-	progress := r.progress[h.name]
+	progress := r.progressOf(h.name)
 	switch {
 	case guard.Down:
 		return hostWait{host: h.name, reason: "its guard does not respond: " + checkGuard}, nil
@@ -117,7 +121,7 @@ func (p *hostProgress) countHeartbeat(updatedAt time.Time) {
 // markUp asks Nova once for each heartbeat. Nova refuses until nova-compute has restarted, and has removed the
 // evacuated instances.
 func (r *hostReturn) markUp(ctx context.Context, h absentHost) (hostWait, error) {
-	progress := r.progress[h.name]
+	progress := r.progressOf(h.name)
 	if progress.refusal == "" || h.nova.UpdatedAt.After(progress.refusedAt) {
 		err := r.client.MarkHostUp(ctx, h.name)
 		if err == nil {

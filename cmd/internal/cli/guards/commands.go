@@ -8,9 +8,9 @@ import (
 )
 
 // Commands returns the commands of this package, each in its group of the help.
-func Commands(a *term.App) []*cobra.Command {
+func Commands(a *term.App, prepareReadmission Preparation) []*cobra.Command {
 	return term.Under(term.GroupManage, term.Parent("guard", "Let compute hosts fence themselves",
-		listCommand(a), addCommand(a), enforceCommand(a), releaseCommand(a), readmitCommand(a), removeCommand(a),
+		listCommand(a), addCommand(a), enforceCommand(a), releaseCommand(a), readmitCommand(a, prepareReadmission), removeCommand(a),
 		runCommand(a), rehearseCommand(a), overrideCommand(a), admitCommand(),
 	))
 }

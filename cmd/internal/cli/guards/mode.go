@@ -20,6 +20,9 @@ import (
 // confirmTimeout covers several renewals: one brings the order, and a later one confirms it.
 const confirmTimeout = 45 * time.Second
 
+// prepareTimeout covers a [Preparation], which waits for the start of nova-compute.
+const prepareTimeout = 5 * time.Minute
+
 // modeChange is a command that gives guards an order, and waits until they have carried it out.
 type modeChange struct {
 	verb, short string
@@ -27,6 +30,8 @@ type modeChange struct {
 	send        func(*client.Client, context.Context, string) error
 	from        []fsm.GuardMode // the guards to which the command applies
 	to          fsm.GuardMode
+
+	prepare Preparation // may be nil
 }
 
 func enforceCommand(a *term.App) *cobra.Command {
@@ -43,7 +48,27 @@ func releaseCommand(a *term.App) *cobra.Command {
 	}.command(a)
 }
 
-func readmitCommand(a *term.App) *cobra.Command { return readmission().command(a) }
+// Preparation makes fenced hosts ready for their readmission. It returns those that are, and why the others are not.
+type Preparation func(ctx context.Context, a *term.App, c *client.Client, hosts []string) (ready []string, err error)
+
+func readmitCommand(a *term.App, prepare Preparation) *cobra.Command {
+	var queuesEmptied bool
+	m := readmission()
+	m.prepare = func(ctx context.Context, a *term.App, c *client.Client, hosts []string) ([]string, error) {
+		if queuesEmptied {
+			return hosts, nil
+		}
+		return prepare(ctx, a, c, hosts)
+	}
+	cmd := m.command(a)
+	cmd.Long = m.short + `.
+
+A request that has waited for a host could start a second guest of a recovered instance. So the
+guard first starts nova-compute, and the host stays fenced until that has sent two heartbeats.
+If a recovery has seen a harmful request, the command asks you to empty the host's queue.`
+	cmd.Flags().BoolVar(&queuesEmptied, "queues-emptied", false, "readmit at once: you have emptied Nova's queue of each host")
+	return cmd
+}
 
 // Readmit lets fenced hosts run guests again, and waits until their guards have confirmed that.
 func Readmit(ctx context.Context, a *term.App, c *client.Client, hosts []string) error {
@@ -67,7 +92,11 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		if all == (len(hosts) > 0) {
 			return term.Usage("give either host names or --all")
 		}
-		c, ctx, cancel, err := a.ClientFor(cmd, 2*confirmTimeout)
+		timeout := 2 * confirmTimeout
+		if m.prepare != nil {
+			timeout += prepareTimeout
+		}
+		c, ctx, cancel, err := a.ClientFor(cmd, timeout)
 		if err != nil {
 			return err
 		}
@@ -83,7 +112,14 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		if len(hosts) == 0 {
 			return a.End(term.Outcome{Message: "no guard to " + m.verb})
 		}
-		return m.carryOut(ctx, a, c, hosts)
+		if m.prepare == nil {
+			return m.carryOut(ctx, a, c, hosts)
+		}
+		ready, unready := m.prepare(ctx, a, c, hosts)
+		if len(ready) == 0 {
+			return unready
+		}
+		return cmp.Or(m.carryOut(ctx, a, c, ready), unready)
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "every guard to which the command applies")
 	return a.TakesReason(cmd)

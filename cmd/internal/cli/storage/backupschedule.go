@@ -20,6 +20,7 @@ import (
 func backupScheduleCommand(a *term.App) *cobra.Command {
 	return term.Parent("schedule", "Back up volumes regularly, and expire old backups",
 		scheduleSetCommand(a),
+		scheduleUnfollowCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the schedules, with overdue and failed backups", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
@@ -38,6 +39,29 @@ func backupScheduleCommand(a *term.App) *cobra.Command {
 			},
 		}.complete(a, &cobra.Command{Use: "delete NAME", Short: "Remove a schedule, and keep its backups", Args: term.Arguments("NAME")}),
 	)
+}
+
+func scheduleUnfollowCommand(a *term.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "unfollow VOLUME", Short: "End the backups of a transferred, retyped or rescued volume", Args: term.Arguments("VOLUME"),
+		Long: `A schedule keeps backing up a volume that a transfer or a retype has taken out of its selection,
+and backs up a volume that a rescue has created in place of a selected one. This command ends that.`,
+		Example: "  lockstep volume backup schedule unfollow db --schedule nightly",
+	}
+	schedule := cmd.Flags().String("schedule", "", "the schedule that follows the volume")
+	_ = cmd.MarkFlagRequired("schedule") // the flag exists
+	return delayableRemoval{
+		kind: fsm.ChangeUnfollowVolume, action: "ending the backups of a volume",
+		warning: "This stops the schedule's backups of the volume %s. Its existing backups stay, and no longer expire.",
+		remove: func(ctx context.Context, c *client.Client, typed string) (subject, done string, err error) {
+			v, err := findVolume(ctx, c, typed, term.ToChange)
+			if err != nil {
+				return "", "", err
+			}
+			done = fmt.Sprintf("%s no longer follows volume %s", *schedule, v.ID)
+			return fsm.FollowedSubject(*schedule, v.ID), done, c.UnfollowVolume(ctx, *schedule, v.ID)
+		},
+	}.complete(a, cmd)
 }
 
 func scheduleSetCommand(a *term.App) *cobra.Command {
@@ -117,21 +141,6 @@ func expiresOrphans(settings client.BackupScheduleSettings) bool {
 	return settings.ExpireOrphaned != nil && *settings.ExpireOrphaned
 }
 
-// warnOfLeavingSchedule warns if a new type ends the scheduled backups of a volume. It ignores errors,
-// because only operators may list the schedules.
-func warnOfLeavingSchedule(ctx context.Context, a *term.App, c *client.Client, v client.Volume, newType string) {
-	schedules, _ := c.BackupSchedules(ctx)
-	selecting := func(volumeType string) int {
-		return slices.IndexFunc(schedules, func(s client.BackupSchedule) bool {
-			return cmp.Or(s.VolumeType, volumeType) == volumeType && cmp.Or(s.ProjectID, v.Project) == v.Project && cmp.Or(s.VolumeID, v.ID) == v.ID
-		})
-	}
-	if i := selecting(v.VolumeType); i >= 0 && selecting(newType) < 0 {
-		a.Err.Say(fmt.Sprintf("warning: the volume leaves the backup schedule %s, and no other selects it", schedules[i].Name))
-		a.Err.Say("hint: to keep backing it up, type: lockstep volume backup schedule set NAME --volume " + v.ID)
-	}
-}
-
 // findSchedule returns the zero value if no schedule has the name.
 func findSchedule(ctx context.Context, c *client.Client, name string) (client.BackupSchedule, error) {
 	list, err := c.BackupSchedules(ctx)
@@ -205,6 +214,10 @@ func scheduleNotes(s client.BackupSchedule) (notes []string) {
 	if s.Unscheduled > 0 {
 		notes = append(notes, fmt.Sprintf("no longer selects %s, such as %s; add a schedule, or delete the old backups",
 			explain.Count(s.Unscheduled, "volume"), s.UnscheduledExample))
+	}
+	if len(s.FollowedIDs) > 0 {
+		notes = append(notes, fmt.Sprintf("follows %s since a transfer, retype or rescue; to end that for one, type: "+
+			"lockstep volume backup schedule unfollow %s --schedule %s", explain.Count(s.Followed, "volume"), s.FollowedIDs[0], s.Name))
 	}
 	if s.Orphaned > 0 {
 		fate := "; to let them expire, type: lockstep volume backup schedule set " + s.Name + " --expire-orphaned"

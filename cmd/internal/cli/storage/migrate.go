@@ -27,9 +27,6 @@ func volumeRetypeCommand(a *term.App) *cobra.Command {
 			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Cause == client.CodeNeedsMigration {
 				return fmt.Errorf("%w For that, add --migrate", err)
 			}
-			if err == nil {
-				warnOfLeavingSchedule(ctx, a, w.Client, v, args[1])
-			}
 			return err
 		})
 	})

@@ -53,8 +53,11 @@ retention or lift the lock takes effect only after the delay. Until then it can 
 		if change == (client.Retention{}) {
 			return term.Usage("nothing to change: pass --scope, --period, --limit or --lock")
 		}
-		if change.Limit == client.RetainWithinQuota {
-			const warning = "A project's next deletion will purge its retained volumes that exceed its quota."
+		warnings := map[string]string{
+			client.RetainWithinPool:  "Retained volumes will be purged early while less than 10% of their pool is free.",
+			client.RetainWithinQuota: "A project's next deletion will purge its retained volumes that exceed its quota.",
+		}
+		if warning, purges := warnings[change.Limit]; purges {
 			if err := a.Confirm(consent, change.Limit, "limiting the retained volumes", warning); err != nil {
 				return err
 			}
@@ -64,7 +67,7 @@ retention or lift the lock takes effect only after the delay. Until then it can 
 	flags := cmd.Flags()
 	flags.StringVar(&change.Scope, "scope", "", "which deleted volumes to retain: zone-changed, all or none")
 	flags.StringVar(&change.Period, "period", "", "how long to retain them, such as 7d or 36h")
-	flags.StringVar(&change.Limit, "limit", "", "how much to retain of each project: quota, or none for no limit")
+	flags.StringVar(&change.Limit, "limit", "", "what bounds the retained volumes: pool, quota or none")
 	flags.StringVar(&change.Lock, "lock", "", "delay of purges and of shorter retention, from 1h to 30d, or off")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
@@ -83,6 +86,9 @@ func showRetention(a *term.App, policy client.Retention) error {
 	limit := "none: one project can fill a pool with deleted volumes"
 	if policy.Limit == client.RetainWithinQuota {
 		limit = "quota: as many gigabytes of each project as its quota allows"
+	}
+	if policy.Limit == client.RetainWithinPool {
+		limit = "pool: purged early while less than 10% of their pool is free"
 	}
 	lock := "off: a purge or a shorter retention takes effect at once"
 	if policy.Lock != "" && policy.Lock != client.RetentionUnlocked {

@@ -9,15 +9,16 @@
 - {request: "GET /v1/volume-backups/{old}"}
 - {request: "DELETE /v1/volume-backups/{old}"}
 - {request: "POST /v3/backups", body: '{"backup": {"volume_id": "{volume}"}}', then: work}
+- {request: "PUT /v1/backup-schedules/old", body: '{"project_id": "old", "every": "24h", "keep": 7, "full_every": 7}', then: transfer}
+- {request: "GET /v1/backup-schedules"}
+- {request: "DELETE /v1/backup-schedules/old/followed/given"}
 - {request: "POST /v1/failovers?dry_run=true", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}'}
 - {request: "POST /v1/failovers", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}
 - {request: "GET /v1/clusters/mycluster@aa/fallbacks"}
 - {request: "POST /v1/clusters/mycluster@aa/fallbacks", body: '{"volume_id": "{volume}"}'}
 - {request: "GET /v1/clusters/mycluster@aa/fallbacks?scope=all&volume_id={volume}"}
 - {request: "PUT /v1/backup-schedules/nightly", body: '{"volume_id": "{volume}", "every": "24h", "keep": 7, "full_every": 7}'}
-- {request: "PUT /v1/backup-schedules/old", body: '{"project_id": "old", "every": "24h", "keep": 7, "full_every": 7}', then: transfer}
 - {request: "GET /v1/backup-schedules"}
-- {request: "DELETE /v1/backup-schedules/old/followed/given"}
 - {request: "DELETE /v1/backup-schedules/nightly", then: encrypt}
 - {request: "PUT /v1/volumes/encrypted/key", body: '{"encryption_key_id": "00000000-0000-4000-8000-000000000001"}'}
 - {request: "PUT /v1/default-type", body: '{"replicated": true}'}
