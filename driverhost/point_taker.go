@@ -110,7 +110,7 @@ func (t *pointTaker) housekeeping(s *fsm.State, sets []fsm.PointSet) (reports []
 			delete(t.setbackOf, h.Set)
 		}
 
-		// No point is being taken now, so nobody knows whether an untaken one is consistent.
+		// No point is being taken now, so no member knows whether an untaken one is consistent.
 		report := fsm.PointReport{Set: h.Set, Ended: !isWanted && !h.Ended}
 		if at := slices.IndexFunc(h.Points, func(p fsm.Point) bool { return s.IsLeftOver(&h, &p) }); at >= 0 {
 			report.ID = h.Points[at].ID

@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file has the commands that end a [Doubt]: Nova's report, and an operator's word. A survey ends
 // doubts too, see [State.endSurveyedDoubts].
@@ -39,19 +42,23 @@ func (c ReportUses) apply(s *State, m Meta) error {
 		if err != nil || !d.Use {
 			continue
 		}
-		use.correctAttachments(s, v, m)
-
 		isOwners := func(server ServerUse) bool { return server.ProjectID == v.ProjectID }
 		d.Owner = d.Owner && !slices.ContainsFunc(use.Servers, isOwners)
 		d.Use = false
+		d.UsedBy = ""
+		if d.Owner && len(use.Servers) > 0 {
+			d.UsedBy = use.Servers[0].ProjectID
+		}
+		use.correctAttachments(s, v, cmp.Or(d.UsedBy, v.ProjectID), m)
 		s.putDoubt(&d)
 	}
 	return nil
 }
 
 // correctAttachments gives a volume the attachments that Nova has. They keep Nova's ids, because Nova
-// removes a volume from its server if a reboot finds no attachment.
-func (use VolumeUse) correctAttachments(s *State, v *Volume, m Meta) {
+// removes a volume from its server if a reboot finds no attachment. For that reason they also belong to the given
+// project, which is the likely owner.
+func (use VolumeUse) correctAttachments(s *State, v *Volume, project string, m Meta) {
 	changed := false
 	for _, a := range s.Attachments(v.ID) {
 		if slices.Contains(use.Ended, a.ID) {
@@ -64,7 +71,7 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, m Meta) {
 			continue
 		}
 		a := &Attachment{
-			ID: server.AttachmentID, VolumeID: v.ID, ProjectID: v.ProjectID, Status: AttachAttached, Instance: server.Instance,
+			ID: server.AttachmentID, VolumeID: v.ID, ProjectID: project, Status: AttachAttached, Instance: server.Instance,
 			AttachedAt: m.At, CreatedAt: m.At, UpdatedAt: m.At, Index: s.nextIn(s.attachmentOrder, m),
 		}
 		s.connect(a, v)
@@ -93,10 +100,10 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, m Meta) {
 // ConfirmVolumes is an operator's word that the owners and attachments on record are right.
 type ConfirmVolumes struct {
 	IDs []string `cbor:"1,keyasint,omitempty" items:"1000"`
-	All bool     `cbor:"2,keyasint,omitempty"`
+	All bool     `cbor:"2,keyasint,omitempty"` // except those that another project uses, see [Doubt].UsedBy
 
-	// ProjectID names the true owner of the volumes in IDs. A volume that changes hands loses its
-	// attachments, so its use stays in doubt.
+	// ProjectID names the true owner of the volumes in IDs. A volume that changes hands loses its former
+	// owner's attachments. Its use stays in doubt, unless Nova has found it on a server of the new one.
 	ProjectID string `cbor:"3,keyasint,omitempty"`
 }
 
@@ -116,13 +123,35 @@ func (c ConfirmVolumes) apply(s *State, m Meta) error {
 			s.doubts.Delete(id)
 			continue
 		}
+		ofNewOwner := slices.DeleteFunc(s.Attachments(id), func(a Attachment) bool { return a.ProjectID != c.ProjectID })
 		s.repeatTransfer(&v, owner{project: c.ProjectID}, m)
-		s.putDoubt(&Doubt{VolumeID: id, Use: true})
+		s.putDoubt(&Doubt{VolumeID: id, Use: len(ofNewOwner) == 0})
+		s.reattach(id, ofNewOwner, m)
 	}
+
 	if c.All {
-		empty(&s.doubtTable)
+		for _, d := range slices.Collect(s.Doubts()) {
+			if !d.Owner || d.UsedBy == "" { //mutant:confirm-all-undoes-a-known-transfer
+				s.doubts.Delete(d.VolumeID)
+			}
+		}
 	}
 	return nil
+}
+
+// reattach gives a volume back some attachments that it has just lost.
+func (s *State) reattach(volume string, attachments []Attachment, m Meta) {
+	v, _, err := s.editVolume(volume)
+	if err != nil || len(attachments) == 0 {
+		return
+	}
+	for _, a := range attachments {
+		s.putAttachment(&a)
+	}
+	if v.Status == StatusAvailable {
+		v.Status = StatusInUse
+	}
+	s.putVolume(v, m)
 }
 
 // repeatTransfer gives a volume and its owner's snapshots to the project that had accepted them.

@@ -277,6 +277,9 @@ func (s *State) restoreCluster(from *State, cl *Cluster, m Meta) {
 			s.markTargetUncertain(cl, f)
 		}
 	}
+	if from.origin != s.origin && from.storesData(cl.Name) {
+		from.doubtSite(cl) // no member of this log has described its storage yet
+	}
 	cl.Failover = ""
 	s.putCluster(cl, m)
 	for site := range from.Sites(cl.Name) {

@@ -10,6 +10,7 @@ type restoration struct {
 	m                 Meta
 	sameLog           bool                   // the backup was taken from this log
 	continues         bool                   // the log has every change since the backup
+	isBranch          bool                   // the backup has changes that this log has lost
 	uncertainClusters tree[string, struct{}] // clusters with a record that only the backup has
 }
 
@@ -22,6 +23,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 		m:                 m,
 		sameLog:           from.origin == s.origin,
 		continues:         s.has(keepsNewer) && from.origin == s.origin && from.Lineage() == s.Lineage(),
+		isBranch:          s.has(keepsNewer) && from.Lineage() > s.Lineage(),
 		uncertainClusters: newTree[string, struct{}](),
 	}
 
@@ -60,7 +62,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	r.keepSchedulesAndKeys(from)
 	s.restoreInitiators(from)
 	r.dropReplacedAttachments()
-	if r.continues {
+	if s.has(keepsNewer) && r.sameLog && !r.isBranch {
 		r.dropEndedAttachments()
 	}
 	s.keepAttachments(r.now.attachments, m)
@@ -123,7 +125,7 @@ func (r *restoration) requestSurvey(cl *Cluster, from *State) {
 func (r *restoration) deleted(place uint64) bool {
 	created := r.createdIn(place)
 	last, _ := r.now.Recovered()
-	return r.sameLog && last.Index < created //mutant:forgotten-volume-declared-empty
+	return r.sameLog && !r.isBranch && last.Index < created //mutant:forgotten-volume-declared-empty
 }
 
 // keepVolume corrects the backup's record of a volume.

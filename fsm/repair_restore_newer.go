@@ -110,7 +110,9 @@ func (r *restoration) keepTypeSettings(id string) {
 // get a connection to a volume that another server may use now.
 func (r *restoration) dropEndedAttachments() {
 	for _, saved := range slices.Collect(values(r.attachments)) {
-		if _, exists := r.now.attachments.Get(saved.ID); !exists {
+		_, exists := r.now.attachments.Get(saved.ID)
+		_, hasVolume := r.now.volumes.Get(saved.VolumeID)
+		if !exists && (r.continues || hasVolume) {
 			_ = DeleteAttachments{VolumeID: saved.VolumeID, ID: saved.ID}.apply(r.State, r.m) // both exist
 		}
 	}

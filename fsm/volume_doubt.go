@@ -14,6 +14,9 @@ type Doubt struct {
 	VolumeID string `cbor:"1,keyasint"`
 	Owner    bool   `cbor:"2,keyasint,omitempty"` // another project may have accepted it
 	Use      bool   `cbor:"3,keyasint,omitempty"` // a server may have attached it
+
+	// UsedBy is another project than the owner on record, if Nova has the volume on one of its servers.
+	UsedBy string `cbor:"4,keyasint,omitempty"`
 }
 
 type doubtTable struct {

@@ -118,6 +118,33 @@ func TestAnOperatorNamesTheOwnerOfARestoredVolume(t *testing.T) {
 	equal(t, "doubt", doubt, fsm.Doubt{VolumeID: "v", Use: true})
 }
 
+func TestG17_AVolumeThatAnotherProjectUsesOpensOnlyByItsName(t *testing.T) {
+	t.Parallel()
+	l := withDoubts(t, func(*log) {})
+	use := fsm.VolumeUse{VolumeID: "v", Servers: []fsm.ServerUse{{Instance: "vm", ProjectID: "new", AttachmentID: "a"}}}
+	l.do(fsm.ReportUses{Incarnation: l.s.Incarnation(), Volumes: []fsm.VolumeUse{use}}, fsm.ConfirmVolumes{All: true})
+	doubt, _ := l.s.Doubt("v")
+	equal(t, "doubt", doubt, fsm.Doubt{VolumeID: "v", Owner: true, UsedBy: "new"})
+
+	l.do(fsm.ConfirmVolumes{IDs: []string{"v"}, ProjectID: "new"})
+	attachment, _ := l.s.Attachment("a")
+	equal(t, "project of the attachment", attachment.ProjectID, "new")
+	equal(t, "status", l.vol("v").Status, fsm.StatusInUse)
+	equal(t, "doubts", l.s.DoubtCount(), 0)
+}
+
+func TestG17_ARestoreOfLostEntriesDeclaresNoVolumeEmpty(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	present := l.s.Clone()
+	l.volume("lost", true)
+	branch, _ := fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.s.Index() + 1, At: l.now}, fsm.Directory{})
+	l.s = present
+	l.index += 10
+	l.do(l.upload(backup(t, branch)))
+	equal(t, "status", l.vol("lost").Status, fsm.StatusAvailable)
+}
+
 func TestAStorageThatKeepsOwnersConfirmsThem(t *testing.T) {
 	t.Parallel()
 	l := withDoubts(t, func(l *log) { l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}}) })

@@ -216,7 +216,7 @@ type RecoveryMoment struct {
 	Before Time `cbor:"2,keyasint,omitempty" json:"before,omitempty"`
 }
 
-// PointGap is why a forced failover can leave the disks of a set at different moments, although nobody chose that.
+// PointGap is why a forced failover can leave the disks of a set at different moments, although no operator or owner chose that.
 type PointGap string
 
 // The gaps. The API shows them.

@@ -14,6 +14,9 @@ type UnconfirmedVolume struct {
 
 	OwnerInDoubt bool `json:"owner_in_doubt"` // another project may have accepted it
 	UseInDoubt   bool `json:"use_in_doubt"`   // an instance may have attached it
+
+	// UsedBy is another project, if one of its instances has the volume. A confirmation of all volumes leaves it closed.
+	UsedBy string `json:"used_by,omitempty"`
 }
 
 // UnconfirmedVolumes are those of the whole deployment.

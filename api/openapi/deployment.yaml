@@ -197,7 +197,7 @@ paths:
         200:
           record:
             count: number
-            volumes: [{record: {id: text, "name?": text, project_id: text, "instances?": [text], owner_in_doubt: boolean, use_in_doubt: boolean}}]
+            volumes: [{record: {id: text, "name?": text, project_id: text, "instances?": [text], owner_in_doubt: boolean, use_in_doubt: boolean, "used_by?": text}}]
   /v1/unconfirmed-volumes/confirm:
     post:
       summary: Open volumes that are closed since a state restore

@@ -44,8 +44,11 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 
 	var uses []fsm.VolumeUse
 	for doubt := range state.Doubts() {
-		if doubt.Use && !found.unclear[doubt.VolumeID] {
-			uses = append(uses, found.useOf(state, doubt.VolumeID))
+		if !doubt.Use || found.unclear[doubt.VolumeID] {
+			continue
+		}
+		if use, isConfirmed := found.useOf(state, doubt.VolumeID); isConfirmed {
+			uses = append(uses, use)
 		}
 	}
 	return uses, found.err
@@ -76,17 +79,25 @@ func (f *usesFound) add(s *Server, attachments map[string]string, err error) {
 	}
 }
 
-// useOf compares Nova's answers about a volume with its records.
-func (f *usesFound) useOf(state *fsm.State, volume string) fsm.VolumeUse {
-	use := fsm.VolumeUse{VolumeID: volume, Servers: f.servers[volume]}
+// useOf compares Nova's answers about a volume with its records. Nova cannot confirm a volume whose only
+// client it does not list: that may be a deleted server, or no server at all.
+func (f *usesFound) useOf(state *fsm.State, volume string) (use fsm.VolumeUse, isConfirmed bool) {
+	use = fsm.VolumeUse{VolumeID: volume, Servers: f.servers[volume]}
+	v, _ := state.Volume(volume)
+	isTaken := len(use.Servers) > 0 && !v.Multiattach
+	hasUnlistedClient := false
 	restore, _ := state.Recovered()
 	for _, a := range state.Attachments(volume) {
 		isCurrent := slices.ContainsFunc(use.Servers, func(s fsm.ServerUse) bool { return s.AttachmentID == a.ID })
 
 		// An attachment stays if its client may not be Nova, or if a move since the restore has created it.
-		if !isCurrent && f.known[a.Instance] && a.CreatedAt < restore.At {
+		switch {
+		case isCurrent || a.CreatedAt >= restore.At:
+		case f.known[a.Instance] || isTaken:
 			use.Ended = append(use.Ended, a.ID)
+		default:
+			hasUnlistedClient = true
 		}
 	}
-	return use
+	return use, len(use.Servers) > 0 || !hasUnlistedClient
 }

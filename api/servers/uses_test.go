@@ -61,7 +61,7 @@ func TestNovaConfirmsOnlyWhatItHasAnswered(t *testing.T) {
 		{ID: "former", State: servers.Active},
 		{ID: "later", State: servers.Stopped, Project: "p", Volumes: []string{"moved"}},
 	}
-	unused := []fsm.VolumeUse{{VolumeID: "bare"}, {VolumeID: "free"}}
+	unused := []fsm.VolumeUse{{VolumeID: "free"}}
 	moved := fsm.VolumeUse{
 		VolumeID: "moved", Ended: []string{"of-former"},
 		Servers: []fsm.ServerUse{{Instance: "later", ProjectID: "p", AttachmentID: "of-later"}},
@@ -71,7 +71,7 @@ func TestNovaConfirmsOnlyWhatItHasAnswered(t *testing.T) {
 		want    []fsm.VolumeUse
 		wantErr error
 	}{
-		"everything":      {nova: listingNova{all: all}, want: []fsm.VolumeUse{unused[0], unused[1], moved}},
+		"everything":      {nova: listingNova{all: all}, want: []fsm.VolumeUse{unused[0], moved}},
 		"a silent server": {nova: listingNova{all: all, silent: "later"}, want: unused, wantErr: servers.ErrUnavailable},
 		"a cell is down":  {nova: listingNova{all: all[:1], listErr: servers.ErrCellDown}, wantErr: servers.ErrCellDown},
 	} {

@@ -49,15 +49,22 @@ func (h *Handlers) checkQuorumWithout(x *web.Exchange, id string) error {
 		return err
 	}
 	nodes := Nodes(peers)
-	at := slices.IndexFunc(nodes, func(n preflight.Node) bool { return n.ID == id && n.Voter })
-	if at < 0 {
+	if !slices.ContainsFunc(nodes, func(n preflight.Node) bool { return n.ID == id && n.Voter }) {
 		return nil
 	}
 	needed := preflight.CountVotes(nodes).Needed()
-	others := preflight.CountVotes(slices.Delete(nodes, at, at+1))
+
+	// A node whose key was just revoked may still count as alive.
+	others := preflight.CountVotes(slices.DeleteFunc(nodes, func(n preflight.Node) bool { return n.ID == id || isCutOff(x.State, n.ID) }))
 	if others.Able() >= needed {
 		return nil
 	}
 	return web.NewFault(http.StatusConflict, "Node %s votes, and without it only %d of the %d needed voters are up. "+
 		"First give it a new certificate, or start the other voters.", id, others.Able(), needed)
+}
+
+// isCutOff reports whether all keys that a node has used are revoked.
+func isCutOff(state *fsm.State, node string) bool {
+	keys := state.KeysOfNode(node)
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(k fsm.NodeKey) bool { return !k.Revoked })
 }

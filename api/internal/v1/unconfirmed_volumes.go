@@ -23,6 +23,9 @@ func (h *Handlers) listUnconfirmed(x *web.Exchange) error {
 		}
 		v, _ := x.State.Volume(doubt.VolumeID)
 		shown := client.UnconfirmedVolume{ID: v.ID, Name: v.Name, ProjectID: v.ProjectID, OwnerInDoubt: doubt.Owner, UseInDoubt: doubt.Use}
+		if doubt.Owner {
+			shown.UsedBy = doubt.UsedBy
+		}
 		for _, a := range x.State.Attachments(v.ID) {
 			if a.Instance != "" {
 				shown.Instances = append(shown.Instances, a.Instance)

@@ -1866,3 +1866,9 @@
   rule: a volume that was in use since its last comparison is named after a forced failover
   new: 'if s.has(namesUnverified) && stored.Unverified.ComparedAt != 0 {'
   tests: [./fsm NamesEveryVolumeWithUnverified]
+
+- name: confirm-all-undoes-a-known-transfer
+  guarantee: G17
+  rule: a volume that Nova has found at another project opens only by its name
+  new: 'if true {'
+  tests: [./fsm TestG17_AVolumeThatAnotherProjectUses]

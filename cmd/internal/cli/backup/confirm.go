@@ -70,6 +70,10 @@ func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked cl
 	if asked.ProjectID != "" {
 		return a.Report(fmt.Sprintf("project %s owns %s", asked.ProjectID, volumes), "next: lockstep state confirm")
 	}
+	if left, err := c.UnconfirmedVolumes(ctx); asked.All && err == nil && left.Count > 0 {
+		return a.Report("still closed, because another project uses each: "+explain.Count(left.Count, "volume"),
+			"next: lockstep state confirm VOLUME --project PROJECT_ID")
+	}
 	return a.Done("confirmed %s", volumes)
 }
 
@@ -81,7 +85,9 @@ func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
 	t := term.Table{Header: []string{"VOLUME", "NAME", "PROJECT", "INSTANCES", "IN DOUBT"}}
 	for _, v := range closed.Volumes {
 		var doubts []string
-		if v.OwnerInDoubt {
+		if v.UsedBy != "" {
+			doubts = append(doubts, "owner (project "+v.UsedBy+" uses it)")
+		} else if v.OwnerInDoubt {
 			doubts = append(doubts, "owner")
 		}
 		if v.UseInDoubt {

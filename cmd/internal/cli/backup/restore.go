@@ -85,7 +85,7 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 		return err
 	}
 	recovery := f.recovery()
-	recovery.Final = snapshotfile.IsFinal(path, about, s)
+	recovery.Final = snapshotfile.IsFinal(path, about, s) && time.Since(about.At.Time()).Abs() < finalFor
 	did, err := c.Restore(s, recovery)
 	if err != nil {
 		return term.Exit(term.ExitRefused, err)
@@ -97,6 +97,9 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 	}
 	return showRecovery(a, did, "restored "+cfg.Deployment)
 }
+
+// finalFor is how long a final backup counts as complete. A copy of its directory keeps the mark after the node has started again.
+const finalFor = 15 * time.Minute
 
 // restorable returns why a backup must not become the deployment. A node that runs with
 // data would work on beside it, on the same storage.
