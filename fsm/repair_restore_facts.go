@@ -160,6 +160,12 @@ func (r *restoration) keepVolume(v *Volume) {
 		r.keepGroupMembership(v.ID, v.GroupID, present.GroupID)
 	}
 	r.takeAway(v.ID, owner{present.ProjectID, present.UserID}, present.GroupID, r.m)
+
+	// The storage needs no transfer to the owner that it has now.
+	r.storageTransfers.Delete(v.ID)
+	if pending, isPending := r.now.StorageTransfer(v.ID); isPending {
+		r.putStorageTransfer(&pending)
+	}
 }
 
 // abandonOperationStatus ends the status of an operation that no member will make.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"time"
 )
 
 // With [RetentionPolicy].WithinPool, a deleted volume stays for its whole period unless its pool runs out of
@@ -12,6 +13,9 @@ import (
 const (
 	// minFreePercent is the share of a pool for which retained volumes are purged.
 	minFreePercent = 10
+
+	// leastRetention is how long a deleted volume stays even in a full pool, which another project may have filled.
+	leastRetention = 30 * time.Minute
 
 	// maxEarlyPurges bounds the volumes of a pool that one entry gives up.
 	maxEarlyPurges = 256
@@ -77,7 +81,7 @@ func (s *State) purgeForSpace(cluster, pool string, shortage Amount, m Meta) {
 		case isElsewhere, pool != "" && v.PoolName() != pool, v.Status == StatusErrorDeleting:
 		case v.busy(), s.hasExpired(&v, m.At), s.IsDelayed(ChangePurgeVolume, id):
 			shortage -= Amount(v.Size) * OneGiB
-		case v.Retention.ExpiresAt != 0: // without an expiry, only an operator purges it
+		case s.yieldsToFullPool(&v, m.At):
 			candidates = append(candidates, v)
 		}
 		return true
@@ -91,4 +95,13 @@ func (s *State) purgeForSpace(cluster, pool string, shortage Amount, m Meta) {
 		shortage -= Amount(v.Size) * OneGiB
 		s.purgeEarly(v.ID, m)
 	}
+}
+
+// yieldsToFullPool reports whether a retained volume may be purged early. One without an expiry is left to an
+// operator. So is one with the longer period after a change of its zone: the secondary site is often nearly full.
+func (s *State) yieldsToFullPool(v *Volume, now Time) bool {
+	kept := v.Retention
+	policy := s.RetentionPolicy()
+	hasLongerPeriod := policy.ZoneChangedPeriod > policy.Period && kept.ExpiresAt.Sub(kept.DeletedAt) > policy.Period
+	return kept.ExpiresAt != 0 && !hasLongerPeriod && now.Sub(kept.DeletedAt) >= leastRetention
 }

@@ -49,6 +49,14 @@ func TestG17_RetainedVolumesYieldOnlyToAFullPool(t *testing.T) {
 	equal(t, "retained in a pool that is still full", l.retainedAfter(time.Hour), "[db]")
 }
 
+func TestG17_AFullPoolPurgesNoVolumeRightAfterItsDeletion(t *testing.T) {
+	t.Parallel()
+	l := withDeleted(t, 6, "db")
+	l.measures(5)
+	equal(t, "retained", l.retainedAfter(20*time.Minute), "[db]")
+	equal(t, "retained later", l.retainedAfter(20*time.Minute), "[]")
+}
+
 func TestRetainedVolumesYieldToTheLimitOfOverSubscription(t *testing.T) {
 	t.Parallel()
 	l := withDeleted(t, 70, "db", "scratch1", "scratch2")
