@@ -41,7 +41,7 @@ func (d *Driver) ReturnToPoint(ctx context.Context, req driverhost.PointRequest)
 	kept := pointSnapshot(req.KeepAs)
 	err := d.withPointImages(ctx, req.Token, req.Site, req.Volumes, func(images []pointImage) error {
 		// Change no image unless all can return.
-		err := forEachPointImage(ctx, images, func(image pointImage) error { return image.checkReturn(ctx, snapshot, kept) })
+		err := forEachPointImage(ctx, images, func(image pointImage) error { return image.checkReturn(ctx, snapshot) })
 		if err != nil {
 			return err
 		}
@@ -53,16 +53,12 @@ func (d *Driver) ReturnToPoint(ctx context.Context, req driverhost.PointRequest)
 	return nil
 }
 
-func (i pointImage) checkReturn(ctx context.Context, snapshot, kept string) error {
+func (i pointImage) checkReturn(ctx context.Context, snapshot string) error {
 	if err := i.p.refuseIfFull(siteSpace.blocksData); err != nil {
 		return err
 	}
 	return i.p.viewImage(i.name, func(image *rbd.Image) error {
 		if _, err := snapshotTime(image, snapshot); err != nil {
-			return err
-		}
-		begun, err := hasSnapshot(image, kept)
-		if err != nil || begun {
 			return err
 		}
 		return i.p.awaitClosed(ctx, image)
@@ -73,6 +69,16 @@ func (i pointImage) checkReturn(ctx context.Context, snapshot, kept string) erro
 func (p *pool) awaitClosed(ctx context.Context, image *rbd.Image) error {
 	began := time.Now()
 	return retry(ctx, deadClientTimeout, func() (again bool, err error) {
+		// The probe comes first, because Ceph may drop a dead client while it waits.
+		again = time.Since(began) < closeWithin
+		if !again {
+			silent, err := native.SilentWatchers(p.io, image)
+			if err != nil {
+				return false, err
+			}
+			again = silent > 0
+		}
+
 		watchers, err := image.ListWatchers()
 		if err != nil || len(watchers) == 0 {
 			return false, err
@@ -82,12 +88,7 @@ func (p *pool) awaitClosed(ctx context.Context, image *rbd.Image) error {
 		if err != nil || i < 0 {
 			return false, err
 		}
-		busy := fmt.Errorf("%w: the client %s has it open: stop its server first", driverhost.ErrBusy, watchers[i].Addr)
-		if time.Since(began) < closeWithin {
-			return true, busy
-		}
-		silent, err := native.SilentWatchers(p.io, image)
-		return silent > 0, cmp.Or(err, busy)
+		return again, fmt.Errorf("%w: the client %s has it open: stop its server first", driverhost.ErrBusy, watchers[i].Addr)
 	})
 }
 
