@@ -61,6 +61,10 @@ class Console:
         until(f"{site} to be shown as ready", lambda: any(
             target["backend_id"] == site and target["healthy"] for target in self.cluster()["replication"]), 2 * PATIENCE)
 
+    def choose_newest_writes(self) -> None:
+        """For a story that expects each disk to keep all that has arrived. Otherwise the disks return to a recovery point."""
+        self.type("points", "set", self.name, "--recovery", "newest")
+
     def await_policy(self, *states: str) -> Any:
         """Returns the first auto-failover policy once it has one of the states."""
         seen: set[str] = set()

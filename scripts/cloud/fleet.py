@@ -19,6 +19,7 @@ from user import User
 HOSTS = "compute1", "compute2", "compute3"  # a cold migration needs two that live
 HOST = "OS-EXT-SRV-ATTR:host"
 AT_ONCE = 10
+NEWEST_WRITES = {"lockstep:recovery": "newest"}  # each disk must keep all that has arrived, so none may return to a recovery point
 
 
 def start(lab: Lab, backends: list[nodes.Backend], pause: float, hosts: int = len(HOSTS), hypervisor: str = "hypervisor_writing") -> User:
@@ -81,7 +82,7 @@ class Fleet:
 
     def create(self, s: Server) -> None:
         t = self.tenant
-        s.volumes = [t.volume(volume_type=self.tenants[backend].replicated) for backend in s.backends]
+        s.volumes = [t.volume(volume_type=self.tenants[backend].replicated, metadata=NEWEST_WRITES) for backend in s.backends]
         self.backend_of.update(zip(s.volumes, s.backends))
         t.change(s.volumes[0], "os-set_bootable", bootable=True)
         s.id = t.server(disk(s.volumes[0], -1 if s.local_root else 0), *map(disk, s.volumes[1:]), host=s.first_host, name=s.name, group=s.group,

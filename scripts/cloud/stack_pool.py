@@ -2,7 +2,8 @@
 import hashlib
 import json
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from datetime import datetime, timedelta
 from typing import Any
 
 from lab import expect
@@ -81,6 +82,12 @@ class NovaPool:
     def trash(self, site: str) -> list[str]:
         with self.ceph.clusters[site].open_ioctx(NOVA_POOL) as pool:
             return [entry["name"] for entry in self.ceph.rbd.RBD().trash_list(pool)]
+
+    def purge_trash(self, site: str) -> bool:
+        """Purges as the schedule would once all images have expired, and reports whether the trash is empty."""
+        with self.ceph.clusters[site].open_ioctx(NOVA_POOL) as pool, suppress(self.ceph.rbd.Error):
+            self.ceph.rbd.RBD().trash_purge(pool, datetime.now() + timedelta(days=2))
+        return not self.trash(site)
 
     def expect_only_replicas(self, site: str, server: str) -> None:
         """Expects that a site has no image on which Nova could start a server."""

@@ -1,6 +1,7 @@
 """Instances whose disks are in Nova's pool survive a site loss, a failback and a switchover. scripts/cloud/stack runs it.
 
 Each of the other instances meets one way in which Nova and Ceph would lose a disk, or start a guest on a wrong one.
+All have recovery points meanwhile: see stack_point_steps.py.
 """
 import argparse
 from collections.abc import Callable
@@ -15,6 +16,8 @@ from stack_gateway import Gateway
 from stack_hosts import COMPUTE_HOSTS, HOME, NOVA_POOL
 from stack_instance import BOOT_PATIENCE, EPHEMERAL, LOCAL_ROOT, SWAP, VOLUME, Kind, Records
 from stack_moves import Forecast
+from stack_point_steps import PointSteps
+from stack_points import await_points
 from stack_pool import NovaPool
 from stack_protected import ProtectedInstance
 from tools import type_from_manual
@@ -28,6 +31,7 @@ KINDS = {
     "late": WITH_SWAP,  # its resize is reverted while replication is cut
     "rebuilt": Kind((LOCAL_ROOT,)),  # it is rebuilt while replication is cut
     "missing": WITH_SWAP,  # the replica of its swap disk is missing
+    "overwritten": Kind((LOCAL_ROOT, VOLUME)),  # it returns to a recovery point, and is deleted before the site loss
 }
 
 
@@ -48,14 +52,17 @@ class DiskStory:
         self.console = cloud.console
         self.pool = NovaPool(cloud)
         self.instances: dict[str, ProtectedInstance] = {}
+        self.points = PointSteps(cloud, self.instances)
         self.config_drive = ""  # its checksum
         self.before_revert: Records = {}  # of the instance "late"
         self.stranded: dict[str, dict[str, str]] = {}  # the images that instances have left at the lost site
 
     def steps(self) -> list[Callable[[], None]]:
-        return [self.create_instances, self.protect, self.live_through_a_drill, self.migrate_live, self.revert_in_time,
-                self.confirm_resize, self.cut_replication, self.change_disks_unreplicated, self.lose_site, self.accept_outdated_disks,
-                self.reprotect, self.fail_back, self.switch_over]
+        points = self.points
+        return [self.create_instances, self.protect, points.begin_points, self.live_through_a_drill, self.migrate_live, self.revert_in_time,
+                self.confirm_resize, points.back_up, points.restore_earlier_point, points.delete_and_purge, points.count_points,
+                self.cut_replication, self.change_disks_unreplicated, points.end_count, self.lose_site, points.check_recovered_guest,
+                self.accept_outdated_disks, self.reprotect, self.fail_back, self.switch_over]
 
     def each(self, *names: str) -> list[ProtectedInstance]:
         return [self.instances[name] for name in names]
@@ -167,6 +174,7 @@ class DiskStory:
         for instance in self.instances.values():
             instance.await_replicas(TARGET)
             instance.await_protected()
+        await_points(TARGET, *self.instances.values())
         self.forecast = Forecast(self.cloud, self.each("whole", "reverted"), TARGET)
         self.forecast.expect_problems()
 
@@ -256,6 +264,7 @@ class DiskStory:
         for instance in self.each("whole", "reverted", "late"):
             instance.await_protected()
             self.pool.expect_only_replicas(HOME, instance.id)
+        await_points(HOME, whole)
         for name, images in self.stranded.items():
             expect(self.pool.ids(HOME, self.instances[name].id) == images, f"the reprotect has replaced disks of {name}")
         say("ok   the reprotect has kept the disks of the blocked instances, and has left no old disk of the others")

@@ -32,6 +32,7 @@ class RepairStory:
                 self.fail_evacuations, self.remove_the_leftover_guest]
 
     def create_instances(self) -> None:
+        self.console.choose_newest_writes()
         self.migrated = ProtectedInstance(self.cloud, "migrated", Kind((LOCAL_ROOT, VOLUME)))
         self.shelved = Instance(self.cloud, "shelved", Kind((VOLUME,)))
         self.pool.prepare()

@@ -60,6 +60,7 @@ class Story:
                 instance.act("os-stop", then="SHUTOFF")
             return instance
 
+        self.console.choose_newest_writes()
         self.instances.update(zip(self.kinds, ThreadPoolExecutor(3).map(boot, self.kinds)))
         say(f"{len(self.kinds)} guests have written to their disks")
 
