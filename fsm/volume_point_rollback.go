@@ -117,7 +117,15 @@ func (s *State) refuseReturn(p *Point, volume, set string) error {
 	case v.busy() || s.workedOn(volume):
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", volume)
 	}
-	return cmp.Or(s.RefuseUnconfirmed(volume), s.refuseMigrating(&v), s.refuseHeld("volume_id", volume))
+	return cmp.Or(s.RefuseUnconfirmed(volume), s.refuseMigratingTenantData(&v), s.refuseHeld("volume_id", volume))
+}
+
+// refuseMigratingTenantData is like [State.refuseMigrating], but accepts a disk of Nova, which never migrates.
+func (s *State) refuseMigratingTenantData(v *Volume) error {
+	if v.Disk != nil {
+		return nil
+	}
+	return s.refuseMigrating(v)
 }
 
 // beginRollback records a rollback with the point for its kept writes, and blocks its volumes.
@@ -287,7 +295,7 @@ func (s *State) checkPointSource(v *Volume, from PointSource) error {
 		case source.Status == StatusDeleting || source.Status == StatusUnmanaging || source.Status == StatusRetyping:
 			return refuseField(ErrConflict, VolumeBusy, "volume_id", source.ID)
 		}
-		return cmp.Or(s.RefuseBlocked(source.ID), s.RefuseUnconfirmedOwner(source.ID), s.refuseMigrating(&source))
+		return cmp.Or(s.RefuseBlocked(source.ID), s.RefuseUnconfirmedOwner(source.ID), s.refuseMigratingTenantData(&source))
 	}
 	return refuseField(ErrNotFound, PointNotFound, "point", from.ID, from.VolumeID)
 }

@@ -270,6 +270,27 @@ func TestG27_ARollbackBlocksItsVolumesAndKeepsTheirWrites(t *testing.T) {
 	equal(t, "after a failover to unconfirmed replicas", l.blocksOfDB(), "error revert, error revert")
 }
 
+func TestTheDisksOfNovaReturnToAPointAndAreCopiedFromIt(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(disksOf(l.s, "db", "disk"))
+	l.takesPoint("p2", "default", "site-b")
+	l.done(fsm.RescueVolume{Volume: fsm.Volume{ID: "copy", ProjectID: "p", Size: 2, Cluster: dev}, Point: fsm.PointSource{VolumeID: "db-disk", ID: "p2"}})
+
+	request := rollBackDB("p2", "kept-1")
+	request.Volumes = l.db().Volumes
+	l.do(request)
+	equal(t, "during the rollback", l.blockOf("db-disk"), "error rollback")
+	report := l.rolledBack("kept-1")
+	report.Volumes = request.Volumes
+	l.do(report)
+	equal(t, "after it", l.blockOf("db-disk"), "in-use")
+
+	l.do(fsm.ConfirmReplicas{Host: n1, Epoch: 1, Site: "site-b", BeganIn: l.s.Index(), Volumes: request.Volumes})
+	l.failsOver("f1", "site-b")
+	equal(t, "after a failover", l.blockOf("db-disk"), "in-use")
+}
+
 func TestG27_AFailedRollbackEndsOnlyIfItHasChangedNothing(t *testing.T) {
 	t.Parallel()
 	l := withPoint(t)
