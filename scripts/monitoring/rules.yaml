@@ -387,7 +387,7 @@ groups:
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/security.md#reload-certificates-tokens-and-policies
       - alert: LockstepEntriesLost
         expr: lockstep_raft_entries_lost == 1
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} had committed changes that the leader lacks."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#committed-entries-are-lost

@@ -388,7 +388,7 @@ tests:
       - eval_time: 15m
         alertname: LockstepEntriesLost
         exp_alerts:
-          - exp_labels: {severity: critical, job: lockstep, instance: "node1:9776"}
+          - exp_labels: {severity: warning, job: lockstep, instance: "node1:9776"}
             exp_annotations:
               summary: "Node node1:9776 had committed changes that the leader lacks."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#committed-entries-are-lost
