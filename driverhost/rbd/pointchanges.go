@@ -37,7 +37,7 @@ func (p *pool) readHistory(image *rbd.Image) (h imageHistory, err error) {
 		return h, err
 	}
 	orphan, err := p.headerAttribute(image, orphanAttribute)
-	h.orphan, _ = strconv.ParseUint(orphan, 10, 64) // most images have none
+	h.orphan, _ = strconv.ParseUint(orphan, 10, 64) // most images lack the attribute
 	if err != nil || !p.isNovaPool {
 		return h, err
 	}

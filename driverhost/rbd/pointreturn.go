@@ -111,7 +111,7 @@ func (i pointImage) returnTo(ctx context.Context, snapshot, kept string) error {
 
 // keepPresentData takes a snapshot of an image whose lock the caller holds, unless the image has it.
 //
-// Nobody writes, so one mirror snapshot before it does the work of [pool.takeBetweenMirrorSnapshots]. An image that
+// No client writes, so one mirror snapshot before it does the work of [pool.takeBetweenMirrorSnapshots]. An image that
 // is unchanged since its last one needs none. So a failover waits only once for the monitors.
 func (p *pool) keepPresentData(ctx context.Context, image *rbd.Image, name string) error {
 	exists, err := hasSnapshot(image, name)

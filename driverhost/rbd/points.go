@@ -18,8 +18,9 @@ import (
 
 var _ driverhost.PointKeeper = (*Driver)(nil)
 
-// pointPrefix begins the name of a recovery point's snapshot. The point's id follows.
-const pointPrefix = "lockstep-point-"
+// pointPrefix begins the name of a recovery point's snapshot. The point's id follows. The name has the form of
+// cinder-backup's, so Cinder deletes the snapshot with its volume after an export.
+const pointPrefix = "backup.lockstep-point.snap."
 
 func pointSnapshot(id string) string { return pointPrefix + id }
 

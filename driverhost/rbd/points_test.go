@@ -189,7 +189,10 @@ func TestPointSurvivesASiteLossInTheMiddleOfACopy(t *testing.T) {
 			return nil
 		})
 		p.change(p.disks[1], writeLetter('Z'))
-		p.change(p.disks[1], func(i *ceph.Image) error { _, err := i.CreateSnapshot(pointPrefix + "later"); return err })
+		p.change(p.disks[1], func(i *ceph.Image) error {
+			_, err := i.CreateSnapshot(pointPrefix + "later")
+			return err
+		})
 		p.sendAll(p.disks[1])
 		p.eventually(time.Minute, "the copy has begun", func() error {
 			return openAll(ceph.OpenImageReadOnly, p.b, p.disks[1:2], func(i *ceph.Image) error {
@@ -269,7 +272,7 @@ func (p *pointLab) lockOwner(v driverhost.Volume) (client string) {
 
 func TestPointOfAKilledDriverFailsNoWrite(t *testing.T) {
 	withPoints(t, 2, func(p *pointLab) {
-		// Nobody writes to the last disk, so no server breaks the killed driver's lock there.
+		// No server writes to the last disk, so none breaks the killed driver's lock there.
 		busy := &pointLab{novaLab: p.novaLab, disks: p.disks[:2]}
 		writer := busy.startWriter()
 		guest := p.lockOwner(p.disks[0])
@@ -347,7 +350,10 @@ func TestPointIsRepairedOrRejectedAfterADiscard(t *testing.T) {
 	p := newPointLab(newNovaLab(newLab(t), oursWithSnapshots), 1)
 	v := p.disks[1]
 	discard := func(at uint64) func(*ceph.Image) error {
-		return func(i *ceph.Image) error { _, err := i.Discard(at, 1<<20); return err }
+		return func(i *ceph.Image) error {
+			_, err := i.Discard(at, 1<<20)
+			return err
+		}
 	}
 	p.change(v, fillRange('L', objectSize, 2*objectSize))
 	p.usablePoint()

@@ -41,7 +41,10 @@ func BenchmarkPointStall(b *testing.B) {
 	for range *pointSamples {
 		var id string
 		plain = append(plain, stallOf(func() {
-			p.change(p.disks[0], func(i *ceph.Image) error { _, err := i.CreateSnapshot(pointPrefix + "plain"); return err })
+			p.change(p.disks[0], func(i *ceph.Image) error {
+				_, err := i.CreateSnapshot(pointPrefix + "plain")
+				return err
+			})
 		}))
 		points = append(points, stallOf(func() { id = p.take() }))
 		p.awaitVerdict(id)

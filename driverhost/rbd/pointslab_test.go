@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/rbd"
 )
 
-const pointPrefix = "lockstep-point-"
+const pointPrefix = "backup.lockstep-point.snap."
 
 // pointLab has an instance with a root disk and volumes. The tests do what the agent would.
 type pointLab struct {

@@ -114,7 +114,7 @@ func (p *pool) lacksHeader(name string) bool {
 	return cephCode(err) == codeNotFound
 }
 
-// imageID looks an image up in the pool's directory. It returns "" if there is none.
+// imageID looks an image up in the pool's directory. It returns "" for an unknown name.
 func (p *pool) imageID(name string) (string, error) {
 	key := "name_" + name
 	entries, err := p.io.GetOmapValues(directoryObject, "", key, 1)

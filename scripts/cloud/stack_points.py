@@ -8,7 +8,7 @@ from stack_hosts import NOVA_POOL
 from stack_instance import RECORD_OFFSET, RECORD_SIZE, SWAP, Records
 from stack_protected import ProtectedInstance
 
-SNAPSHOT_PREFIX = "lockstep-point-"
+SNAPSHOT_PREFIX = "backup.lockstep-point.snap."
 
 
 class Points:

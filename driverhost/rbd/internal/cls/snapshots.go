@@ -1,9 +1,11 @@
 package cls
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -62,7 +64,23 @@ func (s Snapshot) DriversOrphan() bool {
 func Header(imageID string) string { return "rbd_header." + imageID }
 
 // Snapshots returns all snapshots of an image, the oldest first.
-func (read Reader) Snapshots(imageID string) ([]Snapshot, error) {
+func (read Reader) Snapshots(imageID string) (snapshots []Snapshot, err error) {
+	// A snapshot may be removed between the list and its own request, as recovery points often are.
+	const tries = 3
+	for range tries {
+		if snapshots, err = read.snapshotsOnce(imageID); !isNotFound(err) {
+			break
+		}
+	}
+	return snapshots, err
+}
+
+func isNotFound(err error) bool {
+	var coded interface{ ErrorCode() int }
+	return errors.As(err, &coded) && coded.ErrorCode() == -int(syscall.ENOENT)
+}
+
+func (read Reader) snapshotsOnce(imageID string) ([]Snapshot, error) {
 	var ids []uint64
 	err := read.decode(Header(imageID), Call{"rbd", "get_snapcontext", nil}, func(d *decoder) {
 		d.uint64() // greatest id so far
