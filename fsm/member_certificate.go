@@ -46,7 +46,7 @@ type RecordNodeKey struct {
 	Key  string `cbor:"2,keyasint"`
 }
 
-func (c RecordNodeKey) apply(s *State, m Meta) error {
+func (c RecordNodeKey) apply(s *State, m Meta) error { //nolint:unparam // as all commands
 	if _, known := s.NodeKey(c.Node, c.Key); !known {
 		s.putNodeKey(&NodeKey{Node: c.Node, Key: c.Key, Index: m.Index})
 	}

@@ -275,7 +275,7 @@ func (s *State) noteDetached(ended *Attachment) {
 //
 // The lost part may also have outdated points. Without a history, a member has then removed them from the storage.
 // So only a history, or a loss of unknown length, outdates all points.
-func (s *State) distrustPoints(cluster string, isLongLoss bool) { //nolint:revive // the flag is data
+func (s *State) distrustPoints(cluster string, isLongLoss bool) {
 	policy := s.ClusterPoints(cluster).Policy
 	isOutdated := isLongLoss || policy.History > 0 || policy.Hold
 	for _, h := range slices.Collect(s.PointHistories(cluster)) {

@@ -19,8 +19,8 @@ func attachTo(instance, volume string) fsm.Command {
 	return fsm.CreateAttachment{Attachment: fsm.Attachment{ID: instance + volume, VolumeID: volume, Instance: instance, Status: fsm.AttachAttached}}
 }
 
-func detach(instance, volume string) fsm.Command {
-	return fsm.DeleteAttachments{VolumeID: volume, ID: instance + volume}
+func detachFromDB(volume string) fsm.Command {
+	return fsm.DeleteAttachments{VolumeID: volume, ID: "db" + volume}
 }
 
 // withPoint returns a log in which the instance db has the volumes log and data, and the usable point p1.
@@ -194,7 +194,7 @@ func TestG27_AFailoverUsesOnlyAPointThatItsTargetHas(t *testing.T) {
 func TestG27_AFailoverUndoesOnlyTheWritesOfTheInstance(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*log){
-		"a detach": func(l *log) { l.do(detach("db", "log"), attachTo("db", "log")) },
+		"a detach": func(l *log) { l.do(detachFromDB("log"), attachTo("db", "log")) },
 		"a switchover and a failback": func(l *log) {
 			for i, target := range []string{"site-b", "default"} {
 				id := fmt.Sprint("f", i)
@@ -216,7 +216,7 @@ func TestG27_AFailoverUndoesOnlyTheWritesOfTheInstance(t *testing.T) {
 	}
 
 	l := withPoint(t)
-	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "migrated", VolumeID: "log", Instance: "db"}}, detach("db", "log"))
+	l.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "migrated", VolumeID: "log", Instance: "db"}}, detachFromDB("log"))
 	equal(t, "after a live migration", l.coverOfDB(fsm.RecoveryMoment{}), "p1[data log]")
 }
 
@@ -235,7 +235,7 @@ func TestG27_AFailoverUndoesNoRevertInAGroup(t *testing.T) {
 func TestG27_APointNeverCrossesATransfer(t *testing.T) {
 	t.Parallel()
 	l := withPoint(t)
-	l.do(keepHistory(time.Hour), detach("db", "log"))
+	l.do(keepHistory(time.Hour), detachFromDB("log"))
 	l.done(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "log", ProjectID: "old"}}, fsm.AcceptTransfer{ID: "t", ProjectID: "new"})
 	l.do(attachTo("db", "log"))
 
@@ -378,7 +378,7 @@ func TestG27_OnlyAnOperatorGivesUpKeptWrites(t *testing.T) {
 	t.Parallel()
 	l := withPoint(t)
 	l.do(rollBackDB("p1", "kept-1"))
-	l.do(l.rolledBack("kept-1"), detach("db", "log"), detach("db", "data"))
+	l.do(l.rolledBack("kept-1"), detachFromDB("log"), detachFromDB("data"))
 	l.conflict(fsm.UnmanageVolume{ID: "log"}, fsm.VolumeHasKeptWrites)
 
 	l.do(fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: "kept-1"}, fsm.SetPointPolicy{Cluster: dev, Policy: fsm.PointPolicy{Hold: true}})

@@ -200,7 +200,7 @@ func (d *Driver) prune(ctx context.Context, req driverhost.PruneRequest, pruned 
 	if err != nil {
 		return err
 	}
-	ids, err := v.store.list(pointSuffix)
+	ids, err := v.store.list()
 	if err != nil {
 		return err
 	}

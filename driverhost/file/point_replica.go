@@ -56,7 +56,7 @@ func (d *Driver) replicateStores(ctx context.Context, src, dst *site) (err error
 	from, errFrom := src.state()
 	to, errTo := dst.state()
 	if errFrom != nil || errTo != nil || from.Role != roleActive || !d.committed(from) || to.Role != roleSecondary {
-		return nil //nolint:nilerr // the rounds report that
+		return nil // the rounds report that
 	}
 	ours, errOurs := src.volumesWithPoints()
 	theirs, errTheirs := dst.volumesWithPoints()
@@ -100,8 +100,8 @@ type storePair struct {
 // sync gives the target the points of the source. It leaves the points of a volume that either site
 // lacks, because the volume may have stayed behind in a failover.
 func (p storePair) sync(ctx context.Context) error {
-	ours, errOurs := p.src.list(pointSuffix)
-	theirs, errTheirs := p.dst.list(pointSuffix)
+	ours, errOurs := p.src.list()
+	theirs, errTheirs := p.dst.list()
 	if err := errors.Join(errOurs, errTheirs); err != nil {
 		return err
 	}

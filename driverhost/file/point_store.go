@@ -52,11 +52,11 @@ func (ps pointStore) block(s sum) string { return ps.file("blocks", blockName(s)
 // volumesWithPoints returns the file names of the volumes that have a store.
 func (s *site) volumesWithPoints() ([]string, error) { return listOptional(s.file(pointsDir), isOwn) }
 
-// list returns the IDs of the files with a suffix.
-func (ps pointStore) list(suffix string) ([]string, error) {
-	ids, err := listOptional(ps.file(), func(name string) bool { return strings.HasSuffix(name, suffix) })
+// list returns the IDs of the points.
+func (ps pointStore) list() ([]string, error) {
+	ids, err := listOptional(ps.file(), func(name string) bool { return strings.HasSuffix(name, pointSuffix) })
 	for i, name := range ids {
-		ids[i] = strings.TrimSuffix(name, suffix)
+		ids[i] = strings.TrimSuffix(name, pointSuffix)
 	}
 	return ids, err
 }
@@ -225,7 +225,7 @@ func (ps pointStore) tidy(ctx context.Context) (err error) {
 
 func (ps pointStore) neededBlocks() (map[string]bool, error) {
 	needed := map[string]bool{}
-	ids, err := ps.list(pointSuffix)
+	ids, err := ps.list()
 	for _, id := range ids {
 		m, err := ps.read(id)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -58,7 +58,7 @@ func (p *pointed) replicate() {
 	p.d.ReplicatePoints(p.t.Context(), p.req.Target)
 }
 
-func (p *pointed) wantUsable(want bool) {
+func (p *pointed) wantUsable(want bool) { //nolint:revive // the flag is the expected value
 	p.t.Helper()
 	if got, err := p.d.CheckPoint(p.t.Context(), p.req); err != nil || got != (driverhost.PointCheck{Usable: want}) {
 		p.t.Fatalf("got %+v, %v, want usable %v", got, err, want)

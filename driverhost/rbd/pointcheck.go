@@ -101,7 +101,7 @@ func (c *comparison) checkRecoveryPoint(ctx context.Context, snapshot string) (c
 	if state.Next != volumeDone && !state.Changed {
 		state, err = pc.compareAndRepair(ctx, original, copied, state)
 		if c.damage != nil {
-			return driverhost.PointCheck{Problem: c.name + ": " + c.damage.Error()}, nil
+			return driverhost.PointCheck{Problem: c.name + ": " + c.damage.Error()}, nil //nolint:nilerr // damage is a result
 		}
 		if err != nil || c.incomplete {
 			return check, err

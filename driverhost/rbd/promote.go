@@ -217,7 +217,7 @@ func (o *poolPromotion) unforcedPromotion(ctx context.Context) promoteFunc {
 // recovery point. A volume that has missed a failover has no mark that would prove the arrival of its writes.
 func (o *poolPromotion) noteAllWrites(image *rbd.Image) error {
 	if o.req.Planned || (o.volumes[image.GetName()].Missed && checkMarkArrived(image, o.req.ID) != nil) {
-		return nil
+		return nil //nolint:nilerr // without the mark, nothing is recorded
 	}
 	id, err := image.GetId()
 	if err != nil {

@@ -55,8 +55,8 @@ func (h *Handlers) selectDisks(x *web.Exchange) error {
 func (h *Handlers) checkSelectedProjects(x *web.Exchange, cmd *fsm.SelectDisks) error {
 	p := &diskPlanner{selection: &cmd.Selection}
 	p.cluster, _ = x.State.Cluster(cmd.Cluster)
-	if cmd.Check(x.State) != nil || p.checkProjects() == nil { // the log refuses the former
-		return nil
+	if cmd.Check(x.State) != nil || p.checkProjects() == nil {
+		return nil //nolint:nilerr // the log refuses the former
 	}
 	if err := p.readNova(x.Context(), h.Compute, x.State); err != nil {
 		return novaFault("list the instances", err)

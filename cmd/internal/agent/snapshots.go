@@ -168,7 +168,7 @@ func (s *snapshots) keep(now time.Time) error {
 }
 
 // keepState is like keep. A state that is urgent is due at once.
-func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error {
+func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error { //nolint:revive // the flag describes the state
 	if err := writable.Check(s.Directory); err != nil {
 		return err
 	}

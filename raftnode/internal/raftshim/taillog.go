@@ -28,7 +28,7 @@ type tailLog struct {
 
 // BeforeTruncation sets a function that runs before Raft drops the end of the log, because the leader
 // has other entries from that index on. Call it before Raft starts.
-func (t *Transport) BeforeTruncation(check func(from uint64)) { t.tail.beforeTruncation = check }
+func (p *Transport) BeforeTruncation(check func(from uint64)) { p.tail.beforeTruncation = check }
 
 // isTruncation reports whether a deletion begins after the first entry. Compaction never does.
 func (l *tailLog) isTruncation(from uint64) bool {
