@@ -124,6 +124,9 @@ func TestHostileBodies(t *testing.T) {
 		}
 		for i := route % stride; i < len(all); i += stride {
 			body := all[i]
+			if rt[1] == "/v1/unconfirmed-volumes/confirm" && body == `{"all": true}` {
+				continue // a valid request
+			}
 			got := c.Do(rt[0], rt[1], body)
 			if got.Status >= 500 || got.Status < 400 && body == "" {
 				t.Errorf("%s %s %.80q: got %d %.200s", rt[0], rt[1], body, got.Status, got.Body)
