@@ -109,6 +109,7 @@ func TestHostileBodies(t *testing.T) {
 		`{"size": 1, "snapshot_id": "x"}`, `{"size": 1, "imageRef": "x"}`, `{"new_size": []}`, `{"new_size": 1e999}`, `{"volume_id": 7}`, `{"volume_id": "x"}`, `{"name": null}`, `{"name": ["x"]}`,
 		`{"name": "t", "extra_specs": {"a": {}}}`, `{"name": "t", "extra_specs": 7}`, `{"name": "t", "extra_specs": {}, "os-volume-type-access:is_public": "perhaps"}`,
 	}
+	valid := map[string]string{"/v1/unconfirmed-volumes/confirm": `{"all": true}`, "/v1/default-type": `{"replicated": true}`}
 	stride := 1
 	if testing.Short() {
 		stride = 10 // each route gets other bodies than the one before it
@@ -124,8 +125,8 @@ func TestHostileBodies(t *testing.T) {
 		}
 		for i := route % stride; i < len(all); i += stride {
 			body := all[i]
-			if rt[1] == "/v1/unconfirmed-volumes/confirm" && body == `{"all": true}` {
-				continue // a valid request
+			if valid[rt[1]] == body && body != "" {
+				continue
 			}
 			got := c.Do(rt[0], rt[1], body)
 			if got.Status >= 500 || got.Status < 400 && body == "" {
