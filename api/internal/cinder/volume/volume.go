@@ -76,7 +76,8 @@ func deleteVolume(x *kit.Exchange) error {
 func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error {
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
 	isBeingRead := ok && (r.Reason == fsm.SourceBeingCopied || r.Reason == fsm.ScheduledBackupRunning)
-	if ok && (r.Field == "site" || isBeingRead || r.Reason == fsm.SnapshotOfAnotherProject) {
+	isProtected := ok && (r.Reason == fsm.VolumeUnconfirmed || r.Reason == fsm.VolumeHasKeptWrites || r.Reason == fsm.VolumeHasHeldPoints)
+	if ok && (r.Field == "site" || isBeingRead || isProtected || r.Reason == fsm.SnapshotOfAnotherProject) {
 		return web.BadRequest("Invalid volume: %s", explain.Refusal(r))
 	}
 	if ok && r.Reason == fsm.VolumeAttached && v.Status != fsm.StatusInUse { // nothing else shows the user why
