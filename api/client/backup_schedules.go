@@ -41,9 +41,9 @@ type BackupSchedule struct {
 	OnSiteExample      string `json:"on_site_example,omitempty"` // the id of one such volume
 	UnscheduledExample string `json:"unscheduled_example,omitempty"`
 
-	// Followed counts the volumes that it backs up only since a transfer, retype or rescue. FollowedIDs has up to 100 of them.
-	Followed    int      `json:"followed"`
-	FollowedIDs []string `json:"followed_ids,omitempty"`
+	// Followed counts the volumes that it backs up only since a transfer, retype or rescue.
+	Followed        int    `json:"followed"`
+	FollowedExample string `json:"followed_example,omitempty"`
 }
 
 const backupSchedulesPath = "/v1/backup-schedules"

@@ -15,9 +15,6 @@ import (
 
 const timeOfDay = "15:04"
 
-// maxFollowedIDs bounds the followed volumes that the view of a schedule names.
-const maxFollowedIDs = 100
-
 // listBackupSchedules answers GET /v1/backup-schedules.
 func listBackupSchedules(x *web.Exchange) (any, error) {
 	if err := x.EnsureFresh(); err != nil {
@@ -38,12 +35,15 @@ func backupScheduleView(state *fsm.State, health *preflight.ScheduleHealth) clie
 		MaxAge:     explain.Span(health.MaxAge.Round(time.Second)),
 		OnSiteOnly: health.OnSiteOnly, Unscheduled: health.Unscheduled, Orphaned: health.Orphaned, Undeletable: health.Undeletable,
 		OnSiteExample: health.OnSiteExample, UnscheduledExample: health.UnscheduledExample,
-		Followed: len(health.Followed), FollowedIDs: health.Followed[:min(len(health.Followed), maxFollowedIDs)],
+		Followed: len(health.Followed),
 		BackupScheduleSettings: client.BackupScheduleSettings{
 			VolumeID: schedule.VolumeID, ProjectID: schedule.ProjectID, VolumeType: cmp.Or(t.Name, schedule.TypeID),
 			Every: explain.Span(schedule.Every), At: time.Time{}.Add(schedule.Offset).Format(timeOfDay),
 			Keep: schedule.Keep, FullEvery: schedule.FullEvery, ExpireOrphaned: &schedule.ExpireOrphaned,
 		},
+	}
+	if len(health.Followed) > 0 {
+		view.FollowedExample = health.Followed[0]
 	}
 	if health.Cause != nil {
 		view.Problem = fmt.Sprintf("volume %s: %s", health.Example, explain.Error(health.Cause))

@@ -215,9 +215,9 @@ func scheduleNotes(s client.BackupSchedule) (notes []string) {
 		notes = append(notes, fmt.Sprintf("no longer selects %s, such as %s; add a schedule, or delete the old backups",
 			explain.Count(s.Unscheduled, "volume"), s.UnscheduledExample))
 	}
-	if len(s.FollowedIDs) > 0 {
+	if s.Followed > 0 {
 		notes = append(notes, fmt.Sprintf("follows %s since a transfer, retype or rescue; to end that for one, type: "+
-			"lockstep volume backup schedule unfollow %s --schedule %s", explain.Count(s.Followed, "volume"), s.FollowedIDs[0], s.Name))
+			"lockstep volume backup schedule unfollow %s --schedule %s", explain.Count(s.Followed, "volume"), s.FollowedExample, s.Name))
 	}
 	if s.Orphaned > 0 {
 		fate := "; to let them expire, type: lockstep volume backup schedule set " + s.Name + " --expire-orphaned"
