@@ -118,6 +118,9 @@ func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest)
 	return d.rescueFrom(ctx, d, req)
 }
 
+// reconnectWithin is how long a client of Ceph may take to notice that its cluster is back.
+const reconnectWithin = 45 * time.Second
+
 // rescueFrom is RescueVolume for an image in the pool of the driver source.
 func (d *Driver) rescueFrom(ctx context.Context, source *Driver, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
 	v := req.Volume
@@ -133,6 +136,11 @@ func (d *Driver) rescueFrom(ctx context.Context, source *Driver, req driverhost.
 			return err
 		}
 
+		// Another member may have listed the copy while this one's client still pauses between its attempts to connect.
+		_ = retry(ctx, reconnectWithin, func() (again bool, err error) {
+			err = awaitReachable(ctx, s)
+			return err != nil, err
+		})
 		candidates, err := source.imagesWithLostWrites(ctx, s)
 		if err != nil {
 			return err
