@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 from lab import PATIENCE, expect, say, until
 from nodes import TARGET
 from stack_cloud import Cloud, create
-from stack_hosts import HOME
+from stack_hosts import HOME, NOVA_POOL
 from stack_instance import RECORD_OFFSET, RECORD_SIZE
 from stack_ledger import Ledger, is_consistent
 from stack_points import Points, await_points
@@ -27,11 +27,12 @@ class PointSteps:
         self.console.type("points", "set", self.console.name, *flags, "--yes")
 
     def begin_points(self) -> None:
-        """With a history, the instances with one disk get points too."""
+        """With a history, the instances with one disk get points too. They then only keep those, which spares the processor."""
         self.set_policy("--interval", "5s", "--history", "1h")
         self.ledger = Ledger(self.instances["whole"])
         self.ledger.start()
         await_points(TARGET, *self.instances.values())
+        self.set_policy("--history", "off", "--hold")
         expect(not self.cloud.tenant.get("cinder", "/snapshots")["snapshots"], "the tenant sees the points")
         say(f"ok   each instance has a point at the target; the guest has made {self.ledger.describe_writes()}")
 
@@ -67,8 +68,9 @@ class PointSteps:
         instance = self.instances["overwritten"]
         points = Points(instance)
         instance.write()
+        self.set_policy("--history", "1h", "--hold=false")
         earlier, = await_points(TARGET, instance)
-        self.set_policy("--hold")
+        self.set_policy("--history", "off", "--hold")
 
         for device in points.devices:
             for block in 0, RECORD_OFFSET // RECORD_SIZE:
@@ -78,7 +80,6 @@ class PointSteps:
 
         instance.act("os-stop", then="SHUTOFF")
         _, rollback = self.console.type("points", "restore", instance.name, earlier, "--yes")
-        self.set_policy("--hold=false")
         instance.act("os-start", then="ACTIVE")
         instance.expect_intact()
         await_points(TARGET, instance)
@@ -87,10 +88,13 @@ class PointSteps:
         _, (copy,) = self.console.type("points", "copy", instance.name, rollback["kept_as"], "--volume", instance.volumes["vdb"], "--wait")
         expect(self.words_of(copy["id"]) == [GARBAGE], f"the kept writes are {self.words_of(copy['id'])}")
         self.delete_volume(copy["id"])
-        say("ok   a guest that had overwritten its disks runs on an earlier point, and its later writes are kept")
 
-    def delete_and_purge(self) -> None:
-        """Ceph purges no image that has a snapshot. The trash also has the disks from before the rebuild and the shelve."""
+        self.console.type("points", "discard", instance.name, rollback["kept_as"], "--yes")
+        pool = NovaPool(self.cloud)
+        until("the kept writes to go", lambda: rollback["kept_as"] not in pool.rbd(HOME, "snap", "ls", f"{NOVA_POOL}/{instance.root}"))
+        say("ok   a guest that had overwritten its disks runs on an earlier point, and its later writes were kept until their discard")
+
+    def delete_instance(self) -> None:
         pool = NovaPool(self.cloud)
         instance = self.instances.pop("overwritten")
         volume = instance.volumes["vdb"]
@@ -98,16 +102,21 @@ class PointSteps:
         until("the deleted disk to be in the trash", lambda: instance.root in pool.trash(HOME))
         self.cloud.await_volume(volume, "available")
         self.delete_volume(volume)
-
-        until("the purge of Nova's trash", lambda: pool.purge_trash(HOME))
         until("the replicas to go", lambda: not self.cloud.ceph.nova_disks(TARGET, instance.id) and not self.cloud.ceph.tail(volume, TARGET))
-        say("ok   an instance and a volume with points are deleted, and Nova's trash is purged")
+        say("ok   an instance and a volume with points are deleted")
+
+    def purge_trash(self) -> None:
+        """Ceph purges no image that has a snapshot. The trash also has the disks from before the rebuild and the shelve."""
+        until("the purge of Nova's trash", lambda: NovaPool(self.cloud).purge_trash(HOME))
+        self.set_policy("--hold=false")
+        say("ok   Nova's trash is purged")
 
     def count_points(self) -> None:
         while (count := self.ledger.consistent_points()) < WANTED_POINTS:
             if count % 10 == 0:
                 say(f"{count} points are consistent so far")
             until("another point", lambda: self.ledger.consistent_points() > count, 2 * PATIENCE)
+        self.set_policy("--interval", "20s")
 
     def end_count(self) -> None:
         """The guest keeps writing until its host is lost."""

@@ -59,8 +59,8 @@ class DiskStory:
 
     def steps(self) -> list[Callable[[], None]]:
         points = self.points
-        return [self.create_instances, self.protect, points.begin_points, self.live_through_a_drill, self.migrate_live, self.revert_in_time,
-                self.confirm_resize, points.back_up, points.restore_earlier_point, points.delete_and_purge, points.count_points,
+        return [self.create_instances, self.protect, points.begin_points, points.back_up, points.restore_earlier_point, points.delete_instance,
+                self.live_through_a_drill, self.migrate_live, self.revert_in_time, self.confirm_resize, points.purge_trash, points.count_points,
                 self.cut_replication, self.change_disks_unreplicated, points.end_count, self.lose_site, points.check_recovered_guest,
                 self.accept_outdated_disks, self.reprotect, self.fail_back, self.switch_over]
 
@@ -174,7 +174,7 @@ class DiskStory:
         for instance in self.instances.values():
             instance.await_replicas(TARGET)
             instance.await_protected()
-        await_points(TARGET, *self.instances.values())
+        await_points(TARGET, self.instances["whole"])
         self.forecast = Forecast(self.cloud, self.each("whole", "reverted"), TARGET)
         self.forecast.expect_problems()
 
