@@ -173,7 +173,7 @@ class Cloud:
     def fail_back(self) -> None:
         """The writers go on until the site shuts them out, and must lose nothing."""
         self.ready("default")
-        self.mover.lockstep("failback", CLUSTER, "--yes", "--wait")
+        self.mover.lockstep("failback", CLUSTER, "--allow-attached", "--yes", "--wait")
         writers = [self.writers.pop(volume) for volume in self.replicated]
         for writer in writers:
             writer.kill()

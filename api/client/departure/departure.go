@@ -29,7 +29,7 @@ type Order struct {
 	Priority []string // clusters that go first
 	Except   []string // clusters that stay
 
-	AllowAttached bool // as in [client.FailoverRequest]; groups always have it
+	AllowAttached bool // as in [client.FailoverRequest]; forced failovers of groups always have it
 
 	Recovery string    // as in [client.FailoverRequest]
 	Point    time.Time // likewise

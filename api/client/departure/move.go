@@ -119,7 +119,7 @@ func (m *Move) runRequest() client.RunRequest {
 			Mode:          m.Mode,
 			Reason:        m.order.Reason,
 			Group:         m.Group,
-			AllowAttached: m.Group != "" || m.order.AllowAttached,
+			AllowAttached: m.order.AllowAttached || (m.Group != "" && m.Mode == client.Forced),
 			Recovery:      m.order.Recovery,
 			Point:         m.order.Point,
 		},

@@ -17,11 +17,13 @@ func TestOnlyConsentAllowsAttachedClients(t *testing.T) {
 	for line, want := range map[string]bool{
 		"switchover c site-b --wait=false":                              false,
 		"switchover c site-b --wait=false --allow-attached":             true,
-		"switchover c site-b --wait=false --yes":                        true,
+		"switchover c site-b --wait=false --yes":                        false,
+		"switchover c site-b --wait=false --yes --allow-attached":       true,
 		"switchover --site default --wait=false":                        false,
-		"switchover --site default --wait=false --yes":                  true,
+		"switchover --site default --wait=false --yes":                  false,
 		"failover --site default --mode planned --allow-attached":       true,
-		"failback c --confirm c":                                        true,
+		"failback c --confirm c":                                        false,
+		"failback c --yes":                                              false,
 		"failback c --group 4eced89d-35d6-4e54-8510-6556139e31bb --yes": false,
 	} {
 		var requests, allowed atomic.Int32

@@ -32,7 +32,8 @@ func failbackCommand(a *term.App) *cobra.Command {
   6. offers to arm the auto-failover policy again
 
 You can interrupt and repeat it: finished steps are skipped. --timeout applies to each
-wait. --yes accepts every step, except that discarding writes needs --discard-unreplicated.
+wait. --yes accepts every step, except that discarding writes needs --discard-unreplicated,
+and switching while other clients than instances are attached needs --allow-attached.
 --guided is the default if you type the command at a terminal without a name, --site or --yes.
 
 Otherwise the command only switches the site. Unless forced, it first replicates all data

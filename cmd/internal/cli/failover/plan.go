@@ -116,9 +116,9 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 		return f.attached, nil
 	}
 
-	// A person consents only to the clients that the plan has shown.
+	// A person consents only to the clients that the plan has shown. --yes shows no plan, so it allows none.
 	showStakes(a, p)
-	return f.allowsAttached() || p.AttachedClients > 0, a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", warning...)
+	return f.attached || p.AttachedClients > 0, a.Confirm(f.consent, cmp.Or(f.group, name), "a planned failover", warning...)
 }
 
 // plannedWarning returns the lines that precede the confirmation of a planned failover.

@@ -59,11 +59,6 @@ func (f *failoverFlags) callLimit() time.Duration {
 // asks reports whether a person will confirm the request.
 func (f *failoverFlags) asks(a *term.App) bool { return a.CanAsk() && f.consent == (term.Consent{}) }
 
-// allowsAttached reports whether the flags consent to attached clients. A group needs the explicit flag.
-func (f *failoverFlags) allowsAttached() bool {
-	return f.attached || (f.consent != term.Consent{} && f.group == "" && f.mode == client.Planned)
-}
-
 func (f *failoverFlags) registerMode(cmd *cobra.Command, mode string) {
 	cmd.Flags().StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
 }

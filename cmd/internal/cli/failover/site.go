@@ -105,7 +105,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	if err := confirmMoves(a, order, plan, f); err != nil {
 		return err
 	}
-	plan.AllowAttached(f.allowsAttached() || (f.asks(a) && plan.AttachedClients() > 0))
+	plan.AllowAttached(f.attached || (f.asks(a) && plan.AttachedClients() > 0))
 	if err := carryOut(a, cmd, plan, moves, f); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ if Nova is configured, which reboots them, and enables the cluster unless an ope
 disabled it. Pass --wait=false, --instances=false or --enable=false to change that.
 
 An attached client that the command does not stop loses what it writes during the switch.
-Such clients need your consent: at the prompt, with --allow-attached, or with --yes.
+Such clients need your consent: at the prompt, or with --allow-attached. --yes does not give it.
 
 With --site, every cluster that is active at that site switches over.`,
 		Example: `  lockstep switchover --dry-run
