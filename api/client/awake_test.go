@@ -46,7 +46,8 @@ func TestASilentNodeCostsOnlyItsHeadStart(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			began, want := time.Now(), "http://"+c.first+":9776"
+			began := time.Now()
+			want := "https://" + c.first + ":9776"
 			if order := api.PreferAwake(t.Context()); order[0] != want || api.Address() != want || len(order) != len(nodes) || time.Since(began) != c.took {
 				t.Errorf("%s: %v after %v", c.nodes, order, time.Since(began))
 			}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -51,8 +52,8 @@ type Options struct {
 	// it with each of them. It may be empty.
 	Reason string
 
-	// TLS configures HTTPS. If it is set, addresses without a scheme use HTTPS. It does
-	// not apply to a custom HTTP client.
+	// TLS configures HTTPS. If it is set, loopback addresses without a scheme use HTTPS too.
+	// It does not apply to a custom HTTP client.
 	TLS *tls.Config
 
 	// HTTP sends the requests. The default is a new client that keeps connections open.
@@ -81,7 +82,8 @@ type Client struct {
 }
 
 // New returns a client for the nodes at addrs, each a host:port or a base URL. Without
-// addresses it uses [DefaultAddress]. New opens no connection.
+// addresses it uses [DefaultAddress]. A host:port uses HTTPS unless it is a loopback address,
+// so that no token crosses the network unencrypted. New opens no connection.
 func New(addrs []string, opts Options) (*Client, error) {
 	if len(addrs) == 0 {
 		addrs = []string{DefaultAddress}
@@ -112,12 +114,13 @@ func New(addrs []string, opts Options) (*Client, error) {
 func baseURL(addr string, secure *tls.Config) (string, error) {
 	full := strings.TrimSpace(addr)
 	if !strings.Contains(full, "://") {
-		if u, err := url.Parse("http://" + full); err == nil && u.Port() == "" && u.Path == "" && u.Host != "" {
+		u, err := url.Parse("http://" + full)
+		if err == nil && u.Port() == "" && u.Path == "" && u.Host != "" {
 			full += ":" + defaultPort
 		}
-		scheme := "http://"
-		if secure != nil {
-			scheme = "https://"
+		scheme := "https://"
+		if err == nil && secure == nil && isLoopback(u.Hostname()) {
+			scheme = "http://"
 		}
 		full = scheme + full
 	}
@@ -126,6 +129,11 @@ func baseURL(addr string, secure *tls.Config) (string, error) {
 		return "", fmt.Errorf("address %q: must be host:port, http://host:port or https://host:port", addr)
 	}
 	return strings.TrimRight(full, "/"), nil
+}
+
+// isLoopback resolves no name, because a name may have another address by the time of a request.
+func isLoopback(host string) bool {
+	return host == "" || strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 // Stale returns a client that reads what the answering node knows, without a leader. Its
@@ -379,6 +387,9 @@ var errNoAnswer = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
 func asked(base string, err error) error {
 	if inner, ok := errors.AsType[*url.Error](err); ok {
 		err = inner.Err
+	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		return fmt.Errorf("ask %s: %w: only an address with http:// is asked without TLS", base, err)
 	}
 	return fmt.Errorf("ask %s: %w", base, err)
 }

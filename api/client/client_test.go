@@ -59,7 +59,11 @@ func TestAddresses(t *testing.T) {
 		"http://":                "",
 		"http://a b":             "",
 		"[::1]:9776":             "http://[::1]:9776",
-		"node1":                  "http://node1:9776",
+		"node1":                  "https://node1:9776",
+		"192.0.2.1:1":            "https://192.0.2.1:1",
+		"localhost.example:1":    "https://localhost.example:1",
+		"localhost":              "http://localhost:9776",
+		"127.0.77.7:1":           "http://127.0.77.7:1",
 		"[::1]":                  "http://[::1]:9776",
 		"http://node1:9776/base": "http://node1:9776/base",
 	} {

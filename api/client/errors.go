@@ -86,7 +86,8 @@ type UnreachableError struct{ Err error }
 
 // Error implements error.
 func (e *UnreachableError) Error() string {
-	if _, mistrusted := errors.AsType[*tls.CertificateVerificationError](e.Err); mistrusted || errors.Is(e.Err, ErrWantsTLS) {
+	_, mistrusted := errors.AsType[*tls.CertificateVerificationError](e.Err)
+	if mistrusted || errors.Is(e.Err, ErrWantsTLS) || errors.Is(e.Err, http.ErrSchemeMismatch) {
 		return fmt.Sprintf("no node could be asked: %v", e.Err)
 	}
 	return fmt.Sprintf("no node answers: %v", e.Err)

@@ -49,7 +49,7 @@ func newWorld(l *lab.Lab, o Options, out io.Writer) (*world, error) {
 	w := &world{lab: l, options: o, out: out, named: map[int]string{}}
 	var addrs []string
 	for _, n := range l.Nodes {
-		addr := l.Network.Address(n.ID, lab.API)
+		addr := "http://" + l.Network.Address(n.ID, lab.API)
 		addrs = append(addrs, addr)
 		c, err := client.New([]string{addr}, client.Options{HTTP: onceOnly(), Patience: -1, Attempt: attempt})
 		if err != nil {

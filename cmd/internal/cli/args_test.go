@@ -159,7 +159,7 @@ func TestTrustingANode(t *testing.T) {
 			strings.Replace(secure.URL, "https", "http", 1), []string{client.ErrWantsTLS.Error(), "hint: the nodes use TLS: name their CA certificate", "--cacert or LOCKSTEP_CACERT"}, "no node answers",
 		},
 		"unknown authority":                 {secure.URL, []string{"certificate", "hint: name the CA certificate", "LOCKSTEP_CACERT"}, "no node answers"},
-		"node without TLS, client with TLS": {strings.Replace(open.URL, "http", "https", 1), []string{"hint: the nodes do not use TLS", "http://"}, "lockstep dev"},
+		"node without TLS, client with TLS": {strings.Replace(open.URL, "http", "https", 1), []string{"hint: the nodes do not use TLS", "unencrypted", "http://"}, "no node answers"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -113,7 +113,7 @@ func adviceOnReaching(err *client.UnreachableError) string {
 	case misnamed:
 		return "use a name or address that the certificate lists, or create one that lists this: 'lockstep security tls cert create NODE --host NAMES'"
 	case plain || errors.Is(err, http.ErrSchemeMismatch):
-		return "the nodes do not use TLS: write http:// before the addresses, and omit " + trust
+		return "the nodes do not use TLS: to send your token unencrypted, write http:// before the addresses"
 	}
 	return fmt.Sprintf("name the nodes with --addr or %s; 'lockstep dev' starts a test cluster on this machine", AddressVariable)
 }

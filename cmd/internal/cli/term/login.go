@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openrc"
 	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
@@ -83,14 +84,19 @@ func (a *App) logIn(ctx context.Context) (token string, err error) {
 }
 
 // trustCloud lets the cloud's authorities vouch for nodes, unless the user has named the
-// nodes' own. It leaves addresses without https:// alone, which a TLS configuration would
+// nodes' own. It leaves addresses of plain HTTP alone, which a TLS configuration could
 // turn into HTTPS.
 func (a *App) trustCloud(settings *openrc.Settings) {
-	plain := func(addr string) bool { return !strings.HasPrefix(addr, "https://") }
-	if a.TLS != nil || len(a.Addrs) == 0 || slices.ContainsFunc(a.Addrs, plain) {
+	if a.TLS != nil || len(a.Addrs) == 0 || slices.ContainsFunc(a.Addrs, isPlain) {
 		return
 	}
 	if pool := settings.Authorities(); pool != nil {
 		a.TLS = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}
+}
+
+// isPlain reports whether a client without a TLS configuration asks an address without TLS.
+func isPlain(addr string) bool {
+	c, err := client.New([]string{addr}, client.Options{})
+	return err != nil || !strings.HasPrefix(c.Address(), "https://")
 }
