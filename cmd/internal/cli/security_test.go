@@ -94,6 +94,8 @@ func TestCommandsThatMakeFilesRefuseMistakes(t *testing.T) {
 		`required flag(s) "deployment"`: {"tls", "ca", "create", "--dir", dir},
 		`--host "a b"`:                  {"tls", "cert", "create", "n", "--host", "a b", "--dir", dir},
 		`roles: "king" is not known`:    {"token", "create", "--user", "u", "--role", "king"},
+		"--role member needs --project": {"token", "create", "--user", "u", "--role", "member"},
+		"reader,viewer needs --project": {"token", "create", "--user", "u", "--role", "reader,viewer"},
 		`user "a:b"`:                    {"token", "create", "--user", "a:b", "--role", "admin"},
 		"--days -1":                     {"token", "create", "--user", "u", "--role", "admin", "--days", "-1"},
 		"--cacert: open /none":          {"status", "--cacert", "/none"},

@@ -39,7 +39,10 @@ func tokenCreateCommand(a *term.App) *cobra.Command {
 below "tokens:" in the file that auth.tokens names, on every node. Nodes reload the
 file by themselves. The entry holds only a hash; the token cannot be recovered from it.
 With Keystone, the file is the one that auth.emergency_tokens names.`,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("project") && isForTenant(roles) {
+				return term.Usage("--role %s needs --project: name the project whose volumes the user may access", strings.Join(roles, ","))
+			}
 			var expires time.Time
 			if days < 0 {
 				return term.Usage("--days %d: must not be negative", days)
@@ -61,11 +64,17 @@ With Keystone, the file is the one that auth.emergency_tokens names.`,
 		},
 	}
 	cmd.Flags().StringVar(&user, "user", "", "name of the token's user, recorded with each request (required)")
-	cmd.Flags().StringVar(&project, "project", "admin", "project whose volumes the user may access")
+	cmd.Flags().StringVar(&project, "project", "admin", "the user's project; required for a member or viewer")
 	cmd.Flags().StringSliceVar(&roles, "role", nil, "comma-separated roles out of "+strings.Join(auth.Roles(), ", ")+" (required)")
 	cmd.Flags().IntVar(&days, "days", 0, "lifetime in days; 0 means no expiry")
 	term.MustHave(cmd, "user", "role")
 	return cmd
+}
+
+// isForTenant reports whether only its project separates a token with these roles from other users' volumes.
+func isForTenant(roles []string) bool {
+	has := func(role string) bool { return slices.Contains(roles, role) }
+	return (has(auth.RoleMember) || has(auth.RoleViewer)) && !has(auth.RoleAdmin) && !has(auth.RoleOperator)
 }
 
 // listedToken is a token of a file, without its hash.
