@@ -10,9 +10,19 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// leastAssumedLag is how long replication is assumed to take if the driver reports neither a lag nor a fault.
-// Twice the RPO target replaces it if that is longer.
-const leastAssumedLag = 15 * time.Minute
+const (
+	// defaultAssumedLag applies without an RPO target. Some storage replicates only hourly or daily.
+	defaultAssumedLag = 24 * time.Hour
+	leastAssumedLag   = 15 * time.Minute
+)
+
+// assumedLag returns how long replication is assumed to take if the driver reports neither a lag nor a fault.
+func assumedLag(rpoTarget time.Duration) time.Duration {
+	if rpoTarget == 0 {
+		return defaultAssumedLag
+	}
+	return max(leastAssumedLag, 2*rpoTarget)
+}
 
 // replicaConfirmer reports when replicas have the changes that would block their volumes after a forced
 // failover: see [fsm.Divergence]. It notes when it first sees a change in the log, and waits for a later recovery
@@ -98,7 +108,6 @@ func (c *replicaConfirmer) arrived(s *fsm.State) (arrived []*awaitedReplica) {
 	stats, isSiteUp := c.measurements.lastStatsOfWorkingSite()
 	points := newRecoveryPoints(&stats)
 	cl, _ := s.Cluster(c.clusterName(s))
-	assumedLag := max(leastAssumedLag, 2*cl.Promise.MaxLoss)
 
 	for _, r := range c.awaited {
 		v, _ := s.Volume(r.id.volume)
@@ -108,7 +117,7 @@ func (c *replicaConfirmer) arrived(s *fsm.State) (arrived []*awaitedReplica) {
 		if !isUnreported || !isSiteUp { //mutant:outage-counts-as-replication
 			r.faultAt = time.Now()
 		}
-		hasWaited := stats.At.Sub(r.faultAt) > assumedLag
+		hasWaited := stats.At.Sub(r.faultAt) > assumedLag(cl.Promise.MaxLoss)
 		if point.After(r.seenAt) || hasWaited { //mutant:older-recovery-point-confirms
 			arrived = append(arrived, r)
 		}

@@ -116,6 +116,7 @@ func TestG26_ADriverWithoutALagConfirmsAfterATimeWithoutFaults(t *testing.T) {
 			}
 		}
 		n := offering(t, false)
+		n.must(fsm.SetPromise{Cluster: clusterName, Promise: fsm.Promise{MaxLoss: time.Minute}})
 		n.storage.measures(tellsNothing(nil))
 		n.replicaAfter(14*time.Minute, "unconfirmed", "early")
 		n.storage.measures(tellsNothing(errors.New("no answer")))
@@ -128,6 +129,19 @@ func TestG26_ADriverWithoutALagConfirmsAfterATimeWithoutFaults(t *testing.T) {
 		n.storage.measures(tellsNothing(nil))
 		n.replicaAfter(14*time.Minute, "unconfirmed", "soon after the fault")
 		n.replicaAfter(2*time.Minute, "confirmed", "later")
+	})
+}
+
+func TestG26_ADriverWithoutALagOrAnRPOTargetConfirmsAfterADay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := offering(t, false)
+		n.storage.measures(func(s *driverhost.Stats) error {
+			s.Targets[0].Unknown = true
+			return nil
+		})
+		n.replicaAfter(23*time.Hour, "unconfirmed", "before a daily replication")
+		n.replicaAfter(time.Hour+2*time.Minute, "confirmed", "after a day")
 	})
 }
 
