@@ -172,6 +172,17 @@ func TestG24_AVoterGrantsByItsLogAndOrdersByItsCommits(t *testing.T) {
 	})
 }
 
+func TestAVoterReportsOnlyCommittedRevocations(t *testing.T) {
+	committed, _ := newFence(t)
+	committed.do(fsm.RecordNodeKey{Node: "node2", Key: "b"}, fsm.RevokeNodeKeys{Node: "node3", Key: "c"})
+	ahead := &memoryLog{t: t, state: committed.Applied()}
+	ahead.do(fsm.RevokeNodeKeys{Node: "node2"})
+	v := newVoter(committed, &raftnode.Logged{State: ahead.Applied(), Counts: true})
+	if got := askAsC1(t, v, lease.Report{}).Revoked; !slices.Equal(got, []lease.NodeKey{{Node: "node3", Key: "c"}}) {
+		t.Errorf("got %v, want only the key of node3", got)
+	}
+}
+
 func TestG24_ATokenIsGoodForOneGuard(t *testing.T) {
 	l, _ := newFence(t)
 	v := newVoter(l, &raftnode.Logged{State: l.Applied(), Counts: true})

@@ -96,6 +96,7 @@ func (v *Voter) Answer(body []byte) ([]byte, error) {
 		State:     lease.Version{Lineage: now.committed.Lineage(), Index: now.committed.Index()},
 		Voters:    now.logged.Voters,
 		Addresses: now.logged.Addresses,
+		Revoked:   revokedKeys(now.committed),
 	}
 	answer.Granted = now.logged.Counts && logged.Mode != fsm.GuardFenced //mutant:fenced-host-gets-a-grant,forgetful-voter-grants
 	for _, use := range request.Uses {
@@ -113,6 +114,15 @@ func (v *Voter) Answer(body []byte) ([]byte, error) {
 		}
 	}
 	return json.Marshal(answer)
+}
+
+func revokedKeys(state *fsm.State) (keys []lease.NodeKey) {
+	for k := range state.NodeKeys() {
+		if k.Revoked && len(keys) < lease.MaxRevoked {
+			keys = append(keys, lease.NodeKey{Node: k.Node, Key: k.Key})
+		}
+	}
+	return keys
 }
 
 func mayUse(state *fsm.State, host string, use lease.Use) bool {

@@ -45,11 +45,11 @@ func (t Trust) verify(state tls.ConnectionState) error {
 	return err //mutant:guard-trusts-any-certificate
 }
 
-// Node returns the name of the node on a connection from [Trust.DialAny].
-func (Trust) Node(state *tls.ConnectionState) (string, error) {
+// Node returns the name of the node on a connection from [Trust.DialAny], and the fingerprint of its key.
+func (Trust) Node(state *tls.ConnectionState) (name, key string, err error) {
 	if state == nil || len(state.PeerCertificates) == 0 {
-		return "", errors.New("no certificate was shown")
+		return "", "", errors.New("no certificate was shown")
 	}
 	is, err := identityOf(state.PeerCertificates[0])
-	return is.node, err
+	return is.node, keyOf(state.PeerCertificates[0]), err
 }

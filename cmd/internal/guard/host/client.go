@@ -30,16 +30,17 @@ const (
 
 // Trust authenticates the nodes of a deployment.
 type Trust interface {
-	// DialAny returns a configuration whose handshake succeeds only with a node.
+	// DialAny returns a configuration whose handshake succeeds only with a node. It sets VerifyConnection.
 	DialAny() *tls.Config
-	// Node returns the name of the node on such a connection.
-	Node(state *tls.ConnectionState) (string, error)
+	// Node returns the name of the node on such a connection, and the fingerprint of its key.
+	Node(state *tls.ConnectionState) (name, key string, err error)
 }
 
 // Client sends a guard's requests.
 type Client struct {
 	host, tokenFile string
 	trust           Trust
+	revocations     *revocations
 	names           *hostnames.Book
 	http            *http.Client
 	token           atomic.Pointer[string] // nil until the file has been read
@@ -59,14 +60,43 @@ func NewClient(cfg Config, trust Trust, logger hclog.Logger) *Client {
 		TLSHandshakeTimeout: requestTimeout,
 		IdleConnTimeout:     time.Minute,
 	}
-	if trust != nil {
-		transport.TLSClientConfig = trust.DialAny()
+	revoked, err := loadRevocations(directory(cfg.StateDir))
+	if err != nil {
+		logger.Warn("revoked keys are unknown until the nodes report them again", "error", err)
 	}
-	return &Client{host: cfg.Host, tokenFile: cfg.TokenFile, trust: trust, names: names, http: &http.Client{
+	c := &Client{host: cfg.Host, tokenFile: cfg.TokenFile, trust: trust, revocations: revoked, names: names, http: &http.Client{
 		Transport:     transport,
 		Timeout:       requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
+	if trust != nil {
+		transport.TLSClientConfig = c.tlsConfig()
+	}
+	return c
+}
+
+// tlsConfig refuses a revoked key in the handshake, so that its holder never gets the token.
+func (c *Client) tlsConfig() *tls.Config {
+	cfg := c.trust.DialAny()
+	verify := cfg.VerifyConnection
+	cfg.VerifyConnection = func(state tls.ConnectionState) error {
+		if err := verify(state); err != nil {
+			return err
+		}
+		_, err := c.identify(&state)
+		return err
+	}
+	return cfg
+}
+
+// identify returns the node on a verified connection, unless its key is revoked.
+func (c *Client) identify(state *tls.ConnectionState) (lease.NodeKey, error) {
+	name, key, err := c.trust.Node(state)
+	if err != nil {
+		return lease.NodeKey{}, err
+	}
+	node := lease.NodeKey{Node: name, Key: key}
+	return node, c.revocations.check(node)
 }
 
 // Token returns the guard's token. It reads the file only until that succeeds.
@@ -116,16 +146,30 @@ func (c *Client) Ask(ctx context.Context, address string, question lease.Request
 	if err != nil {
 		return answer, err
 	}
+
+	// A connection that was busy may have outlasted the revocation of its key.
+	var node lease.NodeKey
+	if c.trust != nil {
+		if node, err = c.identify(response.TLS); err != nil {
+			c.http.CloseIdleConnections()
+			return answer, err
+		}
+	}
 	if response.StatusCode != http.StatusOK {
 		return answer, fmt.Errorf("%s: %.300s", response.Status, problemDetail(body))
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return answer, err
 	}
-	if c.trust != nil { // one node must not grant in the name of others
-		answer.Node, err = c.trust.Node(response.TLS)
+	if c.trust == nil {
+		return answer, nil
 	}
-	return answer, err
+
+	answer.Node = node.Node // one node must not grant in the name of others
+	if c.revocations.learn(node, answer.Revoked) {
+		c.http.CloseIdleConnections()
+	}
+	return answer, nil
 }
 
 // problemDetail returns the sentence in a node's error response, or else the whole body.

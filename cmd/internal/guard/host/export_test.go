@@ -7,3 +7,6 @@ var (
 	ParseGuests   = parseGuests
 	SurvivesClose = survivesClose
 )
+
+// SaveRevocations does what a running guard does every second.
+func (c *Client) SaveRevocations() error { return c.revocations.save() }

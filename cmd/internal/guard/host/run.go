@@ -42,6 +42,7 @@ func Run(ctx context.Context, cfg Config, m Machine, client *Client) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("watchdog"), g.TendWatchdog) })
 	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("guests"), func() error { return g.Reconcile(ctx) }) })
+	loops.Go(func() { repeat(ctx, checkInterval, m.Logger.Named("revocations"), client.revocations.save) })
 	loops.Go(func() { g.followVoters(ctx, cfg.Nodes, client) })
 	loops.Go(func() { _ = client.names.Run(ctx, func() []string { return g.addresses(cfg.Nodes) }) }) // it logs its errors
 	loops.Wait()

@@ -25,6 +25,7 @@ type Store interface {
 const (
 	commitmentFile = "commitment.json"
 	proofFile      = "proof.json"
+	revokedFile    = "revoked.json"
 )
 
 // The records of one boot.

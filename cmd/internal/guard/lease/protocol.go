@@ -90,4 +90,16 @@ type Answer struct {
 
 	// Refused has the uses of the request that this host may no longer make. Nodes of 0.5.0 refuse none.
 	Refused []Use `json:"refused,omitempty"`
+
+	// Revoked has at most [MaxRevoked] keys whose revocation is committed. Guards of 0.6.0 ignore it.
+	Revoked []NodeKey `json:"revoked,omitempty"`
+}
+
+// MaxRevoked bounds [Answer].Revoked, so that an answer stays within what a guard reads.
+const MaxRevoked = 1024
+
+// NodeKey identifies the key of a node's certificate.
+type NodeKey struct {
+	Node string `json:"node"`
+	Key  string `json:"key"` // SHA-256 of the certificate's SubjectPublicKeyInfo, in hex
 }
