@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -40,9 +41,7 @@ type journalSample struct {
 
 // note adds a measurement.
 func (f *journalForecast) note(now time.Time, stats *Stats) {
-	isBehind := slices.ContainsFunc(slices.Concat(stats.Targets, stats.Groups), func(t TargetStats) bool {
-		return !t.Healthy || t.Unhealthy > 0 || t.Lag < 0 || t.Lag >= journalLag
-	})
+	isBehind := isReplicationBehind(stats)
 	earlier := f.samples
 	f.samples = map[string][]journalSample{}
 	f.latest = nil
@@ -56,6 +55,32 @@ func (f *journalForecast) note(now time.Time, stats *Stats) {
 		}
 		f.latest = append(f.latest, shown)
 	}
+}
+
+func isReplicationBehind(stats *Stats) bool {
+	return slices.ContainsFunc(slices.Concat(stats.Targets, stats.Groups), func(t TargetStats) bool {
+		return !t.Healthy || t.Unhealthy > 0 || t.Lag < 0 || t.Lag >= journalLag
+	})
+}
+
+// journalSpace returns the space that the journals of a cluster's active site take, if the log format has it.
+func journalSpace(s *fsm.State, cluster, pool string, stats *Stats) fsm.Amount {
+	if s.Supports(fsm.ReportSpace{Pools: []fsm.PoolSpace{{Journals: 1}}}) != nil {
+		return 0
+	}
+	cl, _ := s.Cluster(cluster)
+	for _, j := range stats.Journals {
+		if j.BackendID == cl.ActiveBackendID {
+			return amountOf(float64(j.Bytes) / (1 << 30))
+		}
+	}
+
+	// A driver that has just started does not know the size yet. Journals shrink only when replication catches up.
+	if isReplicationBehind(stats) {
+		last, _ := s.Space(cluster).Of(pool)
+		return last.Journals
+	}
+	return 0
 }
 
 // withSample drops the samples that have left the window, and adds the current one if it is due.

@@ -147,7 +147,7 @@ func amountOf(gib float64) fsm.Amount {
 // noteSpace notes a measurement for the log, if that expects other figures. Before is the state
 // from before the measurement, and told the epoch that the driver had then. A measurement that a
 // driver repeats with its old time is ignored: it lacks the volumes that were made since.
-func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, at time.Time, pools []Pool) {
+func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, stats *Stats, pools []Pool) {
 	svc, _ := before.Service(pr.svc.Host)
 	now := &fsm.ReportSpace{Host: pr.svc.Host, Epoch: told}
 	for _, p := range pools {
@@ -159,6 +159,7 @@ func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, at time.T
 			Provisioned: amountOf(p.ProvisionedGiB),
 			Thin:        p.Thin,
 			Settled:     held.GiB - held.Pending,
+			Journals:    journalSpace(before, svc.ClusterName(), p.Name, stats),
 		}
 		if one.Provisioned < 0 {
 			one.Provisioned = fsm.Amount(one.Settled) * fsm.OneGiB
@@ -171,9 +172,9 @@ func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, at time.T
 		}
 	}
 	pr.status.update(func(c *condition) {
-		if !at.Equal(c.measured) {
+		if !stats.At.Equal(c.measured) {
 			c.space = now
-			c.measured = at
+			c.measured = stats.At
 		}
 	})
 }
@@ -224,7 +225,8 @@ func predicts(was, is fsm.PoolSpace) bool {
 	near := func(a, b fsm.Amount) bool { return a == b || (min(a, b) >= 0 && max(a-b, b-a) < tolerance) }
 	was = was.With(is.Settled)
 	return was.Pool == is.Pool && was.Thin == is.Thin &&
-		near(was.Total, is.Total) && near(was.Free, is.Free) && near(was.Provisioned, is.Provisioned)
+		near(was.Total, is.Total) && near(was.Free, is.Free) && near(was.Provisioned, is.Provisioned) &&
+		near(was.Journals, is.Journals)
 }
 
 // sameFigure ignores fractions, as functions do.

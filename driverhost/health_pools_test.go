@@ -65,6 +65,32 @@ func TestSpaceIsReportedOnlyWhenTheLogExpectsOtherFigures(t *testing.T) {
 	})
 }
 
+func TestTheLogKnowsTheJournalsOfTheActiveSiteUntilReplicationCatchesUp(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var isSizeUnknown, hasCaughtUp atomic.Bool
+		n := withGauge(t, driverhost.PoolSettings{}, func() driverhost.Stats {
+			stats := driverhost.Stats{TotalCapacityGiB: 100, FreeCapacityGiB: 5}
+			stats.Targets = []driverhost.TargetStats{{BackendID: "site-b", Healthy: hasCaughtUp.Load()}}
+			if !isSizeUnknown.Load() {
+				stats.Journals = []driverhost.JournalStats{{BackendID: "site-b", Bytes: 1 << 30}, {BackendID: "default", Bytes: 40 << 30}}
+			}
+			return stats
+		})
+		want := func(when string, gib fsm.Amount) {
+			time.Sleep(time.Minute)
+			if p, _ := n.Applied().Space(clusterName).Of(""); p.Journals != gib*fsm.OneGiB {
+				t.Errorf("%s: got %+v, want journals of %d GiB", when, p, gib)
+			}
+		}
+		want("measured", 40)
+		isSizeUnknown.Store(true)
+		want("after a restart of the driver", 40)
+		hasCaughtUp.Store(true)
+		want("without journals", 0)
+	})
+}
+
 func TestARepeatedMeasurementDoesNotHideNewVolumes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

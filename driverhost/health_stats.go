@@ -83,7 +83,7 @@ func (sm *storageMonitor) measureOnce(ctx context.Context, driver Driver) error 
 	if err != nil {
 		return fmt.Errorf("the active site is unusable: %w", err)
 	}
-	sm.placement.noteSpace(before, told, stats.At, pools)
+	sm.placement.noteSpace(before, told, &stats, pools)
 	return nil
 }
 

@@ -44,6 +44,9 @@ type PoolSpace struct {
 	Settled int64 `cbor:"6,keyasint,omitempty"`
 
 	Figures []KeyValue `cbor:"7,keyasint,omitempty"` // further measurements that the pool's functions read
+
+	// Journals is the space that the site's replication journals take. It is free again once the replicas catch up.
+	Journals Amount `cbor:"8,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 // ReportSpace replaces a member's measurement of the active site. Repeating the command is harmless.

@@ -62,6 +62,11 @@ func (s *State) limitRetainedByPools(m Meta) {
 			// Count what was purged since the measurement, but no creation: a new volume may be thin.
 			held := s.Allocation(cl.Name, measured.Pool)
 			space := measured.With(min(held.GiB-held.Pending, measured.Settled))
+
+			// Journals grow until replication resumes, so a purge would destroy data only to delay a full pool.
+			if space.Free >= 0 && space.Free < space.Total {
+				space.Free += min(max(measured.Journals, 0), space.Total-space.Free)
+			}
 			shortage := space.Shortage(s.PoolSettings(cl.Name, measured.Pool), minFreePercent)
 			if shortage > 0 && held.Retained > 0 {
 				s.purgeForSpace(cl.Name, measured.Pool, shortage, m)

@@ -76,3 +76,15 @@ func TestG17_AFullPoolDoesNotBypassTheRetentionLock(t *testing.T) {
 	equal(t, "waiting changes", l.delayedKinds(), "[purge-volume]")
 	equal(t, "retained after the delay", l.retainedAfter(time.Hour), "[db]")
 }
+
+func TestG17_RetainedVolumesDoNotYieldToJournals(t *testing.T) {
+	t.Parallel()
+	l := withDeleted(t, 6, "db", "scratch")
+	isFullWithJournalsOf := func(gib fsm.Amount) {
+		l.do(fsm.ReportSpace{Host: n1, Epoch: 1, Pools: []fsm.PoolSpace{{Total: 100 * fsm.OneGiB, Journals: gib * fsm.OneGiB, Settled: 12}}})
+	}
+	isFullWithJournalsOf(40)
+	equal(t, "retained while journals fill the pool", l.retainedAfter(time.Hour), "[db scratch]")
+	isFullWithJournalsOf(5)
+	equal(t, "retained in a pool that is full without them", l.retainedAfter(time.Hour), "[db]")
+}
