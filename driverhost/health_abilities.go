@@ -67,13 +67,19 @@ func (pr *placementReporter) noteAbilities(driver Driver, stats *Stats, pools []
 	pr.status.update(func(c *condition) { c.abilities = now })
 }
 
-// offeredStores returns the backup stores, without their zones and locations while the log format lacks those.
+// offeredStores returns the backup stores, without the fields that the log format lacks.
 func (pr *placementReporter) offeredStores(s *fsm.State) []fsm.BackupStore {
 	stores := slices.Clone(pr.cfg.Backups.Offered)
 	for i := range stores {
 		stores[i].Location = sanitizeLabel(stores[i].Location)
 	}
-	if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Stores: stores}}) != nil {
+	isSupported := func() bool { return s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Stores: stores}}) == nil }
+	if !isSupported() {
+		for i := range stores {
+			stores[i].ServiceAccount = ""
+		}
+	}
+	if !isSupported() {
 		for i := range stores {
 			stores[i].Zone = ""
 			stores[i].Location = ""

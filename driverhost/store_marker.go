@@ -85,8 +85,7 @@ const maxSampledBackups = 5
 func (m storeMonitor) findOwnBackups(ctx context.Context, s *fsm.State) (found bool, _ error) {
 	missing := 0
 	for b := range s.VolumeBackups(0) {
-		isImported := b.Imported || b.Account != "" // before log format 5, only the account tells
-		if b.Store != m.name || !b.Usable() || isImported {
+		if b.Store != m.name || !b.Usable() || b.WasImported() {
 			continue
 		}
 		err := m.findBackup(ctx, s, b.ID)

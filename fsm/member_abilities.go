@@ -76,11 +76,14 @@ type BackupStore struct {
 
 	// Zone is the availability zone by which a request can choose the store. No cluster need be in it.
 	Zone string `cbor:"9,keyasint,omitempty" json:",omitempty" since:"5"`
+
+	// ServiceAccount takes the scheduled backups if each project has an account, in which its members can delete.
+	ServiceAccount string `cbor:"10,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 func (st BackupStore) equal(other BackupStore) bool {
 	return st.Name == other.Name && st.Service == other.Service && st.Site == other.Site && slices.Equal(st.For, other.For) &&
-		st.Zone == other.Zone && st.Location == other.Location
+		st.Zone == other.Zone && st.Location == other.Location && st.ServiceAccount == other.ServiceAccount
 }
 
 // Equal reports whether two reports say the same. Either may be nil.

@@ -126,6 +126,9 @@ func (c CreateVolumeBackup) setStoreAndParent(s *State, b *VolumeBackup, v *Volu
 	}
 	b.Store = store.Name
 	b.Service = store.Service
+	if b.Schedule != "" {
+		b.Account = store.ServiceAccount
+	}
 	if !c.Incremental {
 		return nil
 	}
@@ -146,7 +149,10 @@ func (s *State) canExtendChain(parent, b *VolumeBackup) bool {
 	encryptionMatches := (parent.KeyID == "") == (b.KeyID == "")
 	compatible := store.Name == b.Store && parent.Size == b.Size && encryptionMatches
 	sameRetention := parent.Schedule == b.Schedule // a user's increment would keep a scheduled chain from expiring
-	return compatible && sameRetention && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID)
+
+	// An increment in the service's account must not depend on a parent that the project can delete.
+	isParentAsSafe := b.Account == "" || parent.Account == b.Account
+	return compatible && sameRetention && isParentAsSafe && len(s.BackupChain(parent.ID)) < maxChain && !s.BackupInDoubt(parent.ID)
 }
 
 // parentFor returns the project's newest usable backup of the volume. For a snapshot, it prefers one

@@ -34,7 +34,7 @@ func (s *State) positionOf(place uint64) LogPosition {
 // BackupPosition returns the position of a backup's data, or the zero value if only its timestamp is known.
 // For a backup from before log format 6, the position follows from its record or its snapshot.
 func (s *State) BackupPosition(b *VolumeBackup) LogPosition {
-	if !b.Position.IsZero() || b.wasImported() {
+	if !b.Position.IsZero() || b.WasImported() {
 		return b.Position
 	}
 	if b.SnapshotID == "" {
@@ -46,8 +46,9 @@ func (s *State) BackupPosition(b *VolumeBackup) LogPosition {
 	return LogPosition{}
 }
 
-// wasImported is true if Imported is, and also for an import before log format 5, which set only the account.
-func (b *VolumeBackup) wasImported() bool { return b.Imported || b.Account != "" }
+// WasImported is true if Imported is, and also for an import before log format 5, which set only the account.
+// No schedule existed then.
+func (b *VolumeBackup) WasImported() bool { return b.Imported || (b.Account != "" && b.Schedule == "") }
 
 // SortNewestFirst sorts the backups of one volume by the position of their data. A backup without a position
 // counts as just newer than all backups with an earlier timestamp. Equal backups keep their order.

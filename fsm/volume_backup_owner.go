@@ -28,7 +28,7 @@ func (s *State) HoldsOwnersData(b *VolumeBackup, v *Volume) bool {
 		return true
 	}
 	wasInCinder := s.move.Imported && v.Index < firstOwnPlace // transfers in Cinder are unknown
-	madeHere := !b.wasImported() && b.Index >= firstOwnPlace && b.SnapshotID == ""
+	madeHere := !b.WasImported() && b.Index >= firstOwnPlace && b.SnapshotID == ""
 	return b.VolumeID == v.ID && (!wasInCinder || madeHere)
 }
 

@@ -303,3 +303,26 @@ func BenchmarkBackupYear(b *testing.B) {
 		b.ReportMetric(float64(size), "state-bytes")
 	}
 }
+
+func TestScheduledChainsLieInTheAccountOfTheService(t *testing.T) {
+	t.Parallel()
+	l := backedUp(t)
+	l.done(nightly(9, 9), fsm.DeleteVolumeBackup{ID: "full"})
+	l.nextNight("0", "")
+
+	offer := offersStores(n1)
+	for i := range offer.Abilities.Stores {
+		offer.Abilities.Stores[i].ServiceAccount = "service"
+	}
+	l.do(offer)
+	l.nextNight("1", "")
+	l.nextNight("2", "")
+	l.done(backUp("own", "v"))
+
+	equal(t, "chains", l.chainsOfV(), "0 1 +2 own")
+	for id, account := range map[string]string{"0": "", "1": "service", "2": "service", "own": ""} {
+		b := l.volumeBackup(id)
+		equal(t, "account of "+id, b.Account, account)
+		equal(t, "import of "+id, b.WasImported(), false)
+	}
+}

@@ -78,6 +78,7 @@ func (c Config) Service() string {
 func (c Config) Offer() fsm.BackupStore {
 	return fsm.BackupStore{
 		Name: c.Name, Service: c.Service(), Site: c.Site, For: c.For, Zone: c.Zone, Location: c.location(),
+		ServiceAccount: c.Swift.ServiceAccount(),
 	}
 }
 

@@ -143,3 +143,19 @@ func TestASwiftStoreFromKeystoneSaysWhereItIs(t *testing.T) {
 		t.Errorf("the location is %q", got)
 	}
 }
+
+func TestOnlyAStoreWithAccountsOfProjectsOffersOneForTheService(t *testing.T) {
+	t.Parallel()
+	for url, want := range map[string]string{
+		"":                                  "",
+		"catalog":                           "lockstep",
+		"https://swift/v1/AUTH_{project}":   "lockstep",
+		"https://swift/v1/AUTH_all-backups": "",
+	} {
+		var cfg backups.Config
+		cfg.Swift.URL = url
+		if got := cfg.Offer().ServiceAccount; got != want {
+			t.Errorf("%q: got %q, want %q", url, got, want)
+		}
+	}
+}

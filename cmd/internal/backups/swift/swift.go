@@ -36,6 +36,22 @@ type Config struct {
 // Project stands for the id of a backup's project in a URL.
 const Project = "{project}"
 
+// serviceProject has the catalog and the scheduled backups if each project has its own account. It is not a
+// project of Keystone, so no user can change them.
+const serviceProject = "lockstep"
+
+func (c Config) hasProjectAccounts() bool {
+	return c.URL == FromCatalog || strings.Contains(c.URL, Project)
+}
+
+// ServiceAccount returns the account that belongs to no project, or "" if the store has only one account.
+func (c Config) ServiceAccount() string {
+	if !c.hasProjectAccounts() {
+		return ""
+	}
+	return serviceProject
+}
+
 // Store is an [objects.Store] in one account, or in that of each project.
 type Store struct {
 	cfg    Config
@@ -66,8 +82,7 @@ func (s *Store) DefaultContainer(string) string { return cmp.Or(s.cfg.Container,
 // Container implements [objects.Store].
 func (s *Store) Container(account, name string) (objects.Container, error) {
 	const need = "need 1 to 255 bytes without a slash, other than . and .. alone"
-	perProject := s.cfg.URL == FromCatalog || strings.Contains(s.cfg.URL, Project)
-	if perProject && !objects.IsSafeSegment(account) {
+	if s.cfg.hasProjectAccounts() && !objects.IsSafeSegment(account) {
 		return nil, fmt.Errorf("project %.255q is not allowed: %s", account, need)
 	}
 	if !objects.IsSafeSegment(name) {
@@ -76,13 +91,9 @@ func (s *Store) Container(account, name string) (objects.Container, error) {
 	return s.containerIn(account, name), nil
 }
 
-// catalogProject has the catalog if each project has its own account. It is not a project of Keystone,
-// so no user can change the catalog.
-const catalogProject = "lockstep"
-
 // Catalog implements [objects.Store].
 func (s *Store) Catalog() (objects.Container, string) {
-	return s.containerIn(catalogProject, s.DefaultContainer("")), objects.CatalogName + "/"
+	return s.containerIn(serviceProject, s.DefaultContainer("")), objects.CatalogName + "/"
 }
 
 func (s *Store) containerIn(account, name string) container {
