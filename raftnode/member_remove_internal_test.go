@@ -44,7 +44,7 @@ func remembers(n *fleetNode, request string) (seen bool) {
 	return seen
 }
 
-func TestRemovePeer(t *testing.T) {
+func TestRemovePeerWaitsForLeases(t *testing.T) {
 	t.Parallel()
 	story(t, "not while one of its services may hold a lease", 3, 3, func(t *testing.T, f *fleet) {
 		n, l := leased(t, f)
@@ -70,6 +70,10 @@ func TestRemovePeer(t *testing.T) {
 			t.Error("the log does not know the request")
 		}
 	})
+}
+
+func TestRemovePeerHandsOverTheLeadership(t *testing.T) {
+	t.Parallel()
 	story(t, "the leader itself, which hands over first", 3, 3, func(t *testing.T, f *fleet) {
 		old := f.leader()
 		other := f.follower()
@@ -98,6 +102,10 @@ func TestRemovePeer(t *testing.T) {
 			t.Error("it is still there")
 		}
 	})
+}
+
+func TestRemovePeerKeepsTheQuorum(t *testing.T) {
+	t.Parallel()
 	story(t, "a live voter without which no majority is up", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n := f.leader(), f.follower()
 		dead := f.nodes[slices.IndexFunc(f.nodes, func(o *fleetNode) bool { return o != leader && o != n })]
@@ -124,6 +132,10 @@ func TestRemovePeer(t *testing.T) {
 		f.until("it is removed", func() bool { return removes(t, leader, n.id) == nil })
 		f.propose(dead, newcomer("next"))
 	})
+}
+
+func TestRemovePeerCanBeRepeated(t *testing.T) {
+	t.Parallel()
 	story(t, "a lost answer is no failure", 3, 3, func(t *testing.T, f *fleet) {
 		leader, asker := f.leader(), f.follower()
 		gone := "abc"[3-int(leader.id[0]-'a')-int(asker.id[0]-'a')]
@@ -149,6 +161,10 @@ func TestRemovePeer(t *testing.T) {
 			t.Errorf("the removal of %s and %s answers %v, and the node is a member: %v", n.id, host, err, member)
 		}
 	})
+}
+
+func TestRemovePeerWithholdsLeasesOnlyWhileUndecided(t *testing.T) {
+	t.Parallel()
 	story(t, "a service comes back whose deletion outlasted the request", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n, host := undecidedRemoval(t, f)
 		if _, err := leader.grantLease(t.Context(), f.question(host, n.id)); !errors.Is(err, fsm.ErrConflict) {
@@ -200,6 +216,10 @@ func TestRemovePeer(t *testing.T) {
 			t.Errorf("its node is back, grant = %v", err)
 		}
 	})
+}
+
+func TestRemovePeerFinishesWhatItHasBegun(t *testing.T) {
+	t.Parallel()
 	story(t, "a live node that registers its service again meanwhile", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n := f.leader(), f.follower()
 		host := f.service(n)
@@ -248,6 +268,10 @@ func TestRemovePeer(t *testing.T) {
 			t.Errorf("after it has ended: %v, and the node is registered: %v", err, hasNode(leader, n.id))
 		}
 	})
+}
+
+func TestRemovePeerRefusesAnUnknownNode(t *testing.T) {
+	t.Parallel()
 	story(t, "an unknown node", 3, 3, func(t *testing.T, f *fleet) {
 		if err := f.follower().RemovePeer(t.Context(), "", "z"); !errors.Is(err, fsm.ErrNotFound) {
 			t.Errorf("RemovePeer = %v, want %v", err, fsm.ErrNotFound)
