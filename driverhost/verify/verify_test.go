@@ -197,6 +197,16 @@ func TestASoundDriverPasses(t *testing.T) {
 // faults maps what may be wrong with a driver to the rules of the checks that must notice it,
 // in their order. Faults that do not hide each other share a driver, which saves minutes.
 func faults() map[string][]string {
+	all := faultsOfTheProcess()
+	maps.Copy(all, faultsOfOptionalCalls())
+	maps.Copy(all, faultsOfVolumeCalls())
+	maps.Copy(all, faultsOfFailovers())
+	maps.Copy(all, faultsOfRepairs())
+	maps.Copy(all, faultsAtTheEnd())
+	return all
+}
+
+func faultsOfTheProcess() map[string][]string {
 	return map[string][]string{
 		"says nothing when started by hand": {"started by hand, the program says so and fails"},
 		"needs a lease to read its sites":   {"the sites can be read without a lease"},
@@ -204,9 +214,12 @@ func faults() map[string][]string {
 		"changes its identity":              {"each site has an identity of its own, and keeps it"},
 		"has one identity":                  {"each site has an identity of its own, and keeps it"},
 		"passes its password to a program":  {"no call has put a secret on a command line or into the log"},
-		"closes its site when it prepares":  {"a planned failover loses nothing"},
-		"demotes nothing":                   {"a planned failover loses nothing"},
 		"logs its password":                 {"no secret is on a command line or in the log"},
+	}
+}
+
+func faultsOfOptionalCalls() map[string][]string {
+	return map[string][]string{
 		"has other targets; " +
 			"dumps core; " +
 			"measures no target; " +
@@ -259,19 +272,31 @@ func faults() map[string][]string {
 		},
 		"returns only at the site that it was told": {"a forced failover returns to a recovery point, which survives the resync"},
 		"leaves its copies":                         {"a drill makes a copy of its own and removes it, each twice"},
-		"creates only once":                         {"a volume is created, and again"},
-		"keeps no data":                             {"a volume keeps what was written to it"},
-		"does not extend":                           {"a volume is extended, and again"},
-		"is full after ten calls":                   {"16 volumes are created at once while the lease is renewed"},
-		"ignores the lease":                         {"a call after the end of the lease does nothing"},
-		"ignores cancellations":                     {"a cancelled call returns"},
-		"takes snapshots only once":                 {"a snapshot is created, and again"},
-		"unmanages only once":                       {"a volume is unmanaged and adopted again, each twice"},
-		"retypes only once":                         {"a volume stops and starts replication, each twice"},
-		"is told only once":                         {"the driver is told the active site, twice"},
-		"takes any target":                          {"an unknown target is refused, and the active site still works"},
-		"promotes volumes that stay read-only":      {"a planned failover loses nothing"},
-		"does not say that a token is old":          {"a call with an older token is refused"},
+	}
+}
+
+func faultsOfVolumeCalls() map[string][]string {
+	return map[string][]string{
+		"creates only once":         {"a volume is created, and again"},
+		"keeps no data":             {"a volume keeps what was written to it"},
+		"does not extend":           {"a volume is extended, and again"},
+		"is full after ten calls":   {"16 volumes are created at once while the lease is renewed"},
+		"ignores the lease":         {"a call after the end of the lease does nothing"},
+		"ignores cancellations":     {"a cancelled call returns"},
+		"takes snapshots only once": {"a snapshot is created, and again"},
+		"unmanages only once":       {"a volume is unmanaged and adopted again, each twice"},
+		"retypes only once":         {"a volume stops and starts replication, each twice"},
+	}
+}
+
+func faultsOfFailovers() map[string][]string {
+	return map[string][]string{
+		"is told only once":                    {"the driver is told the active site, twice"},
+		"closes its site when it prepares":     {"a planned failover loses nothing"},
+		"demotes nothing":                      {"a planned failover loses nothing"},
+		"takes any target":                     {"an unknown target is refused, and the active site still works"},
+		"promotes volumes that stay read-only": {"a planned failover loses nothing"},
+		"does not say that a token is old":     {"a call with an older token is refused"},
 		"does not close the old site": {
 			"the old site is closed and follows again after a planned failover",
 			"the old site is closed and follows again after a forced failover",
@@ -287,6 +312,11 @@ func faults() map[string][]string {
 			"a volume that misses a failover survives the resync, and returns with a failback",
 			"volumes are found where they are",
 		},
+	}
+}
+
+func faultsOfRepairs() map[string][]string {
+	return map[string][]string{
 		"records an owner only once":            {"an owner is recorded twice, and then an earlier one"},
 		"believes the last call about an owner": {"the last owner of a volume is found at the active site"},
 		"overlooks changes":                     {"verification finds a damaged replica, and repairs it"},
@@ -301,6 +331,11 @@ func faults() map[string][]string {
 			"a planned failover mends a damaged replica, or refuses",
 			"the measurement has a group that is at another site",
 		},
+	}
+}
+
+func faultsAtTheEnd() map[string][]string {
+	return map[string][]string{
 		"deletes snapshots only once; " +
 			"deletes volumes only once; " +
 			"logs its password when it deletes; " +
