@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// After the loss of the log, a state backup may lack a transfer or an attachment of any volume. So each
-// volume is closed until both its owner and its use are confirmed: see repair_confirm.go. Its recorded
-// servers keep it meanwhile, and a failover promotes it.
+// When the log is lost and a state backup is restored, any volume may have been transferred or attached after
+// that backup. So requests to attach, change or delete a volume are refused until its owner and its attachments
+// are confirmed: see repair_confirm.go. Existing attachments keep working, and the volume still fails over.
 
-// Doubt says what is not confirmed about a volume that was restored from a state backup.
+// Doubt records which facts about a volume may be outdated, because its record comes from a state backup.
 type Doubt struct {
 	VolumeID string `cbor:"1,keyasint"`
-	Owner    bool   `cbor:"2,keyasint,omitempty"` // another project may have accepted it
-	Use      bool   `cbor:"3,keyasint,omitempty"` // a server may have attached it
+	Owner    bool   `cbor:"2,keyasint,omitempty"` // the volume may have been transferred to another project after the backup
+	Use      bool   `cbor:"3,keyasint,omitempty"` // the volume may have been attached to a server after the backup
 
-	// UsedBy is another project than the owner on record, if Nova has the volume on one of its servers.
+	// UsedBy is the project of a server to which Nova has attached the volume, if that is not the recorded owner.
 	UsedBy string `cbor:"4,keyasint,omitempty"`
 }
 
