@@ -1,27 +1,66 @@
 package fsm
 
 // An unreplicated volume at a secondary site was created or rescued during an outage, and has the only copy of
-// what its owner has written since. A failback would put it out of reach until the next disaster.
+// what its owner has written since. A planned move to any other site would put it out of reach until the next
+// disaster. An unreplicated volume at the primary site is different: the failback returns to it.
 
-// checkStranded rejects a planned failback that would leave such a volume behind, unless its type opts out of
-// protection. A forced failover is never held back.
+// strandsVolumes reports whether a move of a whole cluster must leave no volume behind. A forced failover is never
+// held back.
+func (s *State) strandsVolumes(cl *Cluster, mode Mode, target string) bool {
+	leavesSecondary := cl.ActiveBackendID != DefaultBackendID && target != cl.ActiveBackendID
+	return mode == Planned && leavesSecondary && s.has(protectsByDefault)
+}
+
+// optsOut reports whether the volumes of a type may stay behind.
+func (s *State) optsOut(volumeType string) bool {
+	t, _ := s.VolumeType(volumeType)
+	return t.OptsOut()
+}
+
+// checkStranded rejects a planned move that would leave such a volume behind, unless its type opts out of protection.
 func (c RequestFailover) checkStranded(s *State, cl *Cluster) error {
-	isFailback := c.Mode == Planned && c.Group == "" && c.Target == DefaultBackendID && cl.ActiveBackendID != DefaultBackendID
-	if !isFailback || !s.has(protectsByDefault) {
+	if c.Group != "" || !s.strandsVolumes(cl, c.Mode, c.targetSite(s)) {
 		return nil
 	}
+	id := s.boundToActiveSite(cl)
+	if id == "" {
+		id = s.becomingUnreplicated(cl)
+	}
+	if id == "" {
+		return nil
+	}
+	return refuseField(ErrConflict, MoveStrands, "volume_id", id, cl.ActiveBackendID, cl.Name)
+}
 
-	var refusal error
+// boundToActiveSite returns the id of a volume that only the active site has and that does not opt out, or "".
+func (s *State) boundToActiveSite(cl *Cluster) (id string) {
 	here := childKey(cl.Name, cl.ActiveBackendID)
 	eachChild(s.boundVolumes, here, func(key string, _ struct{}) bool {
 		v, _ := s.stored(key[len(here)+1:])
-		t, _ := s.VolumeType(v.VolumeType)
-		if !v.unmade() && !t.OptsOut() { //mutant:failback-strands-a-volume
-			refusal = refuseField(ErrConflict, FailbackStrands, "volume_id", v.ID, cl.ActiveBackendID, cl.Name)
+		if !v.unmade() && !s.optsOut(v.VolumeType) { //mutant:failback-strands-a-volume
+			id = v.ID
 		}
-		return refusal == nil
+		return id == ""
 	})
-	return refusal
+	return id
+}
+
+// becomingUnreplicated returns the id of a volume that an owed operation will bind to the active site, or "".
+func (s *State) becomingUnreplicated(cl *Cluster) string {
+	for op := range values(s.operations) {
+		v, exists := s.stored(op.VolumeID)
+		if !exists || op.Cluster != cl.Name || v.Role != "" {
+			continue
+		}
+		isNew := op.Kind == OpCreateVolume || op.Kind == OpManageVolume
+		if isNew && !v.Replicated && !s.optsOut(v.VolumeType) {
+			return v.ID
+		}
+		if op.Kind == OpRetypeVolume && !op.Replicated && !s.optsOut(op.VolumeType) {
+			return v.ID
+		}
+	}
+	return ""
 }
 
 // WasSuperseded reports whether a rescue has replaced a volume before its cluster's last switch. Its backups

@@ -58,7 +58,7 @@ func (l *log) everything(format uint8) {
 		l.surveys()
 		l.copies()
 		l.offers()
-		l.follows()
+		l.follows(format)
 		l.drills()
 	}
 	if format > 3 {

@@ -107,6 +107,18 @@ func (s *State) serves(cl *Cluster) error {
 	return nil
 }
 
+// refuseStranding rejects an unreplicated volume of a type while a run prepares a move that would strand it.
+// The run would otherwise fail after it has stopped the servers.
+func (s *State) refuseStranding(cluster, volumeType string) error {
+	r, isOpen := s.OpenRun(cluster)
+	cl, _ := s.Cluster(cluster)
+	isUnderWay := isOpen && r.Outcome == "" && (r.State == RunRunning || r.Halted)
+	if !isUnderWay || !s.strandsVolumes(&cl, r.Mode, r.Target) || s.optsOut(volumeType) {
+		return nil
+	}
+	return refuseField(ErrConflict, SiteBeingLeft, "volume_type", volumeType)
+}
+
 // givenUp reports whether an operator has asked to discard what only a site has.
 func (s *State) givenUp(cluster, backendID string) bool {
 	old, _ := deref(s.oldSite(cluster, backendID))

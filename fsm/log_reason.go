@@ -508,7 +508,8 @@ const (
 	DefaultTypeWithoutTarget Reason = "default_type_without_target"
 	DefaultTypeCopyExists    Reason = "default_type_copy_exists"
 	ScheduleCopyExists       Reason = "schedule_copy_exists"
-	FailbackStrands          Reason = "failback_strands"
+	MoveStrands              Reason = "move_strands"
+	SiteBeingLeft            Reason = "site_being_left"
 
 	// Blocked volumes.
 	VolumeBlocked        Reason = "volume_blocked"

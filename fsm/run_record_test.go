@@ -124,14 +124,21 @@ func (l *log) runSwitches() {
 }
 
 // follows applies every command of runs.
-func (l *log) follows() {
+func (l *log) follows(format uint8) {
 	l.settle()
 	l.do(fsm.AnnounceSteps{Host: n1, Offer: fullOffer}, fsm.FollowServers{ID: "r1", Cluster: dev, Options: fsm.RunOptions{LostHosts: []string{"c1"}}})
 	l.failsStep("list")
 	l.do(fsm.RetryRun{ID: "r1", By: "op"})
 	l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerWaiting, Running: true})
 	l.runsStep("move", fsm.RunServer{ID: "a", State: fsm.ServerFailed, Way: fsm.WayEvacuate, Sent: "evacuate"})
-	l.do(fsm.SkipStep{ID: "r1", By: "op"}, withServers("r2", "site-c", fsm.Planned), fsm.CancelRun{ID: "r2", By: "op"})
+	l.do(fsm.SkipStep{ID: "r1", By: "op"})
+	if format > 6 {
+		l.conflict(withServers("r2", "site-c", fsm.Planned), fsm.MoveStrands)
+		l.do(fsm.FollowServers{ID: "r2", Cluster: dev})
+	} else {
+		l.do(withServers("r2", "site-c", fsm.Planned))
+	}
+	l.do(fsm.CancelRun{ID: "r2", By: "op"})
 }
 
 func TestPlannedRunTakesItsStepsInOrder(t *testing.T) {

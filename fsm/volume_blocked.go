@@ -108,7 +108,8 @@ func (d *Divergence) Recipient(present string) string {
 }
 
 // AcceptVolume is an operator's consent to use a blocked volume as it is. A transferred volume returns to
-// its former owner with its snapshots, even if that exceeds the quota.
+// its former owner with its snapshots, even if that exceeds the quota. For a volume that is not blocked, it
+// gives up a [StorageTransfer] that has failed.
 type AcceptVolume struct {
 	ID string `cbor:"1,keyasint"`
 
@@ -121,6 +122,9 @@ func (c AcceptVolume) apply(s *State, m Meta) error {
 	v, seen, err := s.editVolume(c.ID)
 	if err != nil {
 		return err
+	}
+	if st, _ := s.StorageTransfer(v.ID); st.FailedAt != 0 && seen.Blocked == 0 && !v.Retained() {
+		return c.giveUpStorageTransfer(s, v)
 	}
 	d, _ := s.Divergence(v.ID, seen.Site)
 	if err := c.check(s, &seen, &d); err != nil {

@@ -18,6 +18,8 @@ type CreateVolume struct {
 	BackupID string `cbor:"4,keyasint,omitempty" json:",omitempty" since:"4"` // to restore into it, once it is created
 
 	CacheID string `cbor:"5,keyasint,omitempty" json:",omitempty" since:"4"` // a new UUID, with which the cluster may use its [ImageCache]
+
+	Untyped bool `cbor:"10,keyasint,omitempty" json:",omitempty" since:"7"` // the volume has its type only by default, see volume_type_fallback.go
 }
 
 func (c CreateVolume) apply(s *State, m Meta) error {
@@ -33,6 +35,7 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 	}
 	op := &Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}
 	if cmp.Or(v.SnapshotID, v.SourceVolumeID, c.BackupID) == "" {
+		op.Untyped = c.Untyped
 		if op.Formats, err = s.formats(&v, &c.Image); err != nil {
 			return err
 		}
@@ -94,7 +97,10 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 		return err
 	}
 	cl, _ := s.clusters.Get(v.clusterName())
-	return cl.enabled()
+	if v.Replicated {
+		return cl.enabled()
+	}
+	return cmp.Or(cl.enabled(), s.refuseStranding(cl.Name, v.VolumeType))
 }
 
 // placeVolume is admitVolume, also for a cluster that is disabled.

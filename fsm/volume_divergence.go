@@ -45,7 +45,7 @@ const (
 	CauseNewKey                                  // one of these three has also replaced the encryption key
 	CauseFirstCopy                               // the storage may promote a part of the volume's first data
 	CauseRollback                                // the volume has yet to return to a recovery point
-	CauseSuperseded                              // a rescue has replaced the volume while it was out of reach
+	CauseSuperseded                              // a rescue has replaced the volume
 )
 
 // Has reports whether the set has one of some causes.

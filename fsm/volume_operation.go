@@ -45,6 +45,7 @@ type Operation struct {
 
 	Point        PointSource `cbor:"40,keyasint,omitzero" json:",omitzero" since:"7"`   // that fills a new volume
 	ChecksHeader bool        `cbor:"30,keyasint,omitempty" json:",omitempty" since:"7"` // the adoption fails unless the data have a LUKS header
+	Untyped      bool        `cbor:"31,keyasint,omitempty" json:",omitempty" since:"7"` // see [CreateVolume]
 }
 
 type operationTable struct {

@@ -35,7 +35,9 @@ func (c EndOperation) apply(s *State, m Meta) error {
 		return err
 	}
 	s.dropOperation(op)
-	c.end(s, op, cl, m)
+	if !c.retryUnreplicated(s, op, cl, m) {
+		c.end(s, op, cl, m)
+	}
 	return nil
 }
 

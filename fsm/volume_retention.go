@@ -195,6 +195,9 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	if i := slices.IndexFunc(volumes, s.isBusy); i >= 0 {
 		return refuseField(ErrConflict, VolumeBeingPurged, "volume_id", volumes[i])
 	}
+	if err := s.refuseStranding(v.clusterName(), v.VolumeType); err != nil && !v.Replicated {
+		return err
+	}
 	if g, err := s.editGroup(v.GroupID); err == nil {
 		s.undeleteGroup(g)
 	}

@@ -33,6 +33,9 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if t.Replicated() && len(s.Targets(v.clusterName())) == 0 {
 		return refuseField(ErrConflict, NoReplicationTarget, "new_type", c.Type, v.clusterName())
 	}
+	if err := s.refuseStranding(v.clusterName(), t.Name); err != nil && !t.Replicated() {
+		return err
+	}
 	snapshots, busy := s.snapshotsIn(v.ID)
 	switch {
 	case s.newRule(v.refuseUnadopted()) != nil:

@@ -16,12 +16,17 @@ func BackupSource(backup, original string) string {
 }
 
 // supersedeOriginal follows the restore of a backup into a volume. If that completes a rescue of a volume which
-// is out of reach, it blocks that volume at its site.
+// is out of reach, it blocks that volume at its site. So does a rescue into another cluster: that replaces a
+// backend which cannot fail over, and whose loss the log therefore lacks.
 func (s *State) supersedeOriginal(rescued *Volume, backup string, m Meta) {
 	original, isRescue := strings.CutPrefix(rescued.RescuedFrom, BackupSource(backup, ""))
-	site, isLost := s.LostAt(original)
-	if !isRescue || !isLost || !s.has(protectsByDefault) {
+	v, exists := s.Volume(original)
+	if !isRescue || !exists || !s.has(protectsByDefault) {
 		return
+	}
+	site, isLost := s.LostAt(original)
+	if !isLost && v.clusterName() == rescued.clusterName() {
+		return // a copy of older data, beside a volume that works
 	}
 	d, _ := s.Divergence(original, site)
 	d.VolumeID = original

@@ -1,6 +1,10 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
 
 // Some storage keeps the volumes of each project in an account, whose password opens them all. A volume that
 // changes its project must then change its account. Until the driver has done that, the volume gets no
@@ -33,6 +37,35 @@ func (t *storageTransferTable) putStorageTransfer(st *StorageTransfer) {
 // StorageTransfer returns the unfinished transfer of a volume at its storage.
 func (s *State) StorageTransfer(volume string) (StorageTransfer, bool) {
 	return deref(s.storageTransfers.Get(volume))
+}
+
+// CauseStorageTransfer is the cause that [AcceptVolume] names to give up a [StorageTransfer] that has failed.
+const CauseStorageTransfer = "storage_transfer"
+
+// FailedStorageTransfers yields the unfinished transfers whose call has failed, by volume.
+func (s *State) FailedStorageTransfers() iter.Seq[StorageTransfer] {
+	return func(yield func(StorageTransfer) bool) {
+		for st := range values(s.storageTransfers) {
+			if v, _ := s.stored(st.VolumeID); st.FailedAt != 0 && !v.Retained() && !yield(st) {
+				return
+			}
+		}
+	}
+}
+
+// giveUpStorageTransfer lets a volume be connected with the credentials that it has.
+func (c AcceptVolume) giveUpStorageTransfer(s *State, v *Volume) error {
+	if !slices.Equal(c.Causes, []string{CauseStorageTransfer}) {
+		return refuseField(ErrConflict, BlockNotAsShown, "causes", v.ID, CauseStorageTransfer, v.ProjectID)
+	}
+	if c.ProjectID != v.ProjectID {
+		return refuseField(ErrConflict, BlockNotAsShown, "project_id", v.ID, CauseStorageTransfer, v.ProjectID)
+	}
+	s.storageTransfers.Delete(v.ID)
+	if f, hasFailed := s.failureOf(v.ID, ""); hasFailed && f.Kind == OpTransferVolume {
+		s.forgetFailure(v.ID, "")
+	}
+	return nil
 }
 
 // needStorageTransfer records that the storage must give a volume to another owner, if its driver has that call.

@@ -35,3 +35,21 @@ func TestATransferredVolumeStaysClosedUntilTheStorageHasFollowed(t *testing.T) {
 	equal(t, "the refusal in the end", l.s.RefuseUntransferred("v"), nil)
 	equal(t, "the problem in the end", l.s.VolumeProblem("v"), nil)
 }
+
+func TestAnOperatorEndsATransferThatTheStorageKeepsRefusing(t *testing.T) {
+	t.Parallel()
+	l := donor(t)
+	call := fsm.TransferAtStorage{VolumeID: "v"}
+	accept := fsm.AcceptVolume{ID: "v", Causes: []string{"storage_transfer"}, ProjectID: "new"}
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Transfers: true}}, offerOf("old"), takenBy("new"), call)
+	l.conflict(accept, fsm.VolumeNotBlocked)
+
+	l.failOp()
+	l.conflict(fsm.AcceptVolume{ID: "v", Causes: accept.Causes, ProjectID: "old"}, fsm.BlockNotAsShown)
+	l.conflict(fsm.AcceptVolume{ID: "v", Causes: []string{"damage"}, ProjectID: "new"}, fsm.BlockNotAsShown)
+	l.do(accept)
+	equal(t, "the refusal", l.s.RefuseUntransferred("v"), nil)
+	equal(t, "the problem", l.s.VolumeProblem("v"), nil)
+	l.now += 60 * second
+	l.refused(call, fsm.ErrStale)
+}

@@ -36,7 +36,7 @@ const specReplicated = "replication_enabled"
 // Multiattach reports whether several servers can use a volume of the type at a time.
 func (t *VolumeType) Multiattach() bool { return t.is("multiattach") }
 
-// SpecUnprotected is the extra spec by which a volume type opts out of protection. It changes only reports.
+// SpecUnprotected is the extra spec by which a volume type opts out of protection.
 const SpecUnprotected = "lockstep:unprotected"
 
 // OptsOut reports whether the type's unreplicated volumes are unprotected on purpose.

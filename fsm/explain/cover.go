@@ -22,7 +22,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.Unreplicated:      "the volume is not replicated",
 		preflight.LeftBehind:        "a failover has left the data at SITE, out of reach",
 		preflight.FailoverPending:   "the failover is pending, because SITE could not promote the replica",
-		preflight.BlockedByFailover: "the volume is blocked since a failover to SITE",
+		preflight.BlockedByFailover: "the volume is blocked at site SITE",
 		preflight.Switched:          "the volume was promoted or demoted manually, at the storage",
 		preflight.NotReprotected:    "SITE has not been reprotected since the failover",
 		preflight.TargetLost:        "the target SITE is unreachable",

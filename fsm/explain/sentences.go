@@ -401,10 +401,12 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.DefaultTypeCopyExists: "the volume type {value} exists already; to make it the default, type: lockstep volume type default {value}",
 	fsm.ScheduleCopyExists: "the replicated type needs a backup schedule {value}, and that name is in use: " +
 		"create a type and its schedule yourself, and type: lockstep volume type default TYPE",
-	fsm.FailbackStrands: "volume {value} exists only at {1}, so a failback would leave it behind: " +
+	fsm.MoveStrands: "volume {value} exists only at {1}, so a planned move would leave it behind: " +
 		"delete it, or retype it to a type that replicates or opts out of protection; " +
 		"to list all such volumes, type: lockstep protection {2} --cause unreplicated",
-	fsm.VolumeBlocked: "volume {value} is blocked since a failover to {1}, because {2 causes}; " +
+	fsm.SiteBeingLeft: "the storage is about to move to another site, which would leave an unreplicated volume behind: " +
+		"choose a replicated volume type, or try again after the move",
+	fsm.VolumeBlocked: "volume {value} is blocked at site {1}, because {2 causes}; " +
 		"an operator can type: lockstep volume accept {value}",
 	fsm.VolumeNotBlocked: "volume {value} is not blocked; to see its status, type: lockstep volume show {value}",
 	fsm.VolumeOfTwoProjects: "volume {value} may have data of both its former and its present owner, so neither can get it: " +

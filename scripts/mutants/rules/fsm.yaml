@@ -1846,7 +1846,7 @@
 - name: failback-strands-a-volume
   guarantee: G17
   rule: a planned failback leaves no volume behind that exists only at the active site
-  new: 'if !v.unmade() && t.OptsOut() {'
+  new: 'if !v.unmade() && s.optsOut(v.VolumeType) {'
   tests: [./fsm FailbackStrandsNoVolume]
 
 - name: superseded-original-returns
