@@ -10,7 +10,7 @@ import (
 type BlockedVolume struct {
 	ID     string   `json:"id"`
 	Name   string   `json:"name,omitempty"`
-	Causes []string `json:"causes"` // transfer, offer, damage, restore, reimage, revert, new_key, first_copy or superseded
+	Causes []string `json:"causes"` // transfer, offer, damage, restore, reimage, revert, new_key, first_copy, superseded or storage_transfer
 }
 
 // BlockedVolumes are those of a cluster, or of a failover.

@@ -54,6 +54,9 @@ type Status struct {
 
 	UnconfirmedVolumes int `json:"unconfirmed_volumes,omitempty"` // see [Client.UnconfirmedVolumes]
 
+	// UntransferredVolumes cannot be attached, because the storage has failed to give them to their new projects.
+	UntransferredVolumes BlockedVolumes `json:"untransferred_volumes,omitzero"`
+
 	Retention RetentionStatus `json:"retention,omitzero"`
 
 	Guards GuardCounts `json:"guards,omitzero"`

@@ -33,11 +33,15 @@ type UnguardedHost struct {
 	Reason  string `json:"reason"` // no-guard, other-site, not-enforcing, exempt-volume or ignores-disks
 }
 
-// Guards lists the guards, and what they cover. Without guards, all lists are empty.
+// Guards lists the guards, and what they cover. Without guards, the first three lists are empty.
 type Guards struct {
 	Guards    []Guard         `json:"guards"`
 	Covered   []string        `json:"covered_clusters"` // their forced failovers use the built-in fence
 	Unguarded []UnguardedHost `json:"unguarded_hosts"`
+
+	// HarmfulQueues names the compute hosts, with or without a guard, whose queue in Nova may have a request that
+	// would harm a recovered instance.
+	HarmfulQueues []string `json:"harmful_queues,omitempty"`
 }
 
 // GuardRegistration describes a new guard.
@@ -73,9 +77,14 @@ func (c *Client) StartCompute(ctx context.Context, host string) error {
 	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/start-compute"}, nil)
 }
 
-// ReadmitGuard lets a fenced host run guests again.
+// ReadmitGuard lets a fenced host run guests again. It is refused for a host in [Guards].HarmfulQueues.
 func (c *Client) ReadmitGuard(ctx context.Context, host string) error {
 	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/readmit"}, nil)
+}
+
+// ReadmitGuardWithEmptyQueue is [Client.ReadmitGuard] for a host whose queue was emptied, or executed while it was fenced.
+func (c *Client) ReadmitGuardWithEmptyQueue(ctx context.Context, host string) error {
+	return c.do(ctx, request{method: http.MethodPost, path: guardPath(host) + "/readmit", query: given("queue_empty", "true")}, nil)
 }
 
 // RemoveGuard removes a guard that has confirmed its release.

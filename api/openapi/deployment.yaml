@@ -298,6 +298,7 @@ components:
         retention?: {record: {delayed_changes: number, size_in_full_pools: {is: number, description: GiB of retained volumes in pools that are nearly full.}}}
         guards?: {record: {enforcing: {type: integer}, fenced: {type: integer}, faulty: {type: integer}}}
         unconfirmed_volumes?: {is: number, description: Volumes that are closed since a state restore.}
+        untransferred_volumes?: {is: {record: {count: number, volumes: [{record: {id: text, causes: [text]}}]}}, description: Volumes that the storage has failed to give to their new projects.}
         stalled_jobs?: {is: number, description: Jobs that wait for a store or a service.}
         notifications?:
           description: The outbox of notifications. Absent while they are off.

@@ -4,7 +4,7 @@ paths:
     get:
       summary: List the guards of compute hosts, and the hosts that the built-in fence would miss
       query: [consistency]
-      answers: {200: {record: {guards: [guard], covered_clusters: [text], unguarded_hosts: [unguarded_host]}}}
+      answers: {200: {record: {guards: [guard], covered_clusters: [text], unguarded_hosts: [unguarded_host], harmful_queues?: [text]}}}
   /v1/guards/{host}:
     put:
       summary: Register a guard
@@ -42,6 +42,8 @@ paths:
   /v1/guards/{host}/readmit:
     post:
       summary: Let a fenced host run guests again
+      description: Without `queue_empty`, it is refused for a host that the list of guards has in `harmful_queues`.
+      query: [queue_empty]
       answers: {204: }
 components:
   schemas:

@@ -63,7 +63,7 @@ components:
       record:
         id: text
         name?: text
-        causes: [{type: string, enum: [transfer, offer, damage, restore, reimage, revert, new_key, first_copy, superseded]}]
+        causes: [{type: string, enum: [transfer, offer, damage, restore, reimage, revert, new_key, first_copy, superseded, storage_transfer]}]
         cluster: text
         site: text
         project_id: {is: text, description: Its present owner.}

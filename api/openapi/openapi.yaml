@@ -81,6 +81,7 @@ components:
     drills_before: {in: query, name: before, schema: {type: string, format: date-time}}
     drills_reports: {in: query, name: reports, description: "Answer with the abridged report of each drill, and its record.", schema: {type: string, enum: ["", "true", "false"]}}
     servers_cluster: {in: query, name: cluster, required: true, schema: {type: string}}
+    queue_empty: {in: query, name: queue_empty, description: "Nova's queue of the host was emptied, or executed while the host was fenced.", schema: {type: string, enum: ["", "true", "false"]}}
     rescue_scope: {in: query, name: scope, description: "The volumes that a failover has left behind or torn, or all of the cluster.", schema: {type: string, enum: ["", stranded, all]}}
     rescue_volume: {in: query, name: volume_id, description: "List only this volume, after checking its backups in their stores.", schema: {type: string}}
     rescue_backup: {in: query, name: backup_id, description: "With `volume_id`, take this backup without a check.", schema: {type: string}}

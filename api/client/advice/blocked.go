@@ -34,6 +34,20 @@ func Blocked(cl client.Cluster) (steps []Step) {
 	return steps
 }
 
+// Untransferred returns the step for the volumes that the storage has failed to give to their new projects.
+func Untransferred(all client.BlockedVolumes) []Step {
+	if len(all.Volumes) == 0 {
+		return nil
+	}
+	id := all.Volumes[0].ID
+	return []Step{{
+		Level:   Bad,
+		Problem: "the storage has failed to transfer " + explain.Count(all.Count, "volume") + ", which cannot be attached",
+		Action:  "fix the driver's error, and the call is repeated; or give up with 'lockstep volume accept " + id + "'",
+		Command: "lockstep volume show " + id,
+	}}
+}
+
 func describeBlocked(v client.BlockedVolume) string {
 	return fmt.Sprintf("volume %s is blocked, because %s", cmp.Or(v.Name, v.ID), explain.BlockCauses(v.Causes))
 }
@@ -65,6 +79,10 @@ func Acceptance(b client.VolumeBlock) []string {
 		}
 	}
 	lines := []string{fmt.Sprintf("Volume %s is blocked, because %s.", b.ID, explain.BlockCauses(b.Causes))}
+	if slices.Contains(b.Causes, "storage_transfer") {
+		return append(lines, fmt.Sprintf("This stops the attempts, and lets project %s attach it. If the storage has an account for each project, "+
+			"its connections show the former project's password, which opens that project's other volumes.", b.ProjectID))
+	}
 	if b.Recipient == b.ProjectID {
 		lines = append(lines, fmt.Sprintf("This lets project %s use it as it is.", b.ProjectID))
 	} else {

@@ -83,6 +83,7 @@ func (r rank) effectOf(c cause, steps ...Step) need {
 func (q Quorum) Next(clusters ...client.Cluster) []Step {
 	needs := rankFault.each(Notifications(q.status.Notifications, time.Now())...)
 	needs = append(needs, rankFault.each(Unconfirmed(q.status.UnconfirmedVolumes)...)...)
+	needs = append(needs, rankFault.each(Untransferred(q.status.UntransferredVolumes)...)...)
 	needs = append(needs, rankUpkeep.each(Jobs(q.status.StalledJobs)...)...)
 	needs = append(needs, rankUpkeep.each(BackupStores(q.status.UnavailableStores)...)...)
 	needs = append(needs, rankUpkeep.each(Retention(q.status.Retention)...)...)

@@ -37,6 +37,17 @@ func blockedBy(f *fsm.Failover) client.BlockedVolumes {
 	return all
 }
 
+// untransferredVolumes returns the volumes that the storage has failed to give to their new projects.
+func untransferredVolumes(state *fsm.State) (all client.BlockedVolumes) {
+	for st := range state.FailedStorageTransfers() {
+		all.Count++
+		if all.Count <= maxNamedBlocked {
+			all.Volumes = append(all.Volumes, client.BlockedVolume{ID: st.VolumeID, Causes: []string{fsm.CauseStorageTransfer}})
+		}
+	}
+	return all
+}
+
 // showBlock answers GET /v1/volumes/{id}/block.
 func showBlock(x *web.Exchange) (any, error) {
 	if err := x.EnsureFresh(); err != nil {
@@ -46,6 +57,16 @@ func showBlock(x *web.Exchange) (any, error) {
 	v, ok := x.State.Volume(id)
 	if !ok || !v.HasTenantData() {
 		return nil, noVolume(id)
+	}
+	if st, _ := x.State.StorageTransfer(id); st.FailedAt != 0 && v.Blocked == 0 {
+		return client.VolumeBlock{
+			BlockedVolume: client.BlockedVolume{ID: id, Name: explain.VolumeName(&v), Causes: []string{fsm.CauseStorageTransfer}},
+			Cluster:       cmp.Or(v.Cluster, v.Host),
+			Site:          v.Site,
+			ProjectID:     v.ProjectID,
+			Acceptable:    true,
+			Recipient:     v.ProjectID,
+		}, nil
 	}
 	if v.Blocked == 0 {
 		return nil, &fsm.Refusal{Code: fsm.ErrNotFound, Reason: fsm.VolumeNotBlocked, Field: "volume_id", Value: id}

@@ -186,3 +186,44 @@ func TestLostWritesOfALargeSiteOutlastTheRequestTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestAnOperatorSeesAndEndsATransferThatTheStorageRefuses(t *testing.T) {
+	t.Parallel()
+	n := nodeWithLedger(t)
+	c := goClient(t, apitest.NewServer(t, n))
+	n.Report(t, apitest.ClusterAA, fsm.Abilities{Transfers: true})
+	n.Do(t, fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: ledger, ProjectID: "owner"}},
+		fsm.AcceptTransfer{ID: "t", ProjectID: "taker"}, fsm.TransferAtStorage{VolumeID: ledger})
+	n.End(t, fsm.EndOperation{Error: "no such account"})
+	if got := must(c.Status(t.Context())).UntransferredVolumes; got.Count != 1 || got.Volumes[0].ID != ledger {
+		t.Errorf("the status has %+v", got)
+	}
+	if got := must(c.VolumeProblem(t.Context(), ledger)).Reason; !strings.Contains(got, "no such account") {
+		t.Errorf("the problem is %q", got)
+	}
+
+	if err := c.AcceptVolume(t.Context(), must(c.VolumeBlock(t.Context(), ledger))); err != nil {
+		t.Fatal(err)
+	}
+	if got := must(c.Status(t.Context())).UntransferredVolumes; got.Count != 0 {
+		t.Errorf("afterwards the status has %+v", got)
+	}
+}
+
+func TestAVolumeWithoutATypeOutlastsADriverThatCannotReplicateWhileFailedOver(t *testing.T) {
+	t.Parallel()
+	n := nodeWithLedger(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	n.Do(t, fsm.ReplicateDefaultType{CopyID: "copy"}, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
+	n.Finish(t, "")
+	n.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA})
+	for named, want := range map[any]string{nil: "available __DEFAULT__", fsm.ReplicatedDefaultName: "error default-replicated"} {
+		body := obj{"volume": obj{"size": 1, "volume_type": named}, "OS-SCH-HNT:scheduler_hints": obj{"same_host": []string{ledger}}}
+		id, _ := c.Do(http.MethodPost, "/v3/volumes", body).At(t, "volume", "id").(string)
+		n.End(t, fsm.EndOperation{Error: "no replication while failed over"})
+		n.Work(t)
+		if v, _ := n.Known().Volume(id); string(v.Status)+" "+v.VolumeType != want {
+			t.Errorf("with the type %v: got %s %s, want %s", named, v.Status, v.VolumeType, want)
+		}
+	}
+}

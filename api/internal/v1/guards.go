@@ -1,7 +1,9 @@
 package v1
 
 import (
+	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -30,7 +32,7 @@ func (h *Handlers) guardRoutes() []web.Route {
 		}),
 		change(http.MethodPost, one+"/release", set, func(host string) fsm.Command { return fsm.SetGuardMode{Host: host} }),
 		change(http.MethodPost, one+"/start-compute", set, func(host string) fsm.Command { return fsm.StartCompute{Host: host} }),
-		change(http.MethodPost, one+"/readmit", set, func(host string) fsm.Command { return fsm.ReadmitGuard{Host: host} }),
+		{Method: http.MethodPost, Path: one + "/readmit", Access: set, Done: http.StatusNoContent, Handle: readmitGuard},
 	}
 }
 
@@ -40,6 +42,7 @@ func (h *Handlers) listGuards(x *web.Exchange) (any, error) {
 		return nil, err
 	}
 	list := client.Guards{Guards: h.describeGuards(x.State), Covered: []string{}, Unguarded: []client.UnguardedHost{}}
+	list.HarmfulQueues = hostsWithHarmfulQueues(x.State)
 	for cl := range x.State.Clusters() {
 		coverage := x.State.GuardCoverage([]string{cl.Name}, cl.ActiveBackendID)
 		if coverage.Complete() && len(x.State.Targets(cl.Name)) > 0 {
@@ -99,6 +102,50 @@ func (h *Handlers) addGuard(x *web.Exchange) error {
 		return err
 	}
 	return commitOnGuard(x, fsm.AddGuard{Host: x.Param("host"), Site: asked.Site, TokenHash: asked.TokenHash})
+}
+
+// readmitGuard answers POST /v1/guards/{host}/readmit. A node cannot see Nova's queues, so only the caller can
+// say that a harmful request has left one.
+func readmitGuard(x *web.Exchange) error {
+	isQueueEmpty, err := x.Flag("queue_empty")
+	if err != nil {
+		return err
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	host := x.Param("host")
+	g, _ := x.State.Guard(host)
+	if g.Mode == fsm.GuardFenced && !isQueueEmpty && slices.Contains(hostsWithHarmfulQueues(x.State), host) {
+		return &fsm.Refusal{Code: fsm.ErrConflict, Field: "host", Value: host, Message: fmt.Sprintf(
+			"a request in the queue of %[1]s may harm a recovered instance: "+
+				"run 'rabbitmqctl purge_queue compute.%[1]s', and repeat this request with queue_empty=true", host)}
+	}
+	return commitOnGuard(x, fsm.ReadmitGuard{Host: host})
+}
+
+// hostsWithHarmfulQueues returns the compute hosts, sorted, in whose queues the recovery from a cluster's last
+// loss of its primary site has seen a harmful request. A host has one queue for the instances of all clusters.
+func hostsWithHarmfulQueues(state *fsm.State) (hosts []string) {
+	departures := map[string]string{} // by cluster
+	for f := range state.Failovers(0) {
+		hasLeft := f.Group == "" && f.From == fsm.DefaultBackendID && f.Target != f.From && f.SwitchedAt != 0
+		if hasLeft && departures[f.Cluster] == "" {
+			departures[f.Cluster] = f.ID
+		}
+	}
+	for r := range state.Runs(0) {
+		if r.Failover == "" || r.Failover != departures[r.Cluster] {
+			continue
+		}
+		for i := range r.Servers {
+			if host := serverView(&r.Servers[i]).QueuedOn; host != "" {
+				hosts = append(hosts, host)
+			}
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
 }
 
 func commitOnGuard(x *web.Exchange, cmd fsm.Command) error {

@@ -54,6 +54,9 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if closed := state.DoubtCount(); closed > 0 {
 		answer["unconfirmed_volumes"] = closed
 	}
+	if closed := untransferredVolumes(state); closed.Count > 0 {
+		answer["untransferred_volumes"] = closed
+	}
 	if st.NotStarted != "" {
 		answer["awaited_nodes"] = st.AwaitedNodes
 	}

@@ -24,6 +24,7 @@ type order struct {
 	facts    fsm.Image
 	backupID string
 	restores bool // the request is a restore of the backup, which names no volume
+	untyped  bool // the default type applies
 	hints    web.Object
 	choices  []fsm.Choice
 }
@@ -90,6 +91,7 @@ func (o *order) command(x *kit.Exchange) fsm.Command {
 		cmd.Volume.RequestedZone = o.zone
 		cmd.Volume.InitialStatus = o.initialStatus()
 	}
+	cmd.Untyped = o.untyped && o.Replicated && x.State.Supports(fsm.CreateVolume{Untyped: true}) == nil
 	return cmd
 }
 
@@ -114,10 +116,12 @@ func (o *order) begin(x *kit.Exchange) error {
 		return err
 	}
 	inherited, _ := x.State.TypeNamed(src.VolumeType) // its name may be private
-	t, err := typeOrDefault(x, cmp.Or(v.VolumeType, inherited.ID, o.typeOfBackup(x), o.image.Properties["cinder_img_volume_type"]))
+	named := cmp.Or(v.VolumeType, inherited.ID, o.typeOfBackup(x), o.image.Properties["cinder_img_volume_type"])
+	t, err := typeOrDefault(x, named)
 	if err != nil {
 		return err
 	}
+	o.untyped = named == ""
 	if err := checkConversion(x, v, &t, &inherited); err != nil {
 		return err
 	}
