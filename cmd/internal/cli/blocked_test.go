@@ -29,3 +29,17 @@ func TestScreensNameABlockedVolumeWithItsCauseAndCommand(t *testing.T) {
 	consent["is usable"] = 1
 	s.expect("volume accept --yes "+id, 0, consent)
 }
+
+func TestScreensNameAVolumeThatTheStorageHasFailedToTransfer(t *testing.T) {
+	t.Parallel()
+	const id = "00000000-0000-4000-8000-000000000001"
+	volume := client.BlockedVolume{ID: id, Causes: []string{"storage_transfer"}}
+	failed := client.BlockedVolumes{Count: 1, Volumes: []client.BlockedVolume{volume}}
+	s := newScreens(t, nil, map[string]any{
+		"/v1/status":                    client.Status{Node: "n1", Leader: "n1", Ready: true, UntransferredVolumes: failed},
+		"/v1/volumes/" + id + "/block":  client.VolumeBlock{BlockedVolume: volume, ProjectID: "new", Acceptable: true, Recipient: "new"},
+		"/v1/volumes/" + id + "/accept": jsonObject{},
+	})
+	s.expect("status", 0, map[string]int{"failed to transfer 1 volume": 1, "lockstep volume show " + id: 1})
+	s.expect("volume accept "+id, term.ExitUsage, map[string]int{"the former project's password": 1, "is usable": 0})
+}

@@ -66,3 +66,33 @@ func TestAGroupIsConfirmedAsItWasTyped(t *testing.T) {
 		}
 	}
 }
+
+func TestARemovalSaysIfItRevokesNoCertificate(t *testing.T) {
+	t.Parallel()
+	for format, warnings := range map[uint8]int{6: 1, 7: 0} {
+		s := newScreens(t, nil, map[string]any{"/v1/upgrade": client.Upgrade{Finalized: format}, "/v1/peers/n3": jsonObject{}})
+		s.expect("node remove n3 --yes", term.ExitDone, map[string]int{"lockstep node revoke n3 --cert FILE": warnings, "removed n3": 1})
+	}
+}
+
+func TestAConfirmationNamesTheVolumesThatTheBackupLacks(t *testing.T) {
+	t.Parallel()
+	mux := cannedAPI{http.NewServeMux()}
+	mux.says("/", http.StatusOK, client.DefaultType{Name: "gold", Replicated: true})
+	mux.says("/v1/clusters", http.StatusOK, jsonObject{"clusters": []client.Cluster{{Name: "c@x", Targets: []string{"site-b"}}}})
+	mux.HandleFunc("/v3/manageable_volumes/detail", func(w http.ResponseWriter, r *http.Request) {
+		var page []client.ManageableVolume
+		if r.URL.Query().Get("marker") == "" {
+			page = []client.ManageableVolume{
+				{Reference: client.StorageReference{Name: "volume-known"}, ID: "known"},
+				{Reference: client.StorageReference{Name: "volume-newer"}, Safe: true},
+			}
+		}
+		_ = json.NewEncoder(w).Encode(jsonObject{"manageable-volumes": page})
+	})
+	s := httptest.NewServer(mux)
+	t.Cleanup(s.Close)
+	want := map[string]int{"lockstep volume manage c@x volume-newer --type gold --wait": 1, "volume-known": 0}
+	screens{t, s.URL}.expect("state confirm", term.ExitDone, want)
+	screens{t, s.URL}.expect("state confirm --all --yes", term.ExitDone, want)
+}

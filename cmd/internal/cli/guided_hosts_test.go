@@ -90,25 +90,12 @@ func TestAGuidedFailbackStartsNoComputeWhoseQueueWouldDoHarm(t *testing.T) {
 	site.wantChanges(t, "clusters/c@x/reprotect")
 }
 
-func TestAGuidedFailbackStartsNoComputeWhoseQueueWouldHarmAnotherCluster(t *testing.T) {
+func TestAGuidedFailbackStartsNoComputeIfItCannotAskForHarmfulQueues(t *testing.T) {
 	t.Parallel()
 	site, addr := newReturningSite(t)
 	site.hosts = []client.ComputeHost{{Name: "back"}}
 	site.guards = []client.Guard{{Host: "back", Mode: "fenced", Confirmed: true}}
-	site.queuedOn = "back"
-	site.lostCluster = "d@x"
-	screens{t, addr}.expect(wholeFailback+" --timeout 3s", term.ExitRefused, map[string]int{
-		"waiting: compute host back is not ready, because a request": 1,
-	})
-	site.wantChanges(t, "clusters/c@x/reprotect")
-}
-
-func TestAGuidedFailbackStartsNoComputeIfItCannotReadTheRunsOfTheLoss(t *testing.T) {
-	t.Parallel()
-	site, addr := newReturningSite(t)
-	site.hosts = []client.ComputeHost{{Name: "back"}}
-	site.guards = []client.Guard{{Host: "back", Mode: "fenced", Confirmed: true}}
-	site.broken = "/v1/failovers/f0"
+	site.broken = "/v1/guards"
 	_, _, stderr := run(t, addr, strings.Fields(wholeFailback+" --timeout 3s")...)
 	if !strings.Contains(stderr, "not for you") {
 		t.Errorf("got %s", stderr)

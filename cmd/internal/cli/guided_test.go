@@ -29,9 +29,6 @@ type returningSite struct {
 	queuedOn string // the host whose queue has a request for the instance "moved"
 	broken   string // a path that fails
 
-	// lostCluster, if set, is another cluster, and the only one that has had the site loss.
-	lostCluster string
-
 	// before may change the site before each request.
 	before func(request string)
 }
@@ -69,7 +66,7 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	siteLoss := client.Failover{ID: "f0", From: "default", Target: "site-b", SwitchedAt: at, Runs: []client.Run{{Servers: []client.RunServer{
 		{ID: "started", Running: true, State: client.ServerBlocked},
 		{ID: "stayed", Running: true, State: client.ServerBlocked},
-		{ID: "moved", Running: true, State: client.ServerFollowed, QueuedOn: s.queuedOn},
+		{ID: "moved", Running: true, State: client.ServerFollowed},
 		{ID: "off", State: client.ServerBlocked},
 	}}}}
 	instances := []client.PlannedServer{
@@ -84,7 +81,7 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		"/v1/clusters/c@x": s.cluster,
 		"/v1/clusters/c@x/sites/default/lost-writes": client.LostWrites{Copies: s.copies},
 		"/v1/compute-hosts":                          jsonObject{"hosts": s.hosts},
-		"/v1/guards":                                 client.Guards{Guards: s.guards},
+		"/v1/guards":                                 client.Guards{Guards: s.guards, HarmfulQueues: strings.Fields(s.queuedOn)},
 		"/v1/auto":                                   jsonObject{"policies": []client.AutoPolicy{s.policy}},
 		"/v1/failovers":                              failback,
 		"/v1/failovers/f0":                           siteLoss,
@@ -99,12 +96,6 @@ func (s *returningSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if r.Method == http.MethodGet && r.URL.Path == "/v1/failovers" {
 		answer = jsonObject{"failovers": []client.Failover{failback, siteLoss}}
-	}
-	if s.lostCluster != "" && r.URL.Path == "/v1/clusters" {
-		answer = jsonObject{"clusters": []client.Cluster{s.cluster, {Name: s.lostCluster, Nova: true}}}
-	}
-	if s.lostCluster != "" && r.URL.Path == "/v1/failovers" && r.URL.Query().Get("cluster") == s.cluster.Name {
-		answer = jsonObject{"failovers": []client.Failover{failback}}
 	}
 	if r.URL.Path == s.broken {
 		w.WriteHeader(http.StatusForbidden)

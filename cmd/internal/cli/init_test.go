@@ -207,3 +207,28 @@ func TestTheEnvironmentOfADeletedDeploymentStopsOnlyRequests(t *testing.T) {
 		t.Errorf("init: exit code %d: %s", code, stderr)
 	}
 }
+
+func TestInitSuggestsABackupStoreForEachSite(t *testing.T) {
+	t.Parallel()
+	for _, storage := range []string{"", " --ceph volumes"} {
+		dir := filepath.Join(t.TempDir(), "prod")
+		printed := initIn(t, dir, "a=192.0.2.1@default b=192.0.2.2@paris c=192.0.2.3@rome --witness c"+storage)
+		if !strings.Contains(printed, "No volume is backed up") {
+			t.Errorf("%q: got %s", storage, printed)
+		}
+
+		file := filepath.Join(dir, "a", "lockstep.yaml")
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		uncommented := strings.NewReplacer("#volume_backups", "volume_backups", "#  ", "  ").Replace(string(text))
+		if err := os.WriteFile(file, []byte(uncommented), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		stores := configOf(t, dir, "a").VolumeBackups.Stores
+		if len(stores) != 2 || stores[0].Site != "default" || stores[1].Site != "paris" {
+			t.Errorf("%q: got %+v", storage, stores)
+		}
+	}
+}

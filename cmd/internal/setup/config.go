@@ -14,6 +14,9 @@ import (
 // cephDriver is where its package installs the driver for Ceph.
 const cephDriver = "/usr/libexec/lockstep/lockstep-driver-rbd"
 
+// backupPool is the Ceph pool that the configuration suggests for backups.
+const backupPool = "backups"
+
 // InstalledTokens is the token file of a node whose folder has been installed.
 const InstalledTokens = ConfigDir + "/" + tokensFile
 
@@ -62,12 +65,34 @@ func (d *Deployment) configuration(n Node) []byte {
 			line("    - {name: %q, site: %q, directory: %q}", site+storeSuffix, site, d.Stores[site])
 		}
 	}
+	if len(d.Stores) == 0 && !n.Witness {
+		line("%s", d.suggestedStores())
+	}
 	switch {
 	case n.Witness:
 	case d.CephPool != "":
 		line("backends:\n%s", d.cephBackend())
 	default:
 		line("backends:\n%s", d.fileBackend())
+	}
+	return text
+}
+
+// suggestedStores returns a backup store for each site as a comment, because an operator must first create it.
+func (d *Deployment) suggestedStores() string {
+	first := "create these directories, and share them among the nodes"
+	if d.CephPool != "" {
+		first = "create the RBD pool " + backupPool + " at each site, and give client.lockstep 'profile rbd' on it"
+	}
+	text := "# To back up volumes to another site, " + first + ".\n" +
+		"# Then uncomment the next lines on every node, and restart the nodes.\n" +
+		"#volume_backups:\n#  stores:"
+	for _, site := range slices.Sorted(maps.Keys(d.Storage)) {
+		place := fmt.Sprintf("directory: %q", d.Storage[site]+storeSuffix)
+		if d.CephPool != "" {
+			place = fmt.Sprintf("ceph: {conf: %q, keyring: %q, user: lockstep, pool: %s}", d.Storage[site], CephKeyring(site), backupPool)
+		}
+		text += fmt.Sprintf("\n#    - {name: %q, site: %q, %s}", site+storeSuffix, site, place)
 	}
 	return text
 }

@@ -20,27 +20,34 @@ func confirmCommand(a *term.App) *cobra.Command {
 		Use: "confirm [VOLUME...]", Short: "List or open the volumes that are closed since a restore",
 		Long: `After the loss of all nodes, the restored backup may lack a transfer or an attachment. So each
 volume is closed until its owner and its use are confirmed. The storage and Nova confirm what
-they can. Without arguments, this command lists the remaining volumes.
+they can. Without arguments, this command lists the remaining volumes. It also names the volumes
+that the storage has and the backup lacks, with the command that registers each.
 
 Name volumes by ID, or use --all, to confirm that their owners and attachments on record are
 right. If a volume was transferred after the backup, name its owner with --project.`,
 		Example: "  lockstep state confirm\n  lockstep state confirm VOLUME --project PROJECT_ID\n  lockstep state confirm --all",
-		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
-			asked.Volumes = args
-			switch {
-			case asked.All && len(args) > 0:
-				return term.Exit(term.ExitUsage, errors.New("--all takes no VOLUME: leave out one of them"))
-			case asked.ProjectID != "" && len(args) == 0:
-				return term.Exit(term.ExitUsage, errors.New("--project needs a VOLUME: name the volumes that the project owns"))
-			case asked.All || len(args) > 0:
-				return confirmVolumes(ctx, a, c, asked, consent)
-			}
-			closed, err := c.UnconfirmedVolumes(ctx)
-			if err != nil {
-				return err
-			}
-			return a.Show(closed, func(w *term.Screen) { printUnconfirmed(w, closed) })
-		}),
+	}
+	listOrConfirm := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+		asked.Volumes = args
+		switch {
+		case asked.All && len(args) > 0:
+			return term.Exit(term.ExitUsage, errors.New("--all takes no VOLUME: leave out one of them"))
+		case asked.ProjectID != "" && len(args) == 0:
+			return term.Exit(term.ExitUsage, errors.New("--project needs a VOLUME: name the volumes that the project owns"))
+		case asked.All || len(args) > 0:
+			return confirmVolumes(ctx, a, c, asked, consent)
+		}
+		closed, err := c.UnconfirmedVolumes(ctx)
+		if err != nil {
+			return err
+		}
+		return a.Show(closed, func(w *term.Screen) { printUnconfirmed(w, closed) })
+	})
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		if err := listOrConfirm(cmd, args); err != nil || len(args) > 0 {
+			return err
+		}
+		return nameUnrecordedVolumes(a, cmd)
 	}
 	cmd.Flags().BoolVar(&asked.All, "all", false, "confirm all closed volumes")
 	cmd.Flags().StringVar(&asked.ProjectID, "project", "", "`ID` of the project that owns the volumes now")

@@ -160,6 +160,9 @@ func showRecovery(a *term.App, r fsm.Recovery, done string) error {
 	return a.Show(out, func(w *term.Screen) {
 		w.Printf("%s: it continues with node %s alone\nnext: start the agent of %s, empty the data directories of the other nodes, and start these\n",
 			done, r.Node, r.Node)
+		if r.Backup {
+			w.Line("then, to see the closed volumes and those that the backup lacks, type: lockstep state confirm")
+		}
 	})
 }
 

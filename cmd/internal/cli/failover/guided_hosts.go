@@ -73,29 +73,14 @@ func (g *guidedFailback) restoreHosts(clusters []client.Cluster) error {
 }
 
 // hostsWithHarmfulQueues returns the hosts on which only an operator may start nova-compute. A fence keeps a
-// queued request from starting a guest, but not from changing Nova's records. A host has one queue for the
-// instances of all clusters, whichever the command covers.
+// queued request from starting a guest, but not from changing Nova's records.
 func hostsWithHarmfulQueues(ctx context.Context, c *client.Client) (map[string]bool, error) {
-	clusters, err := c.AllClusters(ctx, client.Linearizable)
-	if err != nil {
-		return nil, err
-	}
-
+	list, err := c.Guards(ctx)
 	hosts := map[string]bool{}
-	for _, cl := range clusters {
-		departure, err := lastDeparture(ctx, c, cl.Name)
-		if err != nil {
-			return nil, err
-		}
-		for _, run := range departure.Runs {
-			for _, s := range run.Servers {
-				if s.QueuedOn != "" {
-					hosts[s.QueuedOn] = true
-				}
-			}
-		}
+	for _, host := range list.HarmfulQueues {
+		hosts[host] = true
 	}
-	return hosts, nil
+	return hosts, err
 }
 
 // confirmReturn asks before any host changes.

@@ -102,7 +102,7 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 	if err != nil {
 		return false, err
 	}
-	if !f.asks(a) && f.target == primary {
+	if !f.asks(a) {
 		warnOfStrandedVolumes(a, cmd, name, f)
 	}
 
@@ -137,7 +137,7 @@ func plannedWarning(p client.Plan, name string, f failoverFlags) []string {
 	return append(warning, action+", and loses no data.")
 }
 
-// warnOfStrandedVolumes names what a failback leaves behind, for a user who will see no plan.
+// warnOfStrandedVolumes names what a planned failover leaves behind, for a user who will see no plan.
 func warnOfStrandedVolumes(a *term.App, cmd *cobra.Command, name string, f failoverFlags) {
 	f.run = client.RunOptions{} // or the plan would wait for Nova
 	c, ctx, cancel, err := a.Client(cmd)

@@ -70,14 +70,15 @@ If a recovery has seen a harmful request, the command asks you to empty the host
 	return cmd
 }
 
-// Readmit lets fenced hosts run guests again, and waits until their guards have confirmed that.
+// Readmit lets fenced hosts run guests again, and waits until their guards have confirmed that. Their queues
+// must be empty.
 func Readmit(ctx context.Context, a *term.App, c *client.Client, hosts []string) error {
 	return readmission().carryOut(ctx, a, c, hosts)
 }
 
 func readmission() modeChange {
 	return modeChange{
-		verb: "readmit", short: "Let fenced hosts run guests again", send: (*client.Client).ReadmitGuard,
+		verb: "readmit", short: "Let fenced hosts run guests again", send: (*client.Client).ReadmitGuardWithEmptyQueue,
 		from: []fsm.GuardMode{fsm.GuardFenced}, to: fsm.GuardEnforce, order: "readmission",
 	}
 }

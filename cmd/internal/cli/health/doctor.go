@@ -167,7 +167,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
 		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)),
 		warnings("retention", advice.Retention(h.Retention)), warnings("default type", advice.DefaultType(h.UnreplicatedDefaultType)),
-		warnings("restore", advice.Unconfirmed(h.UnconfirmedVolumes)))
+		warnings("restore", advice.Unconfirmed(h.UnconfirmedVolumes)), warnings("transfers", advice.Untransferred(h.UntransferredVolumes)))
 	all = append(all, keystoneFindings(node, h.Peers)...)
 	all = append(all, servicesOn(node, h.Membership)...)
 	if h.Move != "" { // no driver measures the sites

@@ -116,7 +116,7 @@ func printNewDeployment(w *term.Screen, d *setup.Deployment) {
 		w.Printf("All nodes but witnesses must share these directories, owned by the user lockstep:\n  %s\n", storage)
 	}
 	if len(d.Stores) == 0 {
-		w.Line("To back up volumes, add a store for each site under volume_backups.stores.")
+		w.Line("No volume is backed up until you enable the stores that each lockstep.yaml suggests.")
 	}
 	printStart(w, d)
 }

@@ -186,7 +186,8 @@ func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string
 		a.Err.Line("warning: no volume matches yet; --project takes the id of a project, not its name")
 	}
 	if stores, err := c.BackupStores(ctx); err == nil && len(stores) == 0 {
-		a.Err.Say("warning: no member has a backup store, so the schedule makes no backups yet: set volume_backups.stores on each node")
+		a.Err.Say("warning: no member has a backup store, so the schedule makes no backups yet: " +
+			"set volume_backups.stores on each node, as the files of 'lockstep init' or 'lockstep config example' show, and restart the nodes")
 	}
 	return a.Show(schedule, func(w *term.Screen) { printSchedules(w, []client.BackupSchedule{schedule}) })
 }

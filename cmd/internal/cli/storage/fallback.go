@@ -42,6 +42,7 @@ active site. No volume is overwritten, and repeating the command restores no bac
 
 The new volume is replicated, so that it follows the failback. With --type or a vendor's
 driver, the type decides. The original returns blocked, until you delete or accept it.
+A rescue into another cluster blocks the original at once, even if its cluster works.
 
 The exit code is 4 if a volume has no restorable backup, or if a newer backup was skipped.`,
 		Example: "  lockstep volume backup rescue prod@ceph --dry-run\n  lockstep volume backup rescue prod@ceph --wait\n" +
@@ -87,6 +88,10 @@ func (r *backupRescue) run(ctx context.Context) error {
 	list, err := r.selectVolumes(ctx)
 	if err != nil {
 		return err
+	}
+
+	if r.request.Into != "" && r.request.Into != r.cluster {
+		r.app.Err.Say("Each original is blocked once it is rescued. To use one again, type: lockstep volume accept VOLUME")
 	}
 
 	// A volume that fails does not stop the others.

@@ -20,7 +20,9 @@ func volumeAcceptCommand(a *term.App) *cobra.Command {
 		Long: `A failover blocks a volume whose replica was found damaged, or may lack a transfer, restore,
 reimage or revert. A volume that a rescue has replaced is blocked too. This shows the cause,
 and makes the volume usable as it is. A transferred volume returns to its former owner, with
-its snapshots.`,
+its snapshots.
+
+Given its ID, the command also opens a volume that the storage has failed to transfer.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var failures []error
 			for _, name := range args {
