@@ -86,8 +86,7 @@ func (r *runStory) noneInSilence() {
 			switch {
 			case record.ID != "" && !record.State.Settled():
 				_, restored := state.Recovered()
-				needsHands := restored || g.LocalDisk && g.State == servers.Broken
-				wrong = final && (record.Problem == "" || !needsHands)
+				wrong = final && (record.Problem == "" || !restored && !needsOperator(g))
 			case r.forgot:
 				wrong = final && record.State == fsm.ServerFollowed && !current(state, g)
 			default:
@@ -99,6 +98,13 @@ func (r *runStory) noneInSilence() {
 			}
 		})
 	}
+}
+
+// needsOperator reports whether a failed migration has left a server in a state that Nova's API cannot repair.
+// Only a move gives a server new connections, and one with a local disk cannot move again before it has started.
+func needsOperator(g *novatest.Guest) bool {
+	hasOldConnections := slices.ContainsFunc(g.Volumes, func(volume string) bool { return g.Stored[volume] != g.Uses[volume] })
+	return g.LocalDisk && (g.State == servers.Broken || g.NoGuest && hasOldConnections)
 }
 
 func current(state *fsm.State, g *novatest.Guest) bool {
