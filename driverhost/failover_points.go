@@ -78,7 +78,7 @@ func (p *promoter) returnToPoints(ctx context.Context, driver Driver, a claimedA
 	sets := s.PointSets(a.task.Cluster)
 	plans := mapConcurrently(sets, func(set fsm.PointSet) setPlan { return f.plan(calls, s, &set) })
 	outcome := f.count(s, sets, plans)
-	err := f.begin(ctx, sets, plans)
+	err := f.begin(ctx, plans)
 	if err == nil {
 		err = f.finish(ctx, calls, &outcome)
 	}
@@ -129,8 +129,9 @@ func (f *pointFailover) plan(ctx context.Context, s *fsm.State, set *fsm.PointSe
 	target := f.attempt.task.Target
 	plan := setPlan{cover: s.PointCover(set, target, f.failover.Moment)}
 	plan.volumes = slices.DeleteFunc(slices.Clone(plan.cover.Volumes), func(id string) bool { return !f.arrives(id) })
-	h := s.PointHistory(set.Cluster, set.ID)
-	hasBegun := slices.ContainsFunc(set.Volumes, func(id string) bool { return s.ContinuesRollback(&h, id, target) })
+	hasBegun := slices.ContainsFunc(set.Volumes, func(id string) bool {
+		return slices.ContainsFunc(s.PointHistoriesOf(id), func(h fsm.PointHistory) bool { return s.ContinuesRollback(&h, id, target) })
+	})
 	lacksWrites := slices.ContainsFunc(set.Volumes, func(id string) bool { return f.arrives(id) && !f.results[id].HasAllWrites })
 
 	switch {
@@ -245,15 +246,15 @@ func (f *pointFailover) count(s *fsm.State, sets []fsm.PointSet, plans []setPlan
 }
 
 // begin commits the new rollbacks. From then on, every attempt ends on their points.
-func (f *pointFailover) begin(ctx context.Context, sets []fsm.PointSet, plans []setPlan) error {
+func (f *pointFailover) begin(ctx context.Context, plans []setPlan) error {
 	if err := f.mayCall(ctx, f.attempt); err != nil {
 		return err // the plans may rest on cancelled calls
 	}
 	var rollbacks []fsm.SetRollback
-	for i, plan := range plans {
+	for _, plan := range plans {
 		if plan.verdict == setReturns && len(plan.volumes) > 0 {
 			keepAs := KeptPrefix + uuid.NewString()
-			rollbacks = append(rollbacks, fsm.SetRollback{Set: sets[i].ID, Point: plan.cover.Point.ID, KeepAs: keepAs, Volumes: plan.volumes})
+			rollbacks = append(rollbacks, fsm.SetRollback{Set: plan.cover.History, Point: plan.cover.Point.ID, KeepAs: keepAs, Volumes: plan.volumes})
 		}
 	}
 	task := f.attempt.task

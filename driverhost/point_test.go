@@ -199,6 +199,28 @@ func TestG27_DisksComeBackFromOneMoment(t *testing.T) {
 	})
 }
 
+func TestAFailoverReturnsARecreatedInstanceToAnEarlierPoint(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.writes(3 * time.Second)
+		db.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{History: time.Hour}})
+		db.writes(6 * time.Minute)
+		earlier := fsm.RecoveryMoment{Before: fsm.TimeOf(time.Now())}
+		for _, id := range db.attached {
+			db.must(fsm.DeleteAttachments{VolumeID: id, ID: id})
+			synctest.Wait()
+			db.must(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "new-" + id, VolumeID: id, Instance: "new", Status: fsm.AttachAttached}})
+		}
+		db.writes(6 * time.Minute)
+
+		counted := db.awaitsEnd(db.losesSite(earlier))
+		if a, b := db.records(); a != b || a > 363 || counted != (fsm.FailoverPoints{Returned: 1}) {
+			t.Errorf("the disks have the records %d and %d: %+v", a, b, counted)
+		}
+	})
+}
+
 func TestG27_TheNewestWritesStayIfThatIsConsistentOrChosen(t *testing.T) {
 	t.Parallel()
 	onlyB := func(db *database) { db.writes(time.Minute, "b") }

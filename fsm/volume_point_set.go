@@ -232,6 +232,7 @@ const (
 type PointCover struct {
 	Choice  RecoveryChoice
 	Point   *Point   // nil if the disks keep their newest writes
+	History string   // the set under whose ID the point is recorded
 	Volumes []string // those of the set that return to the point
 	Earlier bool     // [RecoveryMoment].Before has selected the point
 	Gap     PointGap // empty if the disks recover to one moment, or the newest writes were chosen
@@ -239,17 +240,17 @@ type PointCover struct {
 
 // PointCover returns the point that a forced failover to a site would use for a set.
 func (s *State) PointCover(set *PointSet, target string, moment RecoveryMoment) PointCover {
-	cover := PointCover{Choice: cmp.Or(moment.Choice, set.Choice)}
-	h := s.PointHistory(set.Cluster, set.ID)
+	var cover PointCover
 	if moment.Before != 0 {
-		isEarlier := func(p *Point) bool { return p.At <= moment.Before && p.UsableAt(target) }
-		cover.Point, cover.Volumes = h.newestWith(set, 1, isEarlier, s.canReturn)
-		cover.Earlier = cover.Point != nil
+		cover = s.earlierCover(set, target, moment.Before)
 	}
+	cover.Choice = cmp.Or(moment.Choice, set.Choice)
 	if !cover.Earlier {
 		if cover.Choice == RecoverNewest || !set.CanTear() {
 			return cover
 		}
+		h := s.PointHistory(set.Cluster, set.ID)
+		cover.History = h.Set
 		isUsable := func(p *Point) bool { return p.UsableAt(target) } //mutant:unconfirmed-point-is-used
 		cover.Point, cover.Volumes = h.newestWith(set, 2, isUsable, s.isCurrent)
 	}
@@ -268,6 +269,40 @@ func (s *State) PointCover(set *PointSet, target string, moment RecoveryMoment) 
 		cover.Gap = GapNoPoint
 	}
 	return cover
+}
+
+// earlierCover returns the last point of a set up to a time. Of several histories, the one with most disks counts.
+func (s *State) earlierCover(set *PointSet, target string, before Time) (best PointCover) {
+	isEarlier := func(p *Point) bool { return p.At <= before && p.UsableAt(target) }
+	for _, h := range s.historiesOfSet(set) {
+		p, volumes := h.newestWith(set, 1, isEarlier, s.canReturn)
+		if p == nil {
+			continue
+		}
+		if len(volumes) > len(best.Volumes) || (len(volumes) == len(best.Volumes) && p.At > best.Point.At) {
+			best = PointCover{Point: p, History: h.Set, Volumes: volumes, Earlier: true}
+		}
+	}
+	return best
+}
+
+// historiesOfSet returns the history of a set, and those that its disks have from a former ID, as after an instance
+// was recreated. A history has one rollback at a time, so it is left out if its disks have gone different ways.
+func (s *State) historiesOfSet(set *PointSet) []PointHistory {
+	isElsewhere := func(id string) bool {
+		v, exists := s.Volume(id)
+		return exists && !v.Retained() && !slices.Contains(set.Volumes, id)
+	}
+	all := []PointHistory{s.PointHistory(set.Cluster, set.ID)}
+	for _, id := range set.Volumes {
+		for _, h := range s.PointHistoriesOf(id) {
+			isKnown := slices.ContainsFunc(all, func(known PointHistory) bool { return known.Set == h.Set })
+			if h.Cluster == set.Cluster && !isKnown && !slices.ContainsFunc(h.Volumes(), isElsewhere) {
+				all = append(all, h)
+			}
+		}
+	}
+	return all
 }
 
 // newestWith returns the newest wanted point that has at least some disks of a set which pass a test, and
