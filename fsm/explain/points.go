@@ -46,6 +46,10 @@ func pointForecast(f preflight.PointForecast) Words {
 	if f.Overdue {
 		parts = append(parts, "newer points have stopped arriving: see lockstep points status")
 	}
+	if f.Partial > 0 {
+		parts = append(parts, fmt.Sprintf("%s %s a disk that the point lacks, which keeps its newest writes and will not match the others",
+			Count(f.Partial, "instance"), agree(f.Partial, "has", "have")))
+	}
 	if f.NotEarlier > 0 {
 		parts = append(parts, fmt.Sprintf("%s %s no point from before %s, and %s with later data", Count(f.NotEarlier, "instance"),
 			agree(f.NotEarlier, "has", "have"), Clock(f.Moment.Before.Time()), agree(f.NotEarlier, "recovers", "recover")))

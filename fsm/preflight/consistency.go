@@ -31,5 +31,10 @@ func (s subject) checkConsistency() Finding {
 	if found.Servers == 0 && len(found.Groups) == 0 {
 		return nil
 	}
+
+	// A disk that its instance's point lacks stays as new as it is.
+	if points := s.forecastPoints(); points.Partial > 0 {
+		found.Skew = points.Loss
+	}
 	return found
 }

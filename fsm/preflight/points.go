@@ -94,6 +94,7 @@ type PointForecast struct {
 
 	Returning  int // have a point to return to
 	NotEarlier int // lack a point from before the requested time
+	Partial    int // return to a point that lacks one of their disks
 
 	// Loss is the span of writes that the failover loses, and NewestLoss that if no disk returned to a point.
 	// Each is negative if it is unknown.
@@ -102,7 +103,9 @@ type PointForecast struct {
 	Overdue          bool     // newer ones should have arrived long ago
 }
 
-func (f PointForecast) warns() bool { return f.NotEarlier > 0 || f.Overdue }
+func (f PointForecast) warns() bool {
+	return f.NotEarlier > 0 || f.Overdue || (f.Partial > 0 && f.Moment.Before != 0)
+}
 
 func (f PointForecast) fingerprint() string { return strconv.FormatBool(f.Moment.Before != 0) }
 
@@ -138,6 +141,9 @@ func (s subject) forecastPoints() PointForecast {
 			found.OldestAt = cover.Point.At
 		}
 		found.Returning++
+		if cover.Gap == fsm.GapPartial {
+			found.Partial++
+		}
 	}
 
 	// Both losses end at the same time, which for a lost site is the last contact.

@@ -66,7 +66,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
 	}
 	if o.hasKeptWrites {
-		loss += " It returned to one moment together with the other disks of its instance. An operator can rescue the later writes that had arrived."
+		loss += " It returned to a recovery point of its instance. An operator can rescue the later writes that had arrived."
 	}
 	if o.unverified != nil {
 		loss += " " + unverifiedText(o.unverified.ComparedAt)
