@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -50,12 +51,16 @@ func (i pointImage) prune(ctx context.Context, rule driverhost.PrunedVolume) err
 		return err
 	}
 	remove := withProgress(ctx, func(snapshot string) error { return i.p.deleteSnapshot(ctx, i.volume, snapshot) })
+
+	// A snapshot that Ceph refuses to remove must not keep the later ones.
+	var firstFailure error
 	for _, snapshot := range unwanted {
-		if err := remove(snapshot); err != nil {
+		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
+		firstFailure = cmp.Or(firstFailure, remove(snapshot))
 	}
-	return nil
+	return firstFailure
 }
 
 // unwantedSnapshots returns the names of the snapshots to remove. It does not open the image, which costs more.
