@@ -106,6 +106,13 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 // IsUntaken reports whether no site is known to have an ordinary point.
 func (p Point) IsUntaken() bool { return len(p.Sites) == 0 && !p.Kept }
 
+// IsListed reports whether operators see a point. They also see kept writes that no site is known to have any more,
+// because a forced failover came before those had replicated.
+func (h *PointHistory) IsListed(p *Point) bool {
+	isBeingKept := h.Rollback.IsOpen() && h.Rollback.KeepAs == p.ID
+	return !p.Discarded && (len(p.Sites) > 0 || (p.Kept && !isBeingKept))
+}
+
 // withoutUntaken returns the points of a history that some site has, or that are still needed.
 func (s *State) withoutUntaken(h *PointHistory) []Point {
 	return slices.DeleteFunc(slices.Clone(h.Points), func(p Point) bool { return s.IsLeftOver(h, &p) })

@@ -386,6 +386,33 @@ func TestG27_OnlyAnOperatorGivesUpKeptWrites(t *testing.T) {
 	l.do(keepHistory(time.Hour), fsm.UnmanageVolume{ID: "log"})
 }
 
+func TestG27_KeptWritesThatTheTargetLacksStayInSight(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(rollBackDB("p1", "kept-1"))
+	l.do(l.rolledBack("kept-1"))
+	l.failsOver("f1", "site-b")
+	h := l.s.PointHistory(dev, "db")
+	kept, _ := h.Point("kept-1")
+	equal(t, "the kept writes", fmt.Sprint(h.IsListed(&kept), kept.Sites), "true []")
+	l.do(fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: "kept-1"})
+}
+
+func TestAnEarlierPointIsFoundAfterItsInstanceWasRecreated(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	earlier := fsm.RecoveryMoment{Before: l.now + second}
+	coverOf := func(instance string) string {
+		set, _ := l.s.PointSetOf(dev, instance)
+		cover := l.s.PointCover(&set, "site-b", earlier)
+		return fmt.Sprint(cover.Earlier, " ", cover.History, cover.Volumes)
+	}
+	l.do(keepHistory(time.Hour), detachFromDB("log"), attachTo("again", "log"))
+	equal(t, "while the disks have different instances", coverOf("again")+", "+coverOf("db"), "false [], true db[data]")
+	l.do(detachFromDB("data"), attachTo("again", "data"))
+	equal(t, "once they are together again", coverOf("again"), "true db[data log]")
+}
+
 func TestG27_PointsOutlastTheLossOfTheMajority(t *testing.T) {
 	t.Parallel()
 	for fromBackup, want := range map[bool]string{false: "p1[data log]", true: "no_point"} {

@@ -12,6 +12,9 @@ import (
 // PointsTime is how long a node may take for a request about recovery points that needs Nova.
 const PointsTime = 90 * time.Second
 
+// PointClockSkew is how far in the future a time may be that selects recovery points.
+const PointClockSkew = time.Minute
+
 // Which data the disks of an instance have after a forced failover.
 const (
 	RecoverConsistent = "consistent" // their recovery point, unless only one disk has changed since
@@ -41,6 +44,7 @@ type PointStatus struct {
 	Interval string      `json:"interval"`             // that follows from the policy
 	NoPoints string      `json:"no_points,omitempty"`  // why the cluster takes none
 	Slowed   string      `json:"slowed_to,omitempty"`  // the interval that the rate allows, if that is longer
+	Misses   string      `json:"misses_rpo,omitempty"` // the RPO target, if the interval is too long for it
 	LowSpace bool        `json:"low_space,omitempty"`  // no point joins the history
 	Sites    []SiteCover `json:"sites"`                // to which a failover can go
 	Kept     KeptWrites  `json:"kept_writes,omitzero"` // from before rollbacks
@@ -73,7 +77,7 @@ type PointGap struct {
 // KeptWrites are the points that hold the data from before rollbacks.
 type KeptWrites struct {
 	Count  int         `json:"count"`
-	Points []KeptPoint `json:"points"` // the first 50
+	Points []KeptPoint `json:"points"` // all in [Client.PointStatus], and the first 50 in a cluster's coverage
 }
 
 // KeptPoint is one of [KeptWrites].

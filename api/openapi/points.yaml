@@ -60,10 +60,11 @@ components:
         interval: {is: duration, description: The interval that follows from the policy.}
         no_points?: {is: text, description: Why the cluster takes no points.}
         slowed_to?: {is: duration, description: "The interval that the rate allows, if that is longer."}
+        misses_rpo?: {type: string, description: "The RPO target, if the interval is too long for it."}
         low_space?: {const: true, description: No point joins the history.}
         sites: [site_cover]
         kept_writes?:
-          description: The points that hold the data from before rollbacks. It names the first 50.
+          description: The points that hold the data from before rollbacks. A cluster's coverage names only the first 50.
           record:
             count: number
             points: [{record: {set: text, id: text, at: {type: string, format: date-time}}}]

@@ -104,6 +104,14 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 			Command: "lockstep points set " + s.Cluster + " --rate N",
 		})
 	}
+	if s.Misses != "" {
+		steps = append(steps, Step{
+			Level:   Warn,
+			Problem: fmt.Sprintf("%s takes a recovery point every %s, which cannot meet its RPO target of %s", s.Cluster, s.Interval, s.Misses),
+			Action:  "let the interval follow the target",
+			Command: "lockstep points set " + s.Cluster + " --interval " + client.PointIntervalAuto,
+		})
+	}
 	if s.LowSpace && s.Policy.History != client.PointHistoryOff {
 		steps = append(steps, Step{
 			Level:   Warn,

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// maxNamedSets bounds each list in a [client.PointStatus].
+// maxNamedSets bounds the lists in a [client.PointStatus]. Only its own route has all kept writes.
 const maxNamedSets = 50
 
 // PointStatus judges the recovery points of a cluster, given its sets.
@@ -45,6 +45,10 @@ func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time
 	}
 
 	cl, _ := state.Cluster(cluster)
+	if target := cl.Promise.MaxLoss; target > 0 && policy.Interval >= target && disks > 0 && status.NoPoints == "" {
+		status.Misses = explain.Span(target)
+	}
+
 	for _, site := range state.Standbys(&cl) {
 		status.Sites = append(status.Sites, siteCover(state, sets, site, now))
 	}
@@ -116,13 +120,11 @@ func addRollbacks(status *client.PointStatus, h *fsm.PointHistory) {
 		status.Open = append(status.Open, RollbackOf(h))
 	}
 	for _, p := range h.Points {
-		if !p.Kept || p.Discarded || len(p.Sites) == 0 {
+		if !p.Kept || !h.IsListed(&p) {
 			continue
 		}
 		status.Kept.Count++
-		if status.Kept.Count <= maxNamedSets {
-			status.Kept.Points = append(status.Kept.Points, client.KeptPoint{Set: h.Set, ID: p.ID, At: p.At.Time()})
-		}
+		status.Kept.Points = append(status.Kept.Points, client.KeptPoint{Set: h.Set, ID: p.ID, At: p.At.Time()})
 	}
 }
 
@@ -184,5 +186,7 @@ func (c *Census) pointCoverage(cluster string) *client.PointStatus {
 	if !canTear && !c.State.ClusterPoints(cluster).Used {
 		return nil
 	}
-	return new(PointStatus(c.State, cluster, sets, time.Now()))
+	status := PointStatus(c.State, cluster, sets, time.Now())
+	status.Kept.Points = status.Kept.Points[:min(status.Kept.Count, maxNamedSets)]
+	return &status
 }

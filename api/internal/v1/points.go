@@ -91,12 +91,11 @@ func momentOf(text string) (fsm.Time, error) {
 	if text == "" {
 		return 0, nil
 	}
-	const clockSkew = time.Minute
 	at, err := time.Parse(time.RFC3339, text)
 	switch {
 	case err != nil || at.Unix() <= 0:
 		return 0, web.FieldFault("point", text, fmt.Sprintf("point %q must be a time such as 2027-01-31T14:05:00Z.", web.Cut(text)))
-	case time.Until(at) > clockSkew:
+	case time.Until(at) > client.PointClockSkew:
 		return 0, web.FieldFault("point", text, fmt.Sprintf("point %s is in the future: give an earlier time, in UTC.", explain.Clock(at)))
 	}
 	return fsm.TimeOf(at), nil
@@ -155,6 +154,10 @@ func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) 
 	}
 
 	original, _ := x.State.Volume(d.VolumeID)
+	if original.Retained() {
+		return fsm.Volume{}, web.NewFault(http.StatusConflict,
+			"volume %[1]s is deleted, but still retained with its points; first type: lockstep volume undelete %[1]s", original.ID)
+	}
 	name := explain.VolumeName(&original)
 	switch {
 	case original.Disk != nil:

@@ -156,7 +156,7 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client
 		view.Rollback = new(cover.RollbackOf(&h))
 	}
 	for _, p := range h.Points {
-		if len(p.Sites) > 0 && !p.Discarded {
+		if h.IsListed(&p) {
 			view.Points = append(view.Points, pointView(state, &p, set))
 		}
 	}
@@ -164,7 +164,7 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client
 }
 
 func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet) client.Point {
-	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: p.Sites, Kept: p.Kept, Disks: []client.PointDisk{}}
+	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: append([]string{}, p.Sites...), Kept: p.Kept, Disks: []client.PointDisk{}}
 	view.Restores = append([]string{}, state.ReturnableVolumes(set, p)...)
 	view.Lacks = slices.DeleteFunc(slices.Clone(set.Volumes), func(id string) bool { return slices.Contains(view.Restores, id) })
 	for _, v := range state.StoredVolumes(p) {

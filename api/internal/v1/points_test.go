@@ -249,6 +249,29 @@ func TestTheLossCountsFromThePointAndOnlyStoppedPointsWarn(t *testing.T) {
 	}
 }
 
+func TestTheDryRunWarnsOfADiskThatAnEarlierPointLacks(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now().Add(-time.Hour))
+	c.node.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "later", ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: true}})
+	c.node.Locate(t)
+	c.node.Do(t, fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "later", VolumeID: "later", Instance: apitest.PointInstance, Status: fsm.AttachAttached}})
+
+	plan := must(c.PlanFailover(t.Context(), client.FailoverRequest{Cluster: apitest.ClusterAA, BackendID: "site-b", Point: time.Now()}))
+	wantPhrases(t, plan, "1 instance has a disk that the point lacks", "up to 1h")
+	if !slices.ContainsFunc(plan.Checks, func(c client.Check) bool { return c.Name == "points" && c.Result != "ok" }) {
+		t.Errorf("got no warning in %+v", plan.Checks)
+	}
+}
+
+func TestAnIntervalThatMissesTheRPOTargetIsNamed(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: time.Minute}})
+	must(c.SetPointPolicy(t.Context(), apitest.ClusterAA, client.PointPolicy{Interval: "1h"}))
+	wantPhrases(t, c.steps(t), "cannot meet its RPO target of 1m", "--interval auto")
+}
+
 func TestAGapIsARiskUntilTheNewestWritesAreChosen(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)
