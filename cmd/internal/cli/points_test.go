@@ -1,6 +1,9 @@
 package cli_test
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,7 +14,7 @@ import (
 func TestATimeSelectsTheLastPointUpToIt(t *testing.T) {
 	t.Parallel()
 	const path = "/v1/clusters/c/points/i1"
-	first := time.Date(2027, 1, 31, 14, 5, 0, 300e6, time.UTC)
+	first := time.Date(2026, 1, 31, 14, 5, 0, 300e6, time.UTC)
 	pointAt := func(id string, at time.Time) client.Point {
 		return client.Point{ID: id, At: at, Sites: []string{"default"}, Restores: []string{"v1"}}
 	}
@@ -27,14 +30,53 @@ func TestATimeSelectsTheLastPointUpToIt(t *testing.T) {
 		path + "/unlock":   jsonObject{},
 	})
 
-	s.expect("points list db", 0, map[string]int{"2027-01-31 14:05:00Z": 1, "lockstep points discard i1 kept-cccccccc": 1})
+	s.expect("points list db", 0, map[string]int{"2026-01-31 14:05:00Z": 1, "lockstep points discard i1 kept-cccccccc": 1})
 	for typed, want := range map[string]string{
-		"2027-01-31T14:05:00Z": "aaaaaaaa", "2027-01-31T15:00": "aaaaaaaa", "2027-01-31T16:10+01:00": "bbbbbbbb", "kept-cccccccc": "kept-cccccccc",
+		"2026-01-31T14:05:00Z": "aaaaaaaa", "2026-01-31T15:00": "aaaaaaaa", "2026-01-31T16:10+01:00": "bbbbbbbb", "kept-cccccccc": "kept-cccccccc",
 	} {
 		s.expect("points restore db --yes "+typed, 0, map[string]int{"recovery point " + want: 1, "points discard i1 kept-dddddddd": 1})
 	}
-	s.expect("points restore db --yes 2027-01-31T14:04:59", term.ExitRefused, map[string]int{"lockstep points list db": 1})
+	s.expect("points restore db --yes 2026-01-31T14:04:59", term.ExitRefused, map[string]int{"lockstep points list db": 1})
 	s.expect("points restore db aaaaaaaa", term.ExitUsage, map[string]int{"has returned": 0})
+	s.expect("points restore db --yes 2200-01-01T00:00", term.ExitUsage, map[string]int{"in the future": 1})
+	s.expect("points restore db --yes 14:05", term.ExitUsage, map[string]int{"must be a time in UTC": 1})
+}
+
+func TestARestoreOfAVolumeChangesNoFormerInstance(t *testing.T) {
+	t.Parallel()
+	point := client.Point{
+		ID: "aaaaaaaa-1", At: time.Now().Add(-time.Hour), Sites: []string{"default"},
+		Disks: []client.PointDisk{{VolumeID: "stayed"}, {VolumeID: "moved"}}, Restores: []string{"stayed"},
+	}
+	s := newScreens(t, jsonObject{}, jsonObject{"/v1/points": client.PointHistories{
+		Subject: "moved", Histories: []client.PointHistory{{Cluster: "c", Set: "i1", Site: "default", Points: []client.Point{point}}},
+	}})
+	for _, typed := range []string{"1m", "aaaaaaaa"} {
+		s.expect("points restore moved --yes "+typed, term.ExitRefused, map[string]int{"lockstep points copy moved aaaaaaaa --volume moved": 1})
+	}
+}
+
+func TestAllKeptWritesAreDiscardedWithOneConsent(t *testing.T) {
+	t.Parallel()
+	const path = "/v1/clusters/c/points"
+	kept := client.KeptWrites{Count: 2, Points: []client.KeptPoint{{Set: "i1", ID: "kept-1"}, {Set: "i2", ID: "kept-2"}}}
+	var discarded atomic.Int32
+	mux := cannedAPI{http.NewServeMux()}
+	mux.says(path, http.StatusOK, client.PointStatus{Cluster: "c", Kept: kept})
+	mux.says(path+"/i1/kept/kept-1", http.StatusConflict, jsonObject{"code": "conflict", "detail": "it is being copied"})
+	mux.HandleFunc("DELETE "+path+"/i2/kept/kept-2", func(w http.ResponseWriter, _ *http.Request) {
+		discarded.Add(1)
+		w.WriteHeader(http.StatusNoContent)
+	})
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+
+	s := screens{t, server.URL}
+	s.expect("points discard --all-in c", term.ExitUsage, nil)
+	s.expect("points discard --all-in c --yes", term.ExitRefused, map[string]int{"1 of 2 rollbacks are still kept": 1})
+	if got := discarded.Load(); got != 1 {
+		t.Errorf("the second point was discarded %d times, want once", got)
+	}
 }
 
 func TestOnlyAShorterHistoryNeedsConsent(t *testing.T) {

@@ -91,6 +91,10 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 		w.Say("The writes from before " + explain.Count(s.Kept.Count, "rollback") + " are kept, and take space:")
 		printSome(w, lines, s.Kept.Count)
 		printKeptAdvice(w, "INSTANCE", "POINT")
+		if s.Kept.Count > fewSets {
+			w.Printf("to list all:                    lockstep points status %s -o json\n", s.Cluster)
+			w.Printf("to give all up:                 lockstep points discard --all-in %s\n", s.Cluster)
+		}
 	}
 }
 
@@ -192,13 +196,18 @@ keeps the history as it is. A shorter history and the end of a hold wait for the
 	return a.DefaultToOnlyCluster(a.TakesReason(cmd))
 }
 
-func setPointPolicy(a *term.App, cmd *cobra.Command, cluster string, change client.PointPolicy, consent term.Consent) error {
-	var status client.PointStatus
+func readPointStatus(a *term.App, cmd *cobra.Command, cluster string) (status client.PointStatus, err error) {
 	read := a.Asking(func(ctx context.Context, c *client.Client, _ []string) (err error) {
 		status, err = c.PointStatus(ctx, cluster)
 		return err
 	})
-	if err := read(cmd, nil); err != nil {
+	err = read(cmd, nil)
+	return status, err
+}
+
+func setPointPolicy(a *term.App, cmd *cobra.Command, cluster string, change client.PointPolicy, consent term.Consent) error {
+	status, err := readPointStatus(a, cmd, cluster)
+	if err != nil {
 		return err
 	}
 	if shortensHistory(status.Policy, change) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +50,7 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	var kept []string
 	for _, p := range slices.Backward(h.Points) {
 		t.Add(shortPointID(p.ID), term.Clock(p.At), strings.TrimSuffix(ago(p.At), " ago"), strconv.Itoa(len(p.Disks)),
-			strings.Join(p.Sites, ", "), pointNote(p))
+			strings.Join(p.Sites, ", "), pointNote(p, h.Site))
 		if p.Kept {
 			kept = append(kept, shortPointID(p.ID))
 		}
@@ -57,7 +58,7 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	if len(h.Points) > 0 {
 		w.Table(t)
 	} else {
-		w.Say("It has no recovery point. Without a history, only instances with several disks get one.")
+		w.Say("It has no recovery point yet. An instance with one disk gets points only with a history.")
 		w.Line("next: lockstep points status " + h.Cluster)
 	}
 
@@ -76,12 +77,16 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	}
 }
 
-func pointNote(p client.Point) string {
+func pointNote(p client.Point, site string) string {
 	var notes []string
 	if p.Kept {
 		notes = append(notes, "kept writes")
 	}
 	switch {
+	case len(p.Sites) == 0:
+		notes = append(notes, "not replicated before the site loss; can only be discarded")
+	case !slices.Contains(p.Sites, site):
+		notes = append(notes, "has not reached "+site)
 	case len(p.Restores) == 0:
 		notes = append(notes, "can only be copied")
 	case len(p.Lacks) > 0:
@@ -104,6 +109,7 @@ type chosenPoint struct {
 	client.Point
 
 	history client.PointHistory
+	volume  string // that the user has named in place of an instance
 }
 
 // findPoint reads the arguments INSTANCE and POINT of a command that changes something. It calls otherwise
@@ -126,12 +132,14 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFi
 	for _, h := range found.Histories {
 		for _, p := range h.Points {
 			if isPointID(p.ID, args[1]) {
-				matches = append(matches, chosenPoint{p, h})
+				matches = append(matches, chosenPoint{Point: p, history: h, volume: namedVolume(found)})
 			}
 		}
 	}
 	if len(matches) == 0 {
-		matches = otherwise(found.Histories, args[1])
+		if matches, err = otherwise(found, args[1]); err != nil {
+			return chosenPoint{}, err
+		}
 	}
 	switch len(matches) {
 	case 0:
@@ -144,28 +152,50 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFi
 }
 
 // pointFinder returns the points that a text means.
-type pointFinder func(histories []client.PointHistory, typed string) []chosenPoint
+type pointFinder func(found client.PointHistories, typed string) ([]chosenPoint, error)
+
+// namedVolume returns the subject of some histories if that is a volume.
+func namedVolume(found client.PointHistories) string {
+	for _, h := range found.Histories {
+		for _, p := range h.Points {
+			if hasDisk(p, found.Subject) || slices.Contains(p.Lacks, found.Subject) {
+				return found.Subject
+			}
+		}
+	}
+	return ""
+}
+
+func hasDisk(p client.Point, volume string) bool {
+	return slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == volume })
+}
 
 func isPointID(id, typed string) bool {
 	return strings.HasPrefix(id, typed) && strings.HasPrefix(typed, shortPointID(id))
 }
 
-// pointsUpTo is a [pointFinder] for the last point of each history up to a time. Kept writes are no state that
+// pointsUpTo is a [pointFinder] for the last point in each cluster up to a time. Kept writes are no state that
 // an instance was in at their time.
-func pointsUpTo(histories []client.PointHistory, typed string) (matches []chosenPoint) {
+func pointsUpTo(found client.PointHistories, typed string) ([]chosenPoint, error) {
 	until, err := client.ParseMoment(typed, time.Now())
-	if err != nil {
-		return nil
+	switch {
+	case err != nil:
+		return nil, term.Usage("%q is no point from 'lockstep points list %s', so it %v", typed, found.Subject, err)
+	case time.Until(until) > client.PointClockSkew:
+		return nil, term.Usage("%s is in the future: give an earlier time, in UTC", term.Clock(until))
 	}
-	for _, h := range histories {
-		for _, p := range slices.Backward(h.Points) {
-			if !p.Kept && !p.At.After(until) && slices.Contains(p.Sites, h.Site) {
-				matches = append(matches, chosenPoint{p, h})
-				break
+
+	volume := namedVolume(found)
+	last := map[string]chosenPoint{} // by cluster
+	for _, h := range found.Histories {
+		for _, p := range h.Points {
+			fits := !p.Kept && slices.Contains(p.Sites, h.Site) && (volume == "" || hasDisk(p, volume))
+			if fits && !p.At.After(until) && p.At.After(last[h.Cluster].At) {
+				last[h.Cluster] = chosenPoint{Point: p, history: h, volume: volume}
 			}
 		}
 	}
-	return matches
+	return slices.Collect(maps.Values(last)), nil
 }
 
 // diskNames names some volumes of a point.

@@ -41,6 +41,9 @@ the disks still return; repeat it to unlock the instance.
 			if err != nil {
 				return err
 			}
+			if err := refuseOtherDisks(p); err != nil {
+				return err
+			}
 			consent.Expand(p.history.Set, args[0])
 			if err := a.Confirm(consent, args[0], "a restore", restoreStakes(p)...); err != nil {
 				return err
@@ -59,13 +62,26 @@ the disks still return; repeat it to unlock the instance.
 
 // pointsToRestore is a [pointFinder]. A point may expire with the end of its rollback, and the repeat of an
 // interrupted command must still unlock the instance.
-func pointsToRestore(histories []client.PointHistory, typed string) []chosenPoint {
-	for _, h := range histories {
+func pointsToRestore(found client.PointHistories, typed string) ([]chosenPoint, error) {
+	for _, h := range found.Histories {
 		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
-			return []chosenPoint{{client.Point{ID: h.Rollback.Point}, h}}
+			return []chosenPoint{{Point: client.Point{ID: h.Rollback.Point}, history: h}}, nil
 		}
 	}
-	return pointsUpTo(histories, typed)
+	return pointsUpTo(found, typed)
+}
+
+// refuseOtherDisks returns an error if a restore would leave the named volume alone, and change only other disks.
+func refuseOtherDisks(p chosenPoint) error {
+	if p.volume == "" || slices.Contains(p.Restores, p.volume) {
+		return nil
+	}
+	next := "lockstep points list " + p.volume
+	if hasDisk(p.Point, p.volume) {
+		next = fmt.Sprintf("lockstep points copy %[1]s %[2]s --volume %[1]s", p.volume, shortPointID(p.ID))
+	}
+	return term.Exit(term.ExitRefused, fmt.Errorf("volume %s cannot return to the point %s of %s, because it was attached, detached, "+
+		"transferred or given another key since; type: %s", p.volume, shortPointID(p.ID), p.history.Set, next))
 }
 
 func restoreStakes(p chosenPoint) []string {
@@ -227,33 +243,4 @@ func copyPoint(ctx context.Context, a *term.App, c *client.Client, p chosenPoint
 		failures = append(failures, a.Show(volumes, func(w *term.Screen) { w.Table(t) }))
 	}
 	return errors.Join(failures...)
-}
-
-func pointsDiscardCommand(a *term.App) *cobra.Command {
-	var consent term.Consent
-	cmd := &cobra.Command{
-		Use: "discard INSTANCE POINT", Short: "Destroy the writes that a rollback has kept", Args: term.Arguments("INSTANCE", "POINT"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := findPoint(a, cmd, args, func([]client.PointHistory, string) []chosenPoint { return nil })
-			if err != nil {
-				return err
-			}
-
-			// The node refuses any other point, and says why.
-			if p.Kept {
-				warning := fmt.Sprintf("This destroys what %s had written until its rollback at %s. Copies of it stay.", args[0], term.Clock(p.At))
-				if err := a.Confirm(consent, args[1], "discarding kept writes", warning); err != nil {
-					return err
-				}
-			}
-			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
-				if err := c.DiscardKeptWrites(ctx, p.history, p.ID); err != nil {
-					return err
-				}
-				return a.Done("discarded the kept writes %s", shortPointID(p.ID))
-			})(cmd, args)
-		},
-	}
-	consent.Register(cmd)
-	return a.TakesReason(cmd)
 }
