@@ -30,6 +30,7 @@ type backupRescue struct {
 	request         client.BackupRescue
 	volume, project string // filters
 	plan, all       bool
+	consent         term.Consent
 }
 
 func backupRescueCommand(a *term.App) *cobra.Command {
@@ -42,7 +43,7 @@ active site. No volume is overwritten, and repeating the command restores no bac
 
 The new volume is replicated, so that it follows the failback. With --type or a vendor's
 driver, the type decides. The original returns blocked, until you delete or accept it.
-A rescue into another cluster blocks the original at once, even if its cluster works.
+A rescue into another cluster blocks the original at once. That needs your consent if its cluster works.
 
 The exit code is 4 if a volume has no restorable backup, or if a newer backup was skipped.`,
 		Example: "  lockstep volume backup rescue prod@ceph --dry-run\n  lockstep volume backup rescue prod@ceph --wait\n" +
@@ -64,6 +65,7 @@ The exit code is 4 if a volume has no restorable backup, or if a newer backup wa
 	flags.StringVar(&r.project, "project", "", "take only the volumes of the project with this id")
 	flags.StringVar(&r.volume, "volume", "", "take only this volume, by id or name")
 	flags.StringVar(&r.request.BackupID, "backup", "", "with --volume: restore the backup with this id")
+	r.consent.Register(cmd)
 	return cmd
 }
 
@@ -90,8 +92,8 @@ func (r *backupRescue) run(ctx context.Context) error {
 		return err
 	}
 
-	if r.request.Into != "" && r.request.Into != r.cluster {
-		r.app.Err.Say("Each original is blocked once it is rescued. To use one again, type: lockstep volume accept VOLUME")
+	if err := r.confirmBlocking(ctx, len(list)); err != nil {
+		return err
 	}
 
 	// A volume that fails does not stop the others.
@@ -158,10 +160,31 @@ func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, er
 	if err != nil {
 		return nil, err
 	}
-	if cl.Down() || slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost }) {
+	if isLost(cl) {
 		return nil, fmt.Errorf("%s is down, and nothing was rescued: fail over first, or add --all --into CLUSTER", r.cluster)
 	}
 	return list, nil
+}
+
+func isLost(cl client.Cluster) bool {
+	return cl.Down() || slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost })
+}
+
+// confirmBlocking says that a rescue into another cluster blocks the originals. It asks first if those may be in use.
+func (r *backupRescue) confirmBlocking(ctx context.Context, count int) error {
+	if r.request.Into == "" || r.request.Into == r.cluster {
+		return nil
+	}
+	r.app.Err.Say("Each original is blocked once it is rescued. To use one again, type: lockstep volume accept VOLUME")
+	if r.plan || !r.all {
+		return nil
+	}
+	cl, err := r.Cluster(ctx, r.cluster)
+	if err != nil || isLost(cl) {
+		return err
+	}
+	warning := fmt.Sprintf("%s still works. This blocks up to %s there.", r.cluster, explain.Count(count, "volume"))
+	return r.app.Confirm(r.consent, r.cluster, "blocking the volumes of a working cluster", warning)
 }
 
 // checkAndStart updates a fallback with the backup that passes the check, and with its new volume.
