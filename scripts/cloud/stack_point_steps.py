@@ -125,7 +125,7 @@ class PointSteps:
         say(f"ok   no write has failed: {self.ledger.describe_writes()}")
 
     def check_recovered_guest(self) -> None:
-        """Only the volume was replicated to the end, so the newest writes of the disks do not match."""
+        """Only the volume was replicated to the end. Its journal has brought later writes, but a mirror snapshot may not have."""
         ledger = self.ledger
         newest = max(ledger.seen.values())
         found = ledger.in_guest()
@@ -133,6 +133,8 @@ class PointSteps:
         expect(found == newest, f"the recovered guest has {found} records, and its newest point had {newest}")
 
         kept = ledger.in_point(ledger.points.history()["rollback"]["kept_as"])
-        expect(not is_consistent(kept) and min(kept) >= min(found), f"the kept writes have {kept} records, and the point {found}")
+        counts = f"the kept writes have {kept} records, and the point {found}"
+        expect(all(later >= earlier for later, earlier in zip(kept, found, strict=True)), counts)
+        expect(self.cloud.ceph.mirroring == "snapshot" or not is_consistent(kept), counts)
         self.set_policy("--interval", "auto")
         say(f"ok   the recovered guest has {found} records on its disks; their replicas had {kept}, which are kept")
