@@ -86,7 +86,8 @@ func (r *runStory) noneInSilence() {
 			switch {
 			case record.ID != "" && !record.State.Settled():
 				_, restored := state.Recovered()
-				wrong = final && (record.Problem == "" || !restored && !needsOperator(g))
+				isExpected := restored || needsOperator(g)
+				wrong = final && (record.Problem == "" || !isExpected)
 			case r.forgot:
 				wrong = final && record.State == fsm.ServerFollowed && !current(state, g)
 			default:
@@ -104,7 +105,7 @@ func (r *runStory) noneInSilence() {
 // Only a move gives a server new connections, and one with a local disk cannot move again before it has started.
 func needsOperator(g *novatest.Guest) bool {
 	hasOldConnections := slices.ContainsFunc(g.Volumes, func(volume string) bool { return g.Stored[volume] != g.Uses[volume] })
-	return g.LocalDisk && (g.State == servers.Broken || g.NoGuest && hasOldConnections)
+	return g.LocalDisk && (g.State == servers.Broken || (g.NoGuest && hasOldConnections))
 }
 
 func current(state *fsm.State, g *novatest.Guest) bool {
