@@ -137,7 +137,7 @@ func (db *database) awaitsRollback() {
 
 func (db *database) requestsRollback(point string) error {
 	s := db.Applied()
-	set, _ := s.PointSetOf(clusterName, "db")
+	set := s.PointSets(clusterName)[0]
 	p, _ := new(db.history()).Point(point)
 	keepAs := fmt.Sprint("kept-", s.Index())
 	_, err := db.apply("", fsm.RequestRollback{Cluster: clusterName, Set: "db", Point: point, Volumes: s.ReturnableVolumes(&set, &p), KeepAs: keepAs})

@@ -59,6 +59,15 @@ func (c RequestRollback) apply(s *State, m Meta) error {
 	}
 	r := &Rollback{Point: c.Point, KeepAs: c.KeepAs, Volumes: sortedSet(slices.Clone(c.Volumes)), RequestedBy: c.RequestedBy}
 	r.Needed = slices.ContainsFunc(r.Volumes, func(id string) bool { return s.RefuseBlocked(id) != nil })
+
+	// The volumes may have points under another ID too. No failover must undo the rollback with one of those.
+	for _, id := range r.Volumes {
+		for _, other := range s.PointHistoriesOf(id) {
+			if other.key() != h.key() {
+				s.putPointHistory(other.outdated(func(volume string) bool { return volume == id }))
+			}
+		}
+	}
 	s.beginRollback(&h, r, m)
 	return nil
 }
@@ -83,8 +92,18 @@ func (c RequestRollback) check(s *State, h *PointHistory) error {
 		return refuseField(ErrConflict, TooManyKeptPoints, "point", c.Point, c.Set, len(kept))
 	}
 	for _, id := range c.Volumes {
-		if err := s.refuseReturn(&p, id, c.Set); err != nil {
+		if err := cmp.Or(s.refuseOtherRollback(h, id), s.refuseReturn(&p, id, c.Set)); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// refuseOtherRollback returns an error while a volume returns to a point of another history.
+func (s *State) refuseOtherRollback(h *PointHistory, volume string) error {
+	for _, other := range s.PointHistoriesOf(volume) {
+		if other.key() != h.key() && other.Rollback.IsOpen() && slices.Contains(other.Rollback.Volumes, volume) {
+			return refuseField(ErrConflict, RollbackUnderWay, "point", other.Rollback.Point, other.Set)
 		}
 	}
 	return nil

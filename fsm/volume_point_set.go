@@ -77,16 +77,6 @@ func (s *State) PointSets(cluster string) []PointSet {
 	return sets
 }
 
-// PointSetOf returns the set of an instance or a group in a cluster. It costs as much as [State.PointSets].
-func (s *State) PointSetOf(cluster, instanceOrGroup string) (PointSet, bool) {
-	for _, set := range s.PointSets(cluster) {
-		if slices.Contains(set.Instances, strings.ToLower(instanceOrGroup)) || slices.Contains(set.Groups, instanceOrGroup) {
-			return set, true
-		}
-	}
-	return PointSet{}, false
-}
-
 // diskUse says that an instance or a group, its user, writes to a replicated volume.
 type diskUse struct {
 	user    string
@@ -274,7 +264,7 @@ func (s *State) PointCover(set *PointSet, target string, moment RecoveryMoment) 
 // earlierCover returns the last point of a set up to a time. Of several histories, the one with most disks counts.
 func (s *State) earlierCover(set *PointSet, target string, before Time) (best PointCover) {
 	isEarlier := func(p *Point) bool { return p.At <= before && p.UsableAt(target) }
-	for _, h := range s.historiesOfSet(set) {
+	for _, h := range s.HistoriesOfSet(set) {
 		p, volumes := h.newestWith(set, 1, isEarlier, s.canReturn)
 		if p == nil {
 			continue
@@ -286,9 +276,9 @@ func (s *State) earlierCover(set *PointSet, target string, before Time) (best Po
 	return best
 }
 
-// historiesOfSet returns the history of a set, and those that its disks have from a former ID, as after an instance
+// HistoriesOfSet returns the history of a set, and those that its disks have from a former ID, as after an instance
 // was recreated. A history has one rollback at a time, so it is left out if its disks have gone different ways.
-func (s *State) historiesOfSet(set *PointSet) []PointHistory {
+func (s *State) HistoriesOfSet(set *PointSet) []PointHistory {
 	isElsewhere := func(id string) bool {
 		v, exists := s.Volume(id)
 		return exists && !v.Retained() && !slices.Contains(set.Volumes, id)

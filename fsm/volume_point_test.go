@@ -43,9 +43,16 @@ func (l *log) takesPoint(id string, sites ...string) {
 	l.do(fsm.ReportPoints{Host: n1, Epoch: epoch, Reports: []fsm.PointReport{{Set: "db", ID: id, Sites: sites}}})
 }
 
-func (l *log) db() *fsm.PointSet {
-	set, _ := l.s.PointSetOf(dev, "db")
-	return &set
+func (l *log) db() *fsm.PointSet { return l.setOf("db") }
+
+// setOf returns the set of an instance, which is empty if there is no such set.
+func (l *log) setOf(instance string) *fsm.PointSet {
+	for _, set := range l.s.PointSets(dev) {
+		if slices.Contains(set.Instances, instance) {
+			return &set
+		}
+	}
+	return &fsm.PointSet{}
 }
 
 // pointsOfDB returns the IDs of the points of db, as a replica that has read a snapshot has them.
@@ -403,14 +410,22 @@ func TestAnEarlierPointIsFoundAfterItsInstanceWasRecreated(t *testing.T) {
 	l := withPoint(t)
 	earlier := fsm.RecoveryMoment{Before: l.now + second}
 	coverOf := func(instance string) string {
-		set, _ := l.s.PointSetOf(dev, instance)
-		cover := l.s.PointCover(&set, "site-b", earlier)
+		cover := l.s.PointCover(l.setOf(instance), "site-b", earlier)
 		return fmt.Sprint(cover.Earlier, " ", cover.History, cover.Volumes)
 	}
 	l.do(keepHistory(time.Hour), detachFromDB("log"), attachTo("again", "log"))
 	equal(t, "while the disks have different instances", coverOf("again")+", "+coverOf("db"), "false [], true db[data]")
 	l.do(detachFromDB("data"), attachTo("again", "data"))
 	equal(t, "once they are together again", coverOf("again"), "true db[data log]")
+
+	// A return to the former history outdates the present one, and keeps it from a rollback of its own.
+	volumes := []string{"data", "log"}
+	l.do(fsm.BeginPoints{Host: n1, Epoch: 1, At: l.now, Points: []fsm.NewPoint{{Set: "again", ID: "p2", Volumes: volumes}}},
+		fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "again", ID: "p2", Sites: []string{"default", "site-b"}}}},
+		rollBackDB("p1", "kept-1"))
+	l.conflict(fsm.RequestRollback{Cluster: dev, Set: "again", Point: "p2", Volumes: volumes, KeepAs: "kept-2"}, fsm.RollbackUnderWay)
+	l.do(l.rolledBack("kept-1"))
+	equal(t, "after the return", l.s.PointCover(l.setOf("again"), "site-b", fsm.RecoveryMoment{}).Gap, fsm.GapNoPoint)
 }
 
 func TestG27_PointsOutlastTheLossOfTheMajority(t *testing.T) {

@@ -25,24 +25,49 @@ type historyKey struct{ cluster, set string }
 type pointIndex struct {
 	state     *fsm.State
 	histories map[string][]historyKey      // by any such ID; that of its present set comes first
-	sets      map[historyKey]*fsm.PointSet // under the ID of each of their instances and groups
+	sets      map[historyKey]*fsm.PointSet // under the ID of each of their instances and groups, and each former one
 }
 
 func indexPoints(state *fsm.State) *pointIndex {
 	index := &pointIndex{state: state, histories: map[string][]historyKey{}, sets: map[historyKey]*fsm.PointSet{}}
 	for cl := range state.Clusters() {
-		for _, set := range state.PointSets(cl.Name) {
+		sets := state.PointSets(cl.Name)
+		for _, set := range sets {
 			users := slices.Concat(set.Instances, set.Groups)
 			for _, id := range users {
 				index.sets[historyKey{cl.Name, id}] = &set
 			}
 			index.add(historyKey{cl.Name, set.ID}, slices.Concat(users, set.Volumes))
 		}
+		for i := range sets {
+			index.addFormerHistories(&sets[i])
+		}
 		for h := range state.PointHistories(cl.Name) {
 			index.add(historyKey{cl.Name, h.Set}, append(h.Volumes(), h.Set))
 		}
 	}
 	return index
+}
+
+// addFormerHistories gives a set the points that its disks have under another ID, unless that still names another set.
+func (index *pointIndex) addFormerHistories(set *fsm.PointSet) {
+	for _, h := range index.state.HistoriesOfSet(set) {
+		key := historyKey{h.Cluster, h.Set}
+		if index.sets[key] == nil {
+			index.sets[key] = set
+		}
+		if index.sets[key].ID == set.ID {
+			index.add(key, slices.Concat(set.Instances, set.Groups, set.Volumes))
+		}
+	}
+}
+
+// setOfHistory returns the set that has the disks of a history now. It costs as much as [indexPoints].
+func setOfHistory(state *fsm.State, h *fsm.PointHistory) (fsm.PointSet, bool) {
+	if set := indexPoints(state).sets[historyKey{h.Cluster, h.Set}]; set != nil {
+		return *set, true
+	}
+	return fsm.PointSet{}, false
 }
 
 func (index *pointIndex) add(key historyKey, ids []string) {

@@ -103,7 +103,7 @@ func checkRestore(state *fsm.State, history *fsm.PointHistory, asked restoreRequ
 	if !exists {
 		return noPoint(history, asked.Point)
 	}
-	set, _ := state.PointSetOf(history.Cluster, history.Set)
+	set, _ := setOfHistory(state, history)
 	returnable := state.ReturnableVolumes(&set, &p)
 	switch {
 	case len(returnable) == 0:
@@ -133,7 +133,7 @@ func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, servers.RestoreLo
 	}
 
 	// The set lacks the instances that only read, and no longer exists once its volumes are deleted.
-	set, exists := x.State.PointSetOf(history.Cluster, history.Set)
+	set, exists := setOfHistory(x.State, &history)
 	instances := slices.Clone(set.Instances)
 	if !exists {
 		instances = []string{history.Set}

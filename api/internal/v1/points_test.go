@@ -197,6 +197,30 @@ func TestThePointsOfADeletedInstanceCanOnlyBeCopied(t *testing.T) {
 	}
 }
 
+func TestARecreatedInstanceReturnsToAPointOfItsVolumes(t *testing.T) {
+	t.Parallel()
+	const again = "99999999-9999-4999-8999-999999999999"
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	if err := c.nova.Add(servers.Server{ID: again, Name: "again", Host: "c1", State: servers.Stopped}); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []string{"data", "root"} {
+		c.node.Do(t, fsm.DeleteAttachments{VolumeID: id})
+		c.node.Locate(t)
+		c.node.Do(t, fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "again-" + id, VolumeID: id, Instance: again}})
+	}
+
+	histories := must(c.Points(t.Context(), "again")).Histories
+	former := histories[len(histories)-1]
+	begun := must(c.RestorePoint(t.Context(), former, former.Points[0]))
+	c.nova.Edit(again, func(g *novatest.Guest) {
+		if !g.Locked || len(begun.Remaining) != 2 {
+			t.Errorf("the instance is locked: %t, during %+v", g.Locked, begun)
+		}
+	})
+}
+
 func TestAChangeOfThePointPolicyKeepsTheOtherSettings(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)
@@ -294,7 +318,7 @@ func TestAGapIsARiskUntilTheNewestWritesAreChosen(t *testing.T) {
 func TestASetWaitsForItsFirstPointOnlyForSomeMinutes(t *testing.T) {
 	t.Parallel()
 	state := newPointCloud(t).node.Known()
-	set, _ := state.PointSetOf(apitest.ClusterAA, apitest.PointInstance)
+	set := state.PointSets(apitest.ClusterAA)[0]
 	attachedAt := state.Attachments("root")[0].CreatedAt.Time()
 	for age, want := range map[time.Duration]bool{time.Minute: false, time.Hour: true} {
 		if judged := preflight.JudgeSet(state, &set, "site-b", attachedAt.Add(age)); judged.AtRisk() != want {
