@@ -188,7 +188,7 @@ func (o *operator) interruptsToRescue(command string) {
 	o.screen.enter(command)
 	o.await("the guide asks", func() error { return expect(o.screen.text(), "Type "+o.Name+" to continue:") })
 	o.screen.tmux("send-keys", "C-c")
-	o.await("the guide ends", func() error { return expect(o.screen.text(), "to continue with step 2, repeat this command") })
+	o.await("the guide ends", func() error { return expect(o.screen.text(), "to continue with step 2, resolve that and repeat") })
 	o.Logf("the screen shows:\n%s", o.screen.text())
 	o.did = append(o.did, "failback", "interrupted")
 	o.rescues()

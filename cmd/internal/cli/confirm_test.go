@@ -78,8 +78,8 @@ func TestARemovalSaysIfItRevokesNoCertificate(t *testing.T) {
 func TestAConfirmationNamesTheVolumesThatTheBackupLacks(t *testing.T) {
 	t.Parallel()
 	mux := cannedAPI{http.NewServeMux()}
-	mux.says("/", http.StatusOK, client.DefaultType{Name: "gold", Replicated: true})
-	mux.says("/v1/clusters", http.StatusOK, jsonObject{"clusters": []client.Cluster{{Name: "c@x", Targets: []string{"site-b"}}}})
+	mux.says("/", http.StatusOK, jsonObject{})
+	mux.says("/v1/clusters", http.StatusOK, jsonObject{"clusters": []client.Cluster{{Name: "c@x"}}})
 	mux.HandleFunc("/v3/manageable_volumes/detail", func(w http.ResponseWriter, r *http.Request) {
 		var page []client.ManageableVolume
 		if r.URL.Query().Get("marker") == "" {
@@ -92,7 +92,7 @@ func TestAConfirmationNamesTheVolumesThatTheBackupLacks(t *testing.T) {
 	})
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
-	want := map[string]int{"lockstep volume manage c@x volume-newer --type gold --wait": 1, "volume-known": 0}
+	want := map[string]int{"volume-newer": 1, "lockstep volume manage c@x REFERENCE --type TYPE": 1, "volume-known": 0}
 	screens{t, s.URL}.expect("state confirm", term.ExitDone, want)
 	screens{t, s.URL}.expect("state confirm --all --yes", term.ExitDone, want)
 }

@@ -143,7 +143,7 @@ func TestAGuidedFailbackDoesEachStepOnceAndDiscardsOnlyWithConsent(t *testing.T)
 		{"", term.ExitUsage, "", []string{"needs --yes without a terminal"}},
 		{"--yes --forced", term.ExitUsage, "", []string{"--guided and --mode forced"}},
 		{"--yes --discard-unreplicated --instances=false --hosts-off", term.ExitUsage, "", []string{"--hosts-off needs --instances"}},
-		{"--yes", term.ExitUsage, "", []string{" db ", "add --discard-unreplicated", "to continue with step 2, repeat this command"}},
+		{"--yes", term.ExitUsage, "", []string{" db ", "add --discard-unreplicated", "to continue with step 2, resolve that and repeat"}},
 		{
 			"--yes --discard-unreplicated", term.ExitDone,
 			"clusters/c@x/reprotect forced-down-hosts/back forced-down-hosts/unclean failovers auto/berlin/arm",

@@ -84,17 +84,20 @@ func (d *Deployment) suggestedStores() string {
 	if d.CephPool != "" {
 		first = "create the RBD pool " + backupPool + " at each site, and give client.lockstep 'profile rbd' on it"
 	}
-	text := "# To back up volumes to another site, " + first + ".\n" +
-		"# Then uncomment the next lines on every node, and restart the nodes.\n" +
-		"#volume_backups:\n#  stores:"
+	lines := []string{
+		"# To back up volumes to another site, " + first + ".",
+		"# Then uncomment the next lines on every node, and restart the nodes.",
+		"#volume_backups:",
+		"#  stores:",
+	}
 	for _, site := range slices.Sorted(maps.Keys(d.Storage)) {
 		place := fmt.Sprintf("directory: %q", d.Storage[site]+storeSuffix)
 		if d.CephPool != "" {
 			place = fmt.Sprintf("ceph: {conf: %q, keyring: %q, user: lockstep, pool: %s}", d.Storage[site], CephKeyring(site), backupPool)
 		}
-		text += fmt.Sprintf("\n#    - {name: %q, site: %q, %s}", site+storeSuffix, site, place)
+		lines = append(lines, fmt.Sprintf("#    - {name: %q, site: %q, %s}", site+storeSuffix, site, place))
 	}
-	return text
+	return strings.Join(lines, "\n")
 }
 
 func (d *Deployment) fileBackend() string {

@@ -21,7 +21,7 @@ func confirmCommand(a *term.App) *cobra.Command {
 		Long: `After the loss of all nodes, the restored backup may lack a transfer or an attachment. So each
 volume is closed until its owner and its use are confirmed. The storage and Nova confirm what
 they can. Without arguments, this command lists the remaining volumes. It also names the volumes
-that the storage has and the backup lacks, with the command that registers each.
+that the storage has and the backup lacks.
 
 Name volumes by ID, or use --all, to confirm that their owners and attachments on record are
 right. If a volume was transferred after the backup, name its owner with --project.`,

@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // namedUnrecorded is how many volumes without a record the command names for each cluster.
@@ -34,7 +33,7 @@ func nameUnrecordedVolumes(a *term.App, cmd *cobra.Command) error {
 		found, err := unrecordedVolumes(ctx, c, cl.Name)
 		done()
 		if len(found) > 0 {
-			printUnrecorded(a.Err, cl.Name, typeToRegister(ctx, c, cl), found)
+			printUnrecorded(a.Err, cl.Name, found)
 		}
 		if err != nil {
 			a.Err.Say(fmt.Sprintf("warning: the storage of %s may have volumes without a record, and cannot list them (%v): "+
@@ -60,21 +59,12 @@ func unrecordedVolumes(ctx context.Context, c *client.Client, cluster string) (f
 	return found, nil
 }
 
-// typeToRegister returns the default volume type, unless the cluster cannot replicate as that demands.
-func typeToRegister(ctx context.Context, c *client.Client, cl client.Cluster) string {
-	t, err := c.DefaultType(ctx)
-	if err != nil || (t.Replicated && len(cl.Targets) == 0) {
-		return fsm.DefaultTypeName
-	}
-	return t.Name
-}
-
-func printUnrecorded(w *term.Screen, cluster, volumeType string, found []client.ManageableVolume) {
+// printUnrecorded prints no line that could be pasted as it is. The storage knows neither a volume's type nor its key.
+func printUnrecorded(w *term.Screen, cluster string, found []client.ManageableVolume) {
 	w.Blank()
-	w.Say("The storage of " + cluster + " has volumes without a record, which no failover covers. " +
-		"Register each as an administrator of its project, with its former type if that was another:")
+	w.Say("The storage of " + cluster + " has volumes without a record, which no failover covers:")
 	for _, v := range found[:min(len(found), namedUnrecorded)] {
-		w.Printf("  lockstep volume manage %s %s --type %s --wait\n", cluster, setup.Quote(v.Reference.Name), setup.Quote(volumeType))
+		w.Line("  " + setup.Quote(v.Reference.Name))
 		if !v.Safe {
 			w.Printf("    not yet: %s\n", v.Reason)
 		}
@@ -82,4 +72,7 @@ func printUnrecorded(w *term.Screen, cluster, volumeType string, found []client.
 	if len(found) > namedUnrecorded {
 		w.Line("for the others, type: lockstep volume manageable " + cluster)
 	}
+	w.Say("Ask their owners which are still wanted, because some may have been deleted. Stop all use of each, because it gets a new ID. " +
+		"An encrypted volume also needs its key: see \"Recover a volume's key\" in docs/encryption.md.")
+	w.Line("next: as an administrator in the owner's project, type: lockstep volume manage " + cluster + " REFERENCE --type TYPE --wait")
 }

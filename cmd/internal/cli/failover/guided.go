@@ -58,7 +58,7 @@ func (g *guidedFailback) run() error {
 			err = step.run(clusters)
 		}
 		if err != nil {
-			return errors.Join(err, fmt.Errorf("finished steps are kept; to continue with step %d, repeat this command", i+1))
+			return errors.Join(err, fmt.Errorf("finished steps are kept; to continue with step %d, resolve that and repeat this command", i+1))
 		}
 	}
 	g.Err.Blank()

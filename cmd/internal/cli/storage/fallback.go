@@ -175,7 +175,7 @@ func (r *backupRescue) confirmBlocking(ctx context.Context, count int) error {
 	if r.request.Into == "" || r.request.Into == r.cluster {
 		return nil
 	}
-	r.app.Err.Say("Each original is blocked once it is rescued. To use one again, type: lockstep volume accept VOLUME")
+	r.app.Err.Say("Each new rescue blocks its original. To use one again, type: lockstep volume accept VOLUME")
 	if r.plan || !r.all {
 		return nil
 	}
