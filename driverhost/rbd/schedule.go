@@ -201,7 +201,8 @@ func (s *site) scheduleFaults() []driverhost.SetupFault {
 	switch {
 	case problem != nil:
 		fault.Message = fmt.Sprintf("the mirror snapshot schedule of pool %s cannot be set: %v", s.cfg.Pool, problem)
-		fault.Remedy = fmt.Sprintf("check that ceph-mgr runs with its module rbd_support, and that client.%s has the capability mgr 'profile rbd'", s.cfg.User)
+		fault.Remedy = fmt.Sprintf("check that ceph-mgr runs with its module rbd_support, and that client.%s has the capability mgr 'profile rbd'; "+
+			"if the module stays not ready, run ceph mgr fail", s.cfg.User)
 	case last.target > 0 && last.target < replica.ShortestSnapshotRPO:
 		fault.Message = fmt.Sprintf("Ceph's fastest mirror snapshot schedule, once a minute, cannot meet the RPO target of %v", last.target)
 		fault.Remedy = fmt.Sprintf("raise the RPO target to %v, or use journal mirroring", replica.ShortestSnapshotRPO)
