@@ -42,7 +42,7 @@ func BenchmarkPointStall(b *testing.B) {
 		var id string
 		plain = append(plain, stallOf(func() {
 			p.change(p.disks[0], func(i *ceph.Image) error {
-				_, err := i.CreateSnapshot(pointPrefix + "plain")
+				_, err := i.CreateSnapshot(pointPrefix + uuid.NewString()) // rbd-mirror stops at a name that is used again
 				return err
 			})
 		}))
