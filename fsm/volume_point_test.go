@@ -45,10 +45,10 @@ func (l *log) takesPoint(id string, sites ...string) {
 
 func (l *log) db() *fsm.PointSet { return l.setOf("db") }
 
-// setOf returns the set of an instance, which is empty if there is no such set.
-func (l *log) setOf(instance string) *fsm.PointSet {
+// setOf returns the set of an instance or a group, or an empty one.
+func (l *log) setOf(id string) *fsm.PointSet {
 	for _, set := range l.s.PointSets(dev) {
-		if slices.Contains(set.Instances, instance) {
+		if slices.Contains(set.Instances, id) || slices.Contains(set.Groups, id) {
 			return &set
 		}
 	}
