@@ -15,6 +15,12 @@ func BackupSource(backup, original string) string {
 	return fmt.Sprintf("%s%.100s/%.100s", backupSourcePrefix, backup, original)
 }
 
+// RescueBlocksUsable reports whether a rescue into a cluster would block a volume that the log takes for usable.
+func (s *State) RescueBlocksUsable(original *Volume, into string) bool {
+	_, isLost := s.LostAt(original.ID)
+	return s.has(protectsByDefault) && original.clusterName() != into && !isLost && original.Blocked == 0
+}
+
 // supersedeOriginal follows the restore of a backup into a volume. If that completes a rescue of a volume which
 // is out of reach, it blocks that volume at its site. So does a rescue into another cluster: that replaces a
 // backend which cannot fail over, and whose loss the log therefore lacks.

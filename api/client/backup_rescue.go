@@ -22,6 +22,8 @@ type BackupRescue struct {
 	BackupID string `json:"backup_id,omitempty"`   // default: the newest restorable one
 	Into     string `json:"into,omitempty"`        // the cluster of the new volume; default: the same
 	Type     string `json:"volume_type,omitempty"` // of the new volume; default: that of the original
+
+	BlockOriginal bool `json:"block_original,omitempty"` // the consent that [Fallback].NeedsConsent asks for
 }
 
 // SkippedBackups describes the backups that are newer than the one that a rescue uses.

@@ -145,6 +145,9 @@ type Fallback struct {
 	ProjectID string         `json:"project_id"`
 	Scope     string         `json:"scope"` // as in [BackupRescue]; empty from a node before 0.5.0
 	Skipped   SkippedBackups `json:"skipped,omitzero"`
+
+	// NeedsConsent says that the rescue would block the volume, although its cluster still works.
+	NeedsConsent bool `json:"needs_consent,omitempty"`
 }
 
 // Fallbacks returns those of a cluster. The list is empty in a deployment without backups.

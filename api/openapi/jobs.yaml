@@ -37,7 +37,7 @@ paths:
       answers: {200: {record: {fallbacks: [fallback]}}}
     post:
       summary: Restore a listed backup into a new volume
-      description: The volume has the project and the type of the original. Neither a quota nor a disabled cluster prevents it.
+      description: The volume has the project and the type of the original. Neither a quota nor a disabled cluster prevents it. A rescue `into` another cluster blocks the original. If its cluster still works, the answer is 409 unless `block_original` is true.
       body: fallback_rescue
       answers: {202: {record: {volume_id: uuid}}}
   /v1/volumes/{id}/block:
@@ -97,5 +97,6 @@ components:
         rescued_id: {is: text, description: "The volume that is made of this backup already, if any."}
         project_id: text
         scope: text
+        needs_consent?: {is: boolean, description: "The rescue would block the volume although its cluster works, so it needs `block_original`."}
         skipped?: {is: skipped_backups, description: "How many newer backups were passed over, and the newest of them."}
     skipped_backups: {record: {count: {type: integer}, id: text, data_at: {type: string, format: date-time}, reason: text}}

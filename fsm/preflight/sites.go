@@ -51,6 +51,23 @@ func (e Evidence) activeSite(state *fsm.State, cl *fsm.Cluster) Site {
 	return Site{cl.ActiveBackendID, SiteLost, problem}
 }
 
+// IsClusterLost reports whether a cluster has lost its active site, or all members that could serve it.
+func (e Evidence) IsClusterLost(state *fsm.State, cl *fsm.Cluster) bool {
+	if e.activeSite(state, cl).State == SiteLost {
+		return true
+	}
+	for svc := range state.Members(cl.Name) {
+		if c := ConditionOf(state, cl, &svc, e.Live); e.Live == nil || c == Current || c == Behind {
+			return false
+		}
+	}
+
+	// A cluster that waits for a failover or an adoption stops its members, although its storage may work.
+	_, isFailingOver := state.Unfinished(cl.Name)
+	_, isAhead := state.Ahead(cl.Name)
+	return !isFailingOver && !isAhead && !cl.Held
+}
+
 func (e Evidence) anyMeasured(is func(Measurement) bool) bool {
 	return slices.ContainsFunc(e.Measured, is)
 }

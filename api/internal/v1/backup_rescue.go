@@ -26,6 +26,8 @@ type backupRescue struct {
 
 	x       *web.Exchange
 	cluster string
+
+	isClusterLost bool // known only for a rescue into another cluster
 }
 
 func (r *backupRescue) scope() preflight.RescueScope {
@@ -46,13 +48,32 @@ func (r *backupRescue) validate() error {
 	return knownCluster(r.x, r.destination())
 }
 
+// prepareRescue validates a request, and finds out whether it leaves a cluster that is lost.
+func (h *Handlers) prepareRescue(r *backupRescue) error {
+	if err := r.validate(); err != nil || r.destination() == r.cluster {
+		return err
+	}
+	t, err := h.withPresence(r.x)
+	if err != nil {
+		return err
+	}
+	cl, _ := t.Cluster(r.cluster)
+	r.isClusterLost = r.x.Evidence(r.cluster, t.live).IsClusterLost(t.State, &cl)
+	return nil
+}
+
+// needsConsent reports whether the rescue of a volume would block it while it may be in use.
+func (r *backupRescue) needsConsent(original *fsm.Volume) bool {
+	return !r.isClusterLost && r.x.State.RescueBlocksUsable(original, r.destination())
+}
+
 // listFallbacks answers GET /v1/clusters/{name}/fallbacks.
 func (h *Handlers) listFallbacks(x *web.Exchange) (any, error) {
 	r := &backupRescue{x: x, cluster: x.Param("name"), BackupRescue: client.BackupRescue{
 		Scope: x.Query.Get("scope"), Into: x.Query.Get("into"),
 		VolumeID: x.Query.Get("volume_id"), BackupID: x.Query.Get("backup_id"),
 	}}
-	if err := x.Within(h.Timeout, r.validate); err != nil {
+	if err := x.Within(h.Timeout, func() error { return h.prepareRescue(r) }); err != nil {
 		return nil, err
 	}
 	rescues := r.earlierRescues()
@@ -92,6 +113,7 @@ func (r *backupRescue) view(f *preflight.Fallback, rescues rescueIndex) client.F
 	view := client.Fallback{
 		VolumeID: f.Volume.ID, VolumeName: f.Volume.Name, ProjectID: f.Volume.ProjectID, Torn: f.Torn, Scope: string(r.scope()),
 		BackupID: f.Backup.ID, DataAt: f.Backup.DataAt.Time(), RescuedID: findRescueOfBackup(rescues, &f.Volume, f.Backup.ID).ID,
+		NeedsConsent: r.needsConsent(&f.Volume),
 	}
 	if len(f.Skipped) > 0 {
 		newest := f.Skipped[0]
@@ -182,7 +204,7 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "fallback_rescue", &r.BackupRescue); err != nil {
 		return err
 	}
-	if err := r.validate(); err != nil {
+	if err := h.prepareRescue(r); err != nil {
 		return err
 	}
 	id := x.NewID("volume")
@@ -206,6 +228,9 @@ func (r *backupRescue) commit(id string) error {
 	if err != nil {
 		return err
 	}
+	if r.needsConsent(&f.Volume) && !r.BlockOriginal {
+		return r.noConsent(&f.Volume)
+	}
 
 	v := likeOriginal(r.x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
 	sourceOfBackup(f.Volume.ID, f.Backup.ID).recordIn(r.x.State, &v)
@@ -218,6 +243,12 @@ func (r *backupRescue) commit(id string) error {
 	v.Metadata = []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
 	v.KeyID = f.Backup.KeyID // an operator could not copy it
 	return r.x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID})
+}
+
+func (r *backupRescue) noConsent(original *fsm.Volume) error {
+	message := fmt.Sprintf("%s still works, and a rescue into %s would block its volume %s: to consent, set block_original, "+
+		"or type: lockstep volume backup rescue %[1]s --all --into %[2]s --volume %[3]s", r.cluster, r.destination(), original.ID)
+	return &web.Fault{Status: http.StatusConflict, Code: fsm.ErrConflict, Field: "block_original", Message: message}
 }
 
 // volumeType returns the name of the new volume's type, or why that type does not fit.

@@ -90,9 +90,30 @@ func TestARescueIntoAnotherClusterIsForTheOwner(t *testing.T) {
 	n := nodeWithBackups(t, "third")
 	c := apitest.NewClient(t, apitest.NewServer(t, n))
 	apitest.WantStatus(t, c.Do(http.MethodPost, fallbacksPath, obj{"volume_id": ledger}), http.StatusNotFound)
-	id := c.Do(http.MethodPost, fallbacksPath, obj{"volume_id": ledger, "scope": "all", "into": "solo@bb"}).At(t, "volume_id")
+	id := c.Do(http.MethodPost, fallbacksPath, obj{"volume_id": ledger, "scope": "all", "into": "solo@bb", "block_original": true}).At(t, "volume_id")
 	if v, _ := n.Known().Volume(fmt.Sprint(id)); v.Host != "solo@bb" || v.ProjectID != "owner" {
 		t.Errorf("got %+v", v)
+	}
+}
+
+func TestARescueBlocksAVolumeOfAWorkingClusterOnlyWithConsent(t *testing.T) {
+	t.Parallel()
+	for works, want := range map[bool]int{true: http.StatusConflict, false: http.StatusAccepted} {
+		n := nodeWithBackups(t, "third")
+		for svc := range n.Known().Members(apitest.ClusterAA) {
+			n.SetUp(svc.Host, works)
+		}
+		c := apitest.NewClient(t, apitest.NewServer(t, n))
+
+		plan := c.Do(http.MethodGet, fallbacksPath+"?scope=all&into=solo@bb", nil)
+		if strings.Contains(string(plan.Body), "needs_consent") != works {
+			t.Errorf("the cluster works: %v, and the plan is %s", works, plan.Body)
+		}
+		answer := c.Do(http.MethodPost, fallbacksPath, obj{"volume_id": ledger, "scope": "all", "into": "solo@bb"})
+		apitest.WantStatus(t, answer, want)
+		if works && !strings.Contains(string(answer.Body), "would block its volume "+ledger) {
+			t.Errorf("the refusal does not name the volume: %s", answer.Body)
+		}
 	}
 }
 

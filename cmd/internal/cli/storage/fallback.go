@@ -92,7 +92,7 @@ func (r *backupRescue) run(ctx context.Context) error {
 		return err
 	}
 
-	if err := r.confirmBlocking(ctx, len(list)); err != nil {
+	if err := r.confirmBlocking(list); err != nil {
 		return err
 	}
 
@@ -170,19 +170,22 @@ func isLost(cl client.Cluster) bool {
 	return cl.Down() || slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost })
 }
 
-// confirmBlocking says that a rescue into another cluster blocks the originals. It asks first if those may be in use.
-func (r *backupRescue) confirmBlocking(ctx context.Context, count int) error {
+// confirmBlocking says that a rescue into another cluster blocks the originals. It gets the consent that the node asks for.
+func (r *backupRescue) confirmBlocking(list []client.Fallback) error {
 	if r.request.Into == "" || r.request.Into == r.cluster {
 		return nil
 	}
 	r.app.Err.Say("Each new rescue blocks its original. To use one again, type: lockstep volume accept VOLUME")
-	if r.plan || !r.all {
+	count := 0
+	for _, f := range list {
+		if f.NeedsConsent {
+			count++
+		}
+	}
+	if r.plan || count == 0 {
 		return nil
 	}
-	cl, err := r.Cluster(ctx, r.cluster)
-	if err != nil || isLost(cl) {
-		return err
-	}
+	r.request.BlockOriginal = true // a refusal ends the command
 	warning := fmt.Sprintf("%s still works. This blocks up to %s there.", r.cluster, explain.Count(count, "volume"))
 	return r.app.Confirm(r.consent, r.cluster, "blocking the volumes of a working cluster", warning)
 }
