@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // This file has the commands that end a [Doubt]: Nova's report, and an operator's word. A survey ends
@@ -22,11 +23,12 @@ type VolumeUse struct {
 type ServerUse struct {
 	Instance     string `cbor:"1,keyasint"`
 	ProjectID    string `cbor:"2,keyasint,omitempty"`
-	AttachmentID string `cbor:"3,keyasint"`
+	AttachmentID string `cbor:"3,keyasint"` // empty: the server gets no attachment, see [Doubt].Recent
 }
 
 // ReportUses corrects the attachments of unconfirmed volumes by a complete list of Nova's servers.
-// A server of the recorded project also confirms the owner.
+// A server of the recorded project also confirms the owner. A server that is left without an attachment
+// keeps the use in doubt.
 type ReportUses struct {
 	Incarnation uint64      `cbor:"1,keyasint,omitempty"` // of the state before Nova was asked
 	Volumes     []VolumeUse `cbor:"2,keyasint,omitempty" items:"100"`
@@ -44,15 +46,23 @@ func (c ReportUses) apply(s *State, m Meta) error {
 		}
 		isOwners := func(server ServerUse) bool { return server.ProjectID == v.ProjectID }
 		d.Owner = d.Owner && !slices.ContainsFunc(use.Servers, isOwners)
-		d.Use = false
 		d.UsedBy = ""
 		if d.Owner && len(use.Servers) > 0 {
 			d.UsedBy = use.Servers[0].ProjectID
 		}
 		use.correctAttachments(s, v, cmp.Or(d.UsedBy, v.ProjectID), m)
+		d.Use = use.contradicts(s.Attachments(v.ID))
 		s.putDoubt(&d)
 	}
 	return nil
+}
+
+// contradicts reports whether a server is left without a new or a recorded attachment.
+func (use VolumeUse) contradicts(recorded []Attachment) bool {
+	return slices.ContainsFunc(use.Servers, func(server ServerUse) bool {
+		isOfServer := func(a Attachment) bool { return strings.EqualFold(a.Instance, server.Instance) }
+		return server.AttachmentID == "" && !slices.ContainsFunc(recorded, isOfServer)
+	})
 }
 
 // correctAttachments gives a volume the attachments that Nova has. They keep Nova's ids, because Nova
@@ -67,7 +77,7 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, project string, m M
 		}
 	}
 	for _, server := range use.Servers {
-		if _, known := s.attachments.Get(server.AttachmentID); known {
+		if _, known := s.attachments.Get(server.AttachmentID); known || server.AttachmentID == "" {
 			continue
 		}
 		a := &Attachment{
@@ -123,9 +133,10 @@ func (c ConfirmVolumes) apply(s *State, m Meta) error {
 			s.doubts.Delete(id)
 			continue
 		}
+		d, _ := s.Doubt(id)
 		ofNewOwner := slices.DeleteFunc(s.Attachments(id), func(a Attachment) bool { return a.ProjectID != c.ProjectID })
 		s.repeatTransfer(&v, owner{project: c.ProjectID}, m)
-		s.putDoubt(&Doubt{VolumeID: id, Use: len(ofNewOwner) == 0})
+		s.putDoubt(&Doubt{VolumeID: id, Use: len(ofNewOwner) == 0, Recent: d.Recent})
 		s.reattach(id, ofNewOwner, m)
 	}
 

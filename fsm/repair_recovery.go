@@ -12,7 +12,7 @@ import "slices"
 // adopts the storage. Otherwise the storage refuses the deployment that was left behind, should
 // it still run: see [State.Fence].
 //
-// A backup may be hours old, so its volumes stay closed until they are confirmed: see [Doubt].
+// The copy may lack the last changes, so its volumes stay closed until they are confirmed: see [Doubt].
 func Recover(from *State, r Recovery, directory Directory) (*State, Recovery) {
 	s := from.Clone() //nolint:forbidigo // only the caller reads this copy
 	r.Incarnation = nextIncarnation(s.Incarnation(), r.At)
@@ -29,20 +29,21 @@ func Recover(from *State, r Recovery, directory Directory) (*State, Recovery) {
 	}
 
 	// The lost part of the log may have transferred or attached any volume.
-	isOutdated := r.Backup && !r.Final && !s.move.Phase.inward()
+	isOutdated := !r.Final && !s.move.Phase.inward()
 	r.Final = false // no snapshot keeps it
 	if isOutdated {
 		s.volumes.Scan(func(_ string, saved *record) bool {
-			s.doubtVolume(new(saved.unpack()))
+			s.doubtVolume(new(saved.unpack()), r.Backup)
 			return true
 		})
 	}
 
-	// It may also have changed the storage, so each cluster must look at it.
+	// It may also have changed the storage, so each cluster must look at it. Only after a backup does
+	// a cluster wait for the name of its site: after a quorum recovery, that would delay the failover.
 	for _, cl := range slices.Collect(values(s.clusters)) {
 		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
 		s.distrustPoints(cl.Name, r.Backup)
-		if isOutdated && cl.Survey.AskedIn == r.Index {
+		if isOutdated && r.Backup && cl.Survey.AskedIn == r.Index {
 			s.doubtSite(&cl)
 		}
 		if cl.Survey.AskedIn == r.Index {

@@ -150,7 +150,7 @@ func (r *restoration) keepVolume(v *Volume) {
 	}
 	if !exists {
 		if !r.continues { // the log may lack a transfer or an attachment of it
-			r.doubtVolume(v)
+			r.doubtVolume(v, true)
 		}
 		return
 	}

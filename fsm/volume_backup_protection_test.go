@@ -132,6 +132,7 @@ func TestABackupFromALostLogIsOlderThanThoseAfterTheRecovery(t *testing.T) {
 	lost := fsm.LogPosition{Index: l.index + 1000}
 	l.index++
 	l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now}, fsm.Directory{})
+	l.do(fsm.ConfirmVolumes{All: true})
 	l.nextNight("after", "")
 	l.done(fsm.ImportVolumeBackup{FromCatalog: true, Others: true, Backup: fsm.VolumeBackup{
 		ID: "lost", VolumeID: "v", Size: 1, Store: "far", Service: posix, DataAt: l.now + backupDay, Position: lost,

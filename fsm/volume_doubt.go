@@ -5,18 +5,22 @@ import (
 	"slices"
 )
 
-// When the log is lost and a state backup is restored, any volume may have been transferred or attached after
-// that backup. So requests to attach, change or delete a volume are refused until its owner and its attachments
+// When a deployment continues from a state backup or from a minority's log, any volume may have been transferred or
+// attached since. So requests to attach, change or delete a volume are refused until its owner and its attachments
 // are confirmed: see repair_confirm.go. Existing attachments keep working, and the volume still fails over.
 
-// Doubt records which facts about a volume may be outdated, because its record comes from a state backup.
+// Doubt records which facts about a volume may be outdated, because the end of the log was lost.
 type Doubt struct {
 	VolumeID string `cbor:"1,keyasint"`
-	Owner    bool   `cbor:"2,keyasint,omitempty"` // the volume may have been transferred to another project after the backup
-	Use      bool   `cbor:"3,keyasint,omitempty"` // the volume may have been attached to a server after the backup
+	Owner    bool   `cbor:"2,keyasint,omitempty"` // the volume may have been transferred to another project
+	Use      bool   `cbor:"3,keyasint,omitempty"` // the volume may have been attached to a server
 
 	// UsedBy is the project of a server to which Nova has attached the volume, if that is not the recorded owner.
 	UsedBy string `cbor:"4,keyasint,omitempty"`
+
+	// Recent says that the record comes from a surviving node's log, and not from a backup. It may then be
+	// newer than Nova's database, which can come back from a replica after the same disaster.
+	Recent bool `cbor:"5,keyasint,omitempty"`
 }
 
 type doubtTable struct {
@@ -47,11 +51,14 @@ func (s *State) Doubts() iter.Seq[Doubt] { return values(s.doubts) }
 // DoubtCount returns the number of unconfirmed volumes.
 func (s *State) DoubtCount() int { return s.doubts.Len() }
 
-// doubtVolume closes a volume whose record comes from a backup, and may be outdated.
-func (s *State) doubtVolume(v *Volume) {
-	if s.has(doubtsBackups) && v.belongsToUser() {
-		s.putDoubt(&Doubt{VolumeID: v.ID, Owner: true, Use: true})
+// doubtVolume closes a volume whose record may be outdated.
+func (s *State) doubtVolume(v *Volume, fromBackup bool) {
+	if !s.has(doubtsBackups) || !v.belongsToUser() {
+		return
 	}
+	earlier, _ := s.Doubt(v.ID)
+	isOld := fromBackup || (earlier.Use && !earlier.Recent) // a recovery makes a restored record no newer
+	s.putDoubt(&Doubt{VolumeID: v.ID, Owner: true, Use: true, Recent: !isOld})
 }
 
 // doubtUse asks for the servers of an unconfirmed volume again, because it has lost its attachments.

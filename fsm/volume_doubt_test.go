@@ -83,6 +83,48 @@ func TestG17_AVolumeFromABackupIsClosedUntilItIsConfirmed(t *testing.T) {
 	}
 }
 
+func (l *log) losesItsQuorum() {
+	l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.s.Index() + 1, At: l.now}, fsm.Directory{ID: "kept"})
+	l.index = l.s.Index()
+}
+
+func TestG17_AQuorumRecoveryClosesVolumesButNotTheirCluster(t *testing.T) {
+	t.Parallel()
+	l := newDeployment(t) // its storage records neither owners nor the site
+	l.volume("free", true)
+	l.volume("used", true)
+	l.do(attachmentAt("a", "used", "vm"))
+	l.losesItsQuorum()
+
+	equal(t, "the site is asked for", l.s.AwaitsSiteName(dev), false)
+	l.refused(attachmentAt("second", "free", "other"), fsm.ErrConflict)
+	l.do(attachmentAt("evacuation", "used", "vm"), fsm.RequestFailover{ID: "f", Cluster: dev, Target: "site-b", Mode: fsm.Forced})
+}
+
+func TestG17_AServerWithoutARecordKeepsTheUseInDoubt(t *testing.T) {
+	t.Parallel()
+	for server, useInDoubt := range map[string]bool{"vm": false, "other": true} {
+		l := settled(t)
+		l.volume("v", true)
+		l.do(attachmentAt("a", "v", "vm"))
+		l.losesItsQuorum()
+		use := fsm.VolumeUse{VolumeID: "v", Servers: []fsm.ServerUse{{Instance: server, ProjectID: l.vol("v").ProjectID}}}
+		l.do(fsm.ReportUses{Incarnation: l.s.Incarnation(), Volumes: []fsm.VolumeUse{use}})
+
+		doubt, _ := l.s.Doubt("v")
+		equal(t, "the use is in doubt with server "+server, doubt.Use, useInDoubt)
+		equal(t, "attachments", len(l.s.Attachments("v")), 1)
+	}
+}
+
+func TestAQuorumRecoveryMakesARestoredRecordNoNewer(t *testing.T) {
+	t.Parallel()
+	l := withDoubts(t, func(*log) {})
+	l.losesItsQuorum()
+	doubt, _ := l.s.Doubt("v")
+	equal(t, "doubt", doubt, fsm.Doubt{VolumeID: "v", Owner: true, Use: true})
+}
+
 func TestARecordedServerKeepsItsUnconfirmedVolume(t *testing.T) {
 	t.Parallel()
 	l := withDoubts(t, func(l *log) { l.do(attachmentAt("a", "v", "vm")) })

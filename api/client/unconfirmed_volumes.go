@@ -5,7 +5,7 @@ import (
 	"net/http"
 )
 
-// UnconfirmedVolume is closed, because its record comes from a state backup and may be outdated.
+// UnconfirmedVolume is closed, because its record comes from a state backup or a quorum recovery, and may be outdated.
 type UnconfirmedVolume struct {
 	ID        string   `json:"id"`
 	Name      string   `json:"name,omitempty"`
@@ -25,7 +25,7 @@ type UnconfirmedVolumes struct {
 	Volumes []UnconfirmedVolume `json:"volumes"` // the first 1,000, by ID
 }
 
-// UnconfirmedVolumes returns the volumes that are closed since a state restore.
+// UnconfirmedVolumes returns the volumes that are closed since a state restore or a quorum recovery.
 func (c *Client) UnconfirmedVolumes(ctx context.Context) (UnconfirmedVolumes, error) {
 	return ask[UnconfirmedVolumes](ctx, c, request{method: http.MethodGet, path: "/v1/unconfirmed-volumes"})
 }

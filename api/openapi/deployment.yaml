@@ -191,7 +191,7 @@ paths:
       answers: {200: status}
   /v1/unconfirmed-volumes:
     get:
-      summary: List the volumes that are closed since a state restore
+      summary: List the volumes that are closed since a state restore or a quorum recovery
       description: Counts all of them, and lists the first 1,000.
       answers:
         200:
@@ -200,7 +200,7 @@ paths:
             volumes: [{record: {id: text, "name?": text, project_id: text, "instances?": [text], owner_in_doubt: boolean, use_in_doubt: boolean, "used_by?": text}}]
   /v1/unconfirmed-volumes/confirm:
     post:
-      summary: Open volumes that are closed since a state restore
+      summary: Open volumes that are closed since a state restore or a quorum recovery
       description: Takes either `all` or `volumes`. With `project_id`, the volumes go to that project, and stay closed until their use is confirmed.
       body: volumes_confirm
       answers: {204: }
@@ -297,7 +297,7 @@ components:
         unreplicated_default_type?: {is: text, description: "The default volume type, if it neither replicates nor opts out although a cluster has a replication target."}
         retention?: {record: {delayed_changes: number, size_in_full_pools: {is: number, description: GiB of retained volumes in pools that are nearly full.}}}
         guards?: {record: {enforcing: {type: integer}, fenced: {type: integer}, faulty: {type: integer}}}
-        unconfirmed_volumes?: {is: number, description: Volumes that are closed since a state restore.}
+        unconfirmed_volumes?: {is: number, description: Volumes that are closed since a state restore or a quorum recovery.}
         untransferred_volumes?: {is: {record: {count: number, volumes: [{record: {id: text, causes: [text]}}]}}, description: Volumes that the storage has failed to give to their new projects.}
         stalled_jobs?: {is: number, description: Jobs that wait for a store or a service.}
         notifications?:

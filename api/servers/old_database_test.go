@@ -291,10 +291,8 @@ func TestARestoredStateDetachesNothing(t *testing.T) {
 		s.addSpareVolumes("plain", "data")
 		backup := s.log.Applied()
 		s.changeVolumes("plain", servers.Attach, "data")
-		recovery := fsm.Recovery{Node: "n1", Index: s.log.Applied().Index() + 1, At: fsm.TimeOf(time.Now())}
-		s.log.state, _ = fsm.Recover(backup.Clone(), recovery, fsm.Directory{})
-		s.log.view = nil
-		time.Sleep(time.Minute)
+		s.recoverQuorum(backup)
+		s.log.do(fsm.ConfirmVolumes{All: true})
 
 		s.recoverFromLoss(nil)
 		s.log.want("plain", "blocked active []", "volume attachment create data plain")
@@ -303,6 +301,80 @@ func TestARestoredStateDetachesNothing(t *testing.T) {
 		s.retryRun()
 		s.want("plain", "followed active az2/ [evacuate]")
 		s.wantVolumes("plain", "data")
+	})
+}
+
+// recoverQuorum continues from the state of a surviving node.
+func (s *twoSites) recoverQuorum(survivor *fsm.State) {
+	recovery := fsm.Recovery{Node: "n1", Index: s.log.Applied().Index() + 1, At: fsm.TimeOf(time.Now())}
+	s.log.state, _ = fsm.Recover(survivor.Clone(), recovery, fsm.Directory{})
+	s.log.view = nil
+	time.Sleep(time.Minute)
+}
+
+// confirmUses does what the leader does for unconfirmed volumes.
+func (s *twoSites) confirmUses() {
+	s.log.t.Helper()
+	state := s.log.Applied()
+	uses, err := servers.FindUses(s.log.t.Context(), s, state)
+	if err != nil {
+		s.log.t.Fatal(err)
+	}
+	s.log.do(fsm.ReportUses{Incarnation: state.Incarnation(), Volumes: uses})
+}
+
+func TestInstancesAreRecoveredWhileTheirVolumesAreUnconfirmed(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain", "off")
+		s.recoverQuorum(s.log.Applied())
+
+		s.recoverFromLoss(nil)
+		s.want("plain", "followed active az2/ [evacuate]")
+		s.want("off", "followed stopped az2/ [evacuate]")
+		if s.log.Applied().RefuseUnconfirmed("plain"+member) == nil {
+			s.log.t.Error("the volume is open, although nothing has confirmed it")
+		}
+	})
+}
+
+func TestNovaSuppliesTheAttachmentThatAQuorumRecoveryHasLost(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addSpareVolumes("plain", "data")
+		survivor := s.log.Applied()
+		s.changeVolumes("plain", servers.Attach, "data")
+		s.recoverQuorum(survivor)
+		s.confirmUses()
+
+		s.recoverFromLoss(nil)
+		s.want("plain", "followed active az2/ [evacuate]")
+		s.wantVolumes("plain", "data")
+	})
+}
+
+func TestG17_AnOlderNovaOverrulesNoRecordOfARecoveredQuorum(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain", "unchanged")
+		s.addSpareVolumes("plain", "new")
+		s.addSpareVolumes("unchanged", "given")
+		s.changeVolumes("unchanged", servers.Attach, "given")
+		db := s.CopyDatabase()
+		s.changeVolumes("plain", servers.Attach, "new")
+		s.changeVolumes("unchanged", servers.Detach, "given")
+		s.transferVolume("given", "another")
+		s.RestoreDatabase(db)
+		s.recoverQuorum(s.log.Applied())
+		s.confirmUses()
+
+		s.recoverFromLoss(nil)
+		s.want("plain", "blocked stopped az2/ [evacuate os-stop]") // the operator decides which record is right
+		s.log.want("unchanged", "blocked active []", "belongs to another project")
+		s.changeVolumes("plain", servers.Attach, "new")
+		s.retryRun()
+		s.wantVolumes("plain", "new")
+		if doubt, _ := s.log.Applied().Doubt("given"); !doubt.Use {
+			t.Errorf("got %+v for a volume that Nova has on another project's instance", doubt)
+		}
 	})
 }
 

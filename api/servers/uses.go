@@ -15,25 +15,22 @@ import (
 // FindUses asks Nova which servers have the volumes whose use is in doubt. It omits a volume whose
 // server does not answer or is changing its volumes, and returns the others with the first error.
 func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.VolumeUse, error) {
-	isInDoubt := func(volume string) bool {
-		doubt, _ := state.Doubt(volume)
-		return doubt.Use
-	}
-
 	// Only a complete list proves that no server has a volume.
 	listed, _, err := nova.Servers(ctx, time.Time{})
 	if err != nil {
 		return nil, fmt.Errorf("list servers: %w", err)
 	}
-	found := usesFound{known: map[string]bool{}, servers: map[string][]fsm.ServerUse{}, unclear: map[string]bool{}}
+	found := usesFound{state: state, known: map[string]bool{}, servers: map[string][]fsm.ServerUse{}, unclear: map[string]bool{}}
 	var holders []Server
 	for _, s := range listed {
 		switch {
 		case s.State == Deleted:
 		case s.State == unknown || s.State == "":
 			return nil, fmt.Errorf("list servers: %w", ErrCellDown)
-		case slices.ContainsFunc(s.Volumes, isInDoubt):
+		case slices.ContainsFunc(s.Volumes, func(volume string) bool { return found.takesAttachment(&s, volume) }):
 			holders = append(holders, s)
+		default:
+			found.add(&s, nil, nil)
 		}
 		found.known[s.ID] = true
 	}
@@ -47,7 +44,7 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 		if !doubt.Use || found.unclear[doubt.VolumeID] {
 			continue
 		}
-		if use, isConfirmed := found.useOf(state, doubt.VolumeID); isConfirmed {
+		if use, isConfirmed := found.useOf(doubt); isConfirmed {
 			uses = append(uses, use)
 		}
 	}
@@ -56,6 +53,7 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 
 // usesFound collects Nova's answers for [FindUses].
 type usesFound struct {
+	state *fsm.State
 	known map[string]bool // the servers that Nova has listed
 
 	mu      sync.Mutex
@@ -64,35 +62,55 @@ type usesFound struct {
 	err     error
 }
 
+// takesAttachment reports whether the log must get the attachment that Nova has for a server and a volume.
+//
+// A recent record may be newer than Nova's database. Nova then overrules neither an attachment nor the owner,
+// because the recovery of instances relies on those: see planner_log.go.
+func (f *usesFound) takesAttachment(s *Server, volume string) bool {
+	doubt, _ := f.state.Doubt(volume)
+	if !doubt.Use || !doubt.Recent {
+		return doubt.Use
+	}
+	v, _ := f.state.Volume(volume)
+	return v.ProjectID == s.Project && len(f.state.Attachments(volume)) == 0
+}
+
 // add records the attachments of a server, or the error of the request for them.
 func (f *usesFound) add(s *Server, attachments map[string]string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, volume := range s.Volumes {
-		if id := attachments[volume]; id != "" && err == nil {
-			f.servers[volume] = append(f.servers[volume], fsm.ServerUse{Instance: s.ID, ProjectID: s.Project, AttachmentID: id})
-			continue
+		use := fsm.ServerUse{Instance: s.ID, ProjectID: s.Project}
+		if f.takesAttachment(s, volume) {
+			use.AttachmentID = attachments[volume]
+			if use.AttachmentID == "" || err != nil {
+				f.unclear[volume] = true
+				cause := cmp.Or(err, errors.New("it names no attachment for volume "+volume))
+				f.err = cmp.Or(f.err, fmt.Errorf("ask for the attachments of server %s: %w", s.ID, cause))
+				continue
+			}
 		}
-		f.unclear[volume] = true
-		cause := cmp.Or(err, errors.New("it names no attachment for volume "+volume))
-		f.err = cmp.Or(f.err, fmt.Errorf("ask for the attachments of server %s: %w", s.ID, cause))
+		f.servers[volume] = append(f.servers[volume], use)
 	}
 }
 
 // useOf compares Nova's answers about a volume with its records. Nova cannot confirm a volume whose only
 // client it does not list: that may be a deleted server, or no server at all.
-func (f *usesFound) useOf(state *fsm.State, volume string) (use fsm.VolumeUse, isConfirmed bool) {
+func (f *usesFound) useOf(doubt fsm.Doubt) (use fsm.VolumeUse, isConfirmed bool) {
+	volume := doubt.VolumeID
 	use = fsm.VolumeUse{VolumeID: volume, Servers: f.servers[volume]}
-	v, _ := state.Volume(volume)
+	v, _ := f.state.Volume(volume)
 	isTaken := len(use.Servers) > 0 && !v.Multiattach
 	hasUnlistedClient := false
-	restore, _ := state.Recovered()
-	for _, a := range state.Attachments(volume) {
+	restore, _ := f.state.Recovered()
+	for _, a := range f.state.Attachments(volume) {
 		isCurrent := slices.ContainsFunc(use.Servers, func(s fsm.ServerUse) bool { return s.AttachmentID == a.ID })
 
 		// An attachment stays if its client may not be Nova, or if a move since the restore has created it.
 		switch {
 		case isCurrent || a.CreatedAt >= restore.At:
+		case doubt.Recent: // see [usesFound.takesAttachment]
+			hasUnlistedClient = hasUnlistedClient || !f.known[a.Instance]
 		case f.known[a.Instance] || isTaken:
 			use.Ended = append(use.Ended, a.ID)
 		default:

@@ -377,7 +377,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ExportOfDisks: "Cinder would not fail over the replicated disks of instances. Stop their replication with: lockstep instances protect CLUSTER --none",
 
 	// Copies.
-	fsm.VolumeUnconfirmed: "volume {value} is closed since a state restore, until its owner and its attachments are confirmed: an operator can type: lockstep state confirm",
+	fsm.VolumeUnconfirmed: "volume {value} is closed since a state restore or a quorum recovery, until its owner and its attachments are confirmed: an operator can type: lockstep state confirm",
 	fsm.VolumeConfirmed:   "volume {value} needs no confirmation: to list those that do, type: lockstep state confirm",
 	fsm.ActiveSiteUnknown: `"{value}" may have failed over since the restored backup, in which site "{1}" was active, and its storage does not tell: find the active site with the storage system's tools, then type: lockstep cluster adopt {value} --site SITE`,
 	fsm.ActiveSiteInvalid: `"{value}" is no site of "{1}"`,

@@ -38,6 +38,7 @@ func scenarios() map[string]scenario {
 	oneDown := truth{next: "start the agent of node3"}
 	killTwo := func(d *deployment) { d.Kill(d.Nodes[1:]...) }
 	recovered := truth{outside: "node2 node3", next: "empty the data directory of node2"}
+	unconfirmed := truth{next: "lockstep state confirm"}
 	moved := truth{site: "site-b", next: "start the agent of node1"}
 	away := truth{site: "site-b", next: "lockstep failback prod@files"}
 	undrilled := truth{next: "lockstep drill prod@files site-b"}
@@ -53,7 +54,8 @@ func scenarios() map[string]scenario {
 			parts: []part{
 				{happens: killTwo, before: truth{next: "start at least 1 of these agents: node2, node3"}},
 				{happens: killTwo, before: truth{next: "lockstep state recover CONFIG"}, after: recovered},
-				{happens: func(*deployment) {}, before: recovered}, // the machines that seemed lost are found, with their old data
+				{happens: func(*deployment) {}, before: recovered, after: unconfirmed}, // the machines that seemed lost are found, with their old data
+				{happens: func(*deployment) {}, before: unconfirmed},
 			},
 			ends: (*deployment).worksAsBefore,
 		},

@@ -3,8 +3,10 @@
 package disaster_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
@@ -42,6 +44,17 @@ func TestSiteIsLostWithTheMajority(t *testing.T) {
 	d.Start(b)
 	d.AwaitOutput(b, 0, "", "failover", cluster, "site-b", "--yes", "--wait")
 	d.has(b, kept)
+
+	// The surviving site confirms the owner. Without Nova, only the operator knows the attachments.
+	d.Await("only the use is in doubt", func() error {
+		if out := d.Run(b, "state", "confirm"); !strings.Contains(out, kept) || strings.Contains(out, "owner") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	d.refused(b, exitRefused, "lockstep state confirm", "volume", "delete", kept)
+	d.Run(b, "state", "confirm", "--all", "--yes")
+	d.Run(b, "volume", "delete", kept)
 }
 
 // All nodes move to other addresses at once, as after a move to another network.

@@ -2,14 +2,14 @@ package advice
 
 import "github.com/lockstep-storage/lockstep/fsm/explain"
 
-// Unconfirmed returns the step for the volumes that are closed since a state restore.
+// Unconfirmed returns the step for the volumes that are closed since a state restore or a quorum recovery.
 func Unconfirmed(volumes int) []Step {
 	if volumes == 0 {
 		return nil
 	}
 	return []Step{{
 		Level:   Bad,
-		Problem: "a state restore has closed " + explain.Count(volumes, "volume") + " with an unconfirmed owner or use",
+		Problem: "a restore or recovery of the state has closed " + explain.Count(volumes, "volume") + " with an unconfirmed owner or use",
 		Action:  "see what the storage and Nova have not confirmed",
 		Command: "lockstep state confirm",
 	}}

@@ -21,7 +21,7 @@ const (
 	confirmUsesLimit = 30 * time.Minute
 )
 
-// confirmUses returns the part with which the leader asks Nova about the volumes of a restored backup.
+// confirmUses returns the part with which the leader asks Nova about unconfirmed volumes.
 func confirmUses(process *raftnode.Process, nova servers.Compute, logger hclog.Logger) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for ticks.Sleep(ctx, confirmUsesTick) == nil {
@@ -30,7 +30,7 @@ func confirmUses(process *raftnode.Process, nova servers.Compute, logger hclog.L
 				continue
 			}
 			if err := reportUses(ctx, process, nova, state); err != nil {
-				logger.Warn("restored volumes stay closed", "error", err)
+				logger.Warn("unconfirmed volumes stay closed", "error", err)
 			} else {
 				logger.Info("attachments compared with Nova")
 			}

@@ -17,14 +17,14 @@ func confirmCommand(a *term.App) *cobra.Command {
 	var asked client.Confirmation
 	var consent term.Consent
 	cmd := &cobra.Command{
-		Use: "confirm [VOLUME...]", Short: "List or open the volumes that are closed since a restore",
-		Long: `After the loss of all nodes, the restored backup may lack a transfer or an attachment. So each
-volume is closed until its owner and its use are confirmed. The storage and Nova confirm what
+		Use: "confirm [VOLUME...]", Short: "List or open the volumes that are closed since a restore or recovery",
+		Long: `After the loss of the quorum or of all nodes, the state may lack a transfer or an attachment. So
+each volume is closed until its owner and its use are confirmed. The storage and Nova confirm what
 they can. Without arguments, this command lists the remaining volumes. It also names the volumes
-that the storage has and the backup lacks.
+that the storage has and the state lacks.
 
 Name volumes by ID, or use --all, to confirm that their owners and attachments on record are
-right. If a volume was transferred after the backup, name its owner with --project.`,
+right. If the state lacks the transfer of a volume, name its owner with --project.`,
 		Example: "  lockstep state confirm\n  lockstep state confirm VOLUME --project PROJECT_ID\n  lockstep state confirm --all",
 	}
 	listOrConfirm := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
@@ -64,7 +64,7 @@ func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked cl
 	if asked.All {
 		volumes = explain.Count(status.UnconfirmedVolumes, "volume")
 	}
-	warning := fmt.Sprintf("This opens %s. A transfer after the backup is then undone, and a volume that was attached after it can be attached twice.", volumes)
+	warning := fmt.Sprintf("This opens %s. A transfer that the state lacks is then undone, and a volume whose attachment it lacks can be attached twice.", volumes)
 	if asked.ProjectID != "" {
 		warning = fmt.Sprintf("This gives %s to project %s, with all data and snapshots.", volumes, asked.ProjectID)
 	}
@@ -107,5 +107,5 @@ func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
 		w.Printf("and %d more\n", more)
 	}
 	w.Blank()
-	w.Say("Look for transfers and attachments after the backup, as in the audit log. Then type: lockstep state confirm --all")
+	w.Say("Look for transfers and attachments that the state lacks, as in the audit log. Then type: lockstep state confirm --all")
 }

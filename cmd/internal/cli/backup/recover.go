@@ -162,6 +162,8 @@ func showRecovery(a *term.App, r fsm.Recovery, done string) error {
 			done, r.Node, r.Node)
 		if r.Backup {
 			w.Line("then, to see the closed volumes and those that the backup lacks, type: lockstep state confirm")
+		} else {
+			w.Line("a failover can follow at once; afterwards, to see the volumes that are still closed, type: lockstep state confirm")
 		}
 	})
 }
