@@ -137,7 +137,9 @@ type Server struct {
 	HasPorts          bool
 	LaunchedAt        string // as Nova shows it; a rebuild, a resize and each move change it
 	UpdatedAt         string // likewise, of any change
+	Revision          uint64 `json:",omitempty"` // changes whenever an [Inventory] finds the server in a list of changes
 
+	isCached                 bool          // it comes from an [Inventory], so no action may rest on it
 	hasShares, sharesChecked bool          // see [planner.checkShares]
 	imageFinding             *imageFinding // see [planner.checkImages]
 }

@@ -2,11 +2,12 @@
 // code says "server" for an instance, as Nova's API does.
 //
 // Nova keeps its own copy of each volume connection, and fetches a new one only when it replaces the
-// attachment. An evacuation, a cold migration and an unshelve all do that. The package has three parts:
+// attachment. An evacuation, a cold migration and an unshelve all do that. The package has four parts:
 //
-//	survey*.go   read hosts, servers, capacity and networks through [Compute]
-//	planner*.go  choose each server's method and destination, or name its blockers; see [Look]
-//	mover*.go    carry that out as a step of a run; see [Mover]
+//	inventory*.go  keep a node's copy of Nova's list of servers current; see [Inventory]
+//	survey*.go     read hosts, servers, capacity and networks through [Compute]
+//	planner*.go    choose each server's method and destination, or name its blockers; see [Look]
+//	mover*.go      carry that out as a step of a run; see [Mover]
 //
 // disks.go has what the recovery shares with the replication of Nova's own disks.
 // planner_log.go compares Nova's view with the log, for a Nova that runs on an older copy of its database.

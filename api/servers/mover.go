@@ -69,7 +69,7 @@ func (w *stepWorker) isAmended() bool {
 func (w *stepWorker) work(ctx context.Context) error {
 	task := w.task
 
-	// Every step lists the servers again, because tenants attach volumes during a run.
+	// Every step plans again, because tenants attach volumes during a run.
 	if err := w.awaitControlPlane(ctx); err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 		Mover: m,
 		planner: planner{
 			Question:     q,
-			Survey:       &Survey{nova: m.Compute},
+			Survey:       &Survey{nova: m.Compute, isForOnePlan: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
 			peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
 		},
 		task:     task,

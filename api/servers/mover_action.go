@@ -84,7 +84,7 @@ func (w *stepWorker) recordDestination(t *trackedServer) {
 // decideAction returns the action to send now, or noAction. It consults the step's state table only
 // for a server that is idle and safe to act on.
 func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next nextAction) (Action, error) {
-	if time.Since(t.observedAt) > maxServerAge || t.server.State == unknown {
+	if t.server.isCached || time.Since(t.observedAt) > maxServerAge || t.server.State == unknown {
 		if err := w.reloadServer(ctx, t); err != nil {
 			return noAction, err
 		}
@@ -169,6 +169,12 @@ func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
 	s, err := w.Compute.Server(ctx, t.ID)
 	if err != nil {
 		return err
+	}
+	if t.server.isCached && s.precedes(&t.server) && s.State != Deleted {
+		InventoryOf(w.Compute).distrust()
+	}
+	if t.server.isCached && s.State == Deleted && w.task.Kind == fsm.StepMove && !touchedByRun(t) {
+		t.forgottenProblem = w.findForgottenServers(ctx, []*Server{&s})[s.ID].problem
 	}
 	t.observe(s)
 	return nil

@@ -145,12 +145,12 @@ func (w *stepWorker) trackForgottenServers(ctx context.Context) {
 	if w.task.Kind != fsm.StepMove {
 		return
 	}
-	forgotten := w.findForgottenServers(ctx)
+	forgotten := w.findForgottenServers(ctx, w.deleted)
 	for _, s := range w.deleted {
 		found, isForgotten := forgotten[s.ID]
 		t := w.byID[s.ID]
-		wasListed := t != nil && (t.Way != "" || touchedByRun(t)) // so Nova has known it
-		if !isForgotten || wasListed {
+		wasKnown := t != nil && touchedByRun(t) // a mere record may come from an inventory that is newer than Nova
+		if !isForgotten || wasKnown {
 			continue
 		}
 		if t == nil {

@@ -15,14 +15,15 @@ import (
 
 // Look asks Nova about the servers of a cluster, and plans the recovery of each. It changes nothing.
 func Look(ctx context.Context, nova Compute, state *fsm.State, q Question) (Plan, error) {
-	survey, err := Ask(ctx, nova)
-	if err != nil {
+	survey := &Survey{nova: nova, isForOnePlan: true}
+	if err := survey.read(ctx); err != nil {
 		return Plan{}, err
 	}
-	return survey.Look(ctx, state, q)
+	plan, err := survey.Look(ctx, state, q)
+	return plan, markSlow(ctx, err)
 }
 
-// Look is like the function [Look]. It asks Nova only about servers that its list has omitted.
+// Look is like the function [Look]. It asks Nova only about single servers.
 func (v *Survey) Look(ctx context.Context, state *fsm.State, q Question) (Plan, error) {
 	kind := fsm.RunFailover
 	peersPending := len(q.With) > 0
@@ -77,6 +78,9 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	p.buildTopology()
 	p.indexAttachments()
 	records, inOwnCluster := p.collectServers(recorded)
+	if err := p.readConcernedServers(ctx, inOwnCluster); err != nil {
+		return Plan{}, nil, err
+	}
 	p.collectUnattachedServers(inOwnCluster)
 	p.addBystanders(inOwnCluster)
 	found, err := p.findServers(ctx, slices.Sorted(maps.Keys(inOwnCluster)))

@@ -48,13 +48,13 @@ type forgottenServer struct {
 
 // findForgottenServers returns those of the servers that Nova does not show that were created after the copy of
 // its database. Nova keeps the actions of a server that it has deleted.
-func (p *planner) findForgottenServers(ctx context.Context) map[string]forgottenServer {
+func (p *planner) findForgottenServers(ctx context.Context, deleted []*Server) map[string]forgottenServer {
 	forgotten := map[string]forgottenServer{}
 	lister, ok := p.nova.(ActionLister)
 	if !ok || !p.mayHaveLostChanges() {
 		return forgotten
 	}
-	for _, s := range p.deleted {
+	for _, s := range deleted {
 		found, wasRunning := p.describeForgotten(s.ID)
 		if !wasRunning {
 			continue

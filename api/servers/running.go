@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // ListRunning returns the servers that a recovery would start again, by what Nova shows now.
 func ListRunning(ctx context.Context, nova Compute) ([]fsm.RunningServer, error) {
-	listed, _, err := nova.Servers(ctx, time.Time{})
+	listed, err := ListServers(ctx, nova)
 	if err != nil && !errors.Is(err, ErrCellDown) { // a part of the list is still of use
 		return nil, fmt.Errorf("list servers: %w", err)
 	}

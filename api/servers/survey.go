@@ -25,12 +25,17 @@ type Survey struct {
 	cellDown bool      // servers is incomplete, see [ErrCellDown]
 	network  network
 
+	source       serverSource
+	isForOnePlan bool // so it needs only the servers that the plan concerns
+	needsProof   bool // the plan decides whether guests are stopped, and can wait for Nova
+	isVerified   bool // see [planner.verifyNewest]
+
 	// Only with a Placer:
 	cloud                  *room.Cloud
 	capacityErr, groupsErr error // why cloud lacks them; one dead cell fails the list of groups
 }
 
-// Ask lists the hosts, the servers and the capacity of a cloud.
+// Ask reads the hosts, all servers and the capacity of a cloud. It waits for a cold [Inventory].
 func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 	v := &Survey{nova: nova}
 	return v, v.read(ctx)
@@ -50,7 +55,7 @@ func AskHosts(ctx context.Context, nova Compute) (*Survey, error) {
 	return v, nil
 }
 
-// read asks for everything at once, because the list of servers alone may take a minute.
+// read asks for everything at once, because each part may be slow.
 func (v *Survey) read(ctx context.Context) error {
 	if err := v.hosts.refresh(ctx, v.nova); err != nil {
 		return err
@@ -66,7 +71,11 @@ func (v *Survey) read(ctx context.Context) error {
 	calls.Go(func() { v.network = readNetwork(ctx, v.nova) })
 	err := v.readServers(ctx)
 	calls.Wait()
-	err = cmp.Or(err, aggregatesErr, ctx.Err())
+	return markSlow(ctx, cmp.Or(err, aggregatesErr, ctx.Err()))
+}
+
+// markSlow adds [ErrSlow] to an error that the deadline has caused.
+func markSlow(ctx context.Context, err error) error {
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %w", ErrSlow, err)
 	}
@@ -82,20 +91,6 @@ func (v *Survey) readAggregates(ctx context.Context, placer Placer) error {
 	return nil
 }
 
-func (v *Survey) readServers(ctx context.Context) error {
-	listed, at, err := v.nova.Servers(ctx, time.Time{})
-	v.cellDown = errors.Is(err, ErrCellDown)
-	if err != nil && !v.cellDown {
-		return fmt.Errorf("list servers: %w", err)
-	}
-	v.listedAt = at
-	v.servers = make(map[string]*Server, len(listed))
-	for i := range listed {
-		v.servers[listed[i].ID] = &listed[i]
-	}
-	return nil
-}
-
 // Servers returns the servers that exist or may exist, by id. The caller must not change one.
 func (v *Survey) Servers() map[string]*Server {
 	all := maps.Clone(v.servers)
@@ -108,25 +103,6 @@ func (v *Survey) hostOf(id string) string {
 		return s.Host
 	}
 	return ""
-}
-
-// findServers returns a server for each id. Nova's list silently omits a cell that is down, so only the
-// answer for a single server proves that it does not exist.
-func (v *Survey) findServers(ctx context.Context, ids []string) (found []*Server, err error) {
-	var missing []*Server
-	for _, id := range ids {
-		if v.servers[id] == nil {
-			v.servers[id] = &Server{ID: id, State: unknown, Status: "UNKNOWN"}
-			missing = append(missing, v.servers[id])
-		}
-		found = append(found, v.servers[id])
-	}
-	forEachParallel(missing, func(s *Server) {
-		if got, err := v.nova.Server(ctx, s.ID); err == nil {
-			*s = got
-		}
-	})
-	return found, ctx.Err()
 }
 
 // hostsIn returns the compute hosts of zones and aggregates, and the names without a host.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -16,7 +15,7 @@ import (
 // server does not answer or is changing its volumes, and returns the others with the first error.
 func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.VolumeUse, error) {
 	// Only a complete list proves that no server has a volume.
-	listed, _, err := nova.Servers(ctx, time.Time{})
+	listed, err := listServersAfresh(ctx, nova)
 	if err != nil {
 		return nil, fmt.Errorf("list servers: %w", err)
 	}

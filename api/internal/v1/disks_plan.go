@@ -127,7 +127,8 @@ func (p *diskPlanner) readNova(ctx context.Context, nova servers.Compute, state 
 	}
 	p.state = state
 	p.siteOf = hosts.SitesOfHosts(state, p.cluster.Name)
-	listed, _, err := nova.Servers(ctx, time.Time{})
+	property, _, _ := strings.Cut(p.selection.Property, "=")
+	listed, err := servers.ListServers(ctx, nova, property)
 	p.instances = slices.DeleteFunc(listed, func(s servers.Server) bool {
 		records := state.DisksOf(s.ID)
 		isInOtherCluster := len(records) > 0 && cmp.Or(records[0].Cluster, records[0].Host) != p.cluster.Name

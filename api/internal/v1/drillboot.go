@@ -47,8 +47,7 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
 	defer cancel()
 	c := twinChoice{nova: nova, state: x.State, cmd: cmd, list: sync.OnceValues(func() ([]servers.Server, error) {
-		all, _, err := nova.Servers(ctx, time.Time{})
-		return all, err
+		return servers.ListServers(ctx, nova)
 	})}
 	c.replicated, _ = x.State.DrillScope(cmd.Cluster, target, fsm.DrillOptions{})
 	for _, name := range asked.Servers {

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -158,7 +158,7 @@ func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, client.PointsTime)
 	defer cancel()
-	all, _, err := h.Compute.Servers(ctx, time.Time{})
+	all, err := servers.ListServers(ctx, h.Compute)
 	for _, s := range all {
 		if s.Name == name {
 			ids = append(ids, strings.ToLower(s.ID))

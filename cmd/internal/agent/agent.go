@@ -63,6 +63,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return err
 	}
 	known.cloud.keepKeys(process.Applied, logger)
+	known.cloud.keepInventory(cfg.DataDir, process.Applied, logger)
 	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
 	kept.lostEntries = alarm
 	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: at.peers}, logger), kept, logger)
@@ -78,6 +79,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 		return errors.Join(err, process.Close())
 	}
 	parts := firstParts(cfg, node, logger)
+	parts.add("inventory", known.cloud.runInventory(cfg, logger))
 	parts.add("names", at.remember(cfg, process))
 	kept.addTo(parts, secure) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
@@ -252,7 +254,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
 	)
-	registry.MustRegister(kept.lostEntries.metric())
+	registry.MustRegister(kept.lostEntries.metric(), inventoryCollector{known.cloud.inventory})
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	registry.MustRegister(kept.notices.Metrics()...)
 	glance, barbican, attachment := known.cloud.forAPI()

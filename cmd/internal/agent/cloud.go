@@ -39,6 +39,8 @@ type cloud struct {
 	barbican *openstack.Barbican
 	keys     *keys.Keeper // see keepKeys
 	catalog  *catalogMonitor
+
+	inventory *servers.Inventory // see keepInventory
 }
 
 // openCloud contacts no service, so that a node starts while they are down.
@@ -145,15 +147,19 @@ func (c *cloud) compute() servers.Compute {
 	if c.nova == nil {
 		return nil
 	}
-	return keyedNova{c.nova, c.keys}
+	return keyedNova{Nova: c.nova, keys: c.keys, inventory: c.inventory}
 }
 
-// keyedNova is a Nova that is a [servers.KeyChecker].
+// keyedNova is a Nova that is a [servers.KeyChecker] and a [servers.InventoryKeeper].
 type keyedNova struct {
 	*openstack.Nova
 
-	keys *keys.Keeper
+	keys      *keys.Keeper
+	inventory *servers.Inventory
 }
+
+// Inventory implements [servers.InventoryKeeper].
+func (n keyedNova) Inventory() *servers.Inventory { return n.inventory }
 
 // CheckKeys implements [servers.KeyChecker].
 func (n keyedNova) CheckKeys(ctx context.Context, volumes []fsm.Volume) preflight.KeyReport {

@@ -18,8 +18,10 @@ import (
 const (
 	// computeVersion is pinned: from 2.69 lists have partial rows, and later evacuations stop the server.
 	computeVersion = "2.59"
-	// serversPerPage keeps a page below maxAnswer, although each server may have 64 KiB of user data.
-	serversPerPage = "50"
+	// serversPerPage takes a busy Nova 5 s. A larger page could outlast a load balancer, or seem to wait for a cell.
+	serversPerPage = "250"
+	// maxListAnswer bounds a page, in bytes. Each server may have 64 KiB of user data, and as much metadata.
+	maxListAnswer = 64 << 20
 	// maxPages bounds a list of servers.
 	maxPages = 4000
 	// allCellsTimeout bounds a request for which Nova asks all its cells. It outlasts [servers.CellWait].
@@ -94,7 +96,7 @@ func (n *Nova) readAllCells(ctx context.Context, path string, into any) (time.Ti
 
 func (n *Nova) readWithin(ctx context.Context, timeout time.Duration, path string, into any) (time.Time, error) {
 	at := time.Now()
-	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, timeout: timeout, date: &at}, into)
+	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, timeout: timeout, date: &at, limit: maxListAnswer}, into)
 	if n.service.Settings != "" {
 		return at, err // the advice of classify is for a node
 	}
@@ -118,11 +120,26 @@ func classify(err error) error {
 }
 
 // Servers implements [servers.Compute].
-func (n *Nova) Servers(ctx context.Context, since time.Time) (all []servers.Server, began time.Time, err error) {
-	query := url.Values{"all_tenants": {"1"}, "limit": {serversPerPage}}
+func (n *Nova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	query := url.Values{}
 	if !since.IsZero() {
 		query.Set("changes-since", since.UTC().Format(time.RFC3339))
 	}
+	return n.listServers(ctx, query)
+}
+
+var _ servers.HostLister = (*Nova)(nil)
+
+// ServersOn implements [servers.HostLister].
+func (n *Nova) ServersOn(ctx context.Context, host string) ([]servers.Server, error) {
+	all, _, err := n.listServers(ctx, url.Values{"host": {host}})
+	return all, err
+}
+
+// listServers reads all pages of a list, and returns Nova's time before the first.
+func (n *Nova) listServers(ctx context.Context, query url.Values) (all []servers.Server, began time.Time, err error) {
+	query.Set("all_tenants", "1")
+	query.Set("limit", serversPerPage)
 	for range maxPages {
 		var page struct {
 			Servers []novaServer
@@ -134,7 +151,7 @@ func (n *Nova) Servers(ctx context.Context, since time.Time) (all []servers.Serv
 			return nil, began, err
 		}
 		if began.IsZero() {
-			began = at
+			began = at.Add(-time.Since(askedAt)) // Nova has read its database before it has answered
 		}
 		for _, s := range page.Servers {
 			all = append(all, s.server())
