@@ -80,6 +80,7 @@ const (
 	asksAboutWriters  rule = 7 // see failover_writers.go; before, only [State.Screen] asks for consent
 	namesUnverified   rule = 7 // see [UnverifiedChanges]
 	keepsNewer        rule = 7 // see repair_restore_newer.go
+	timesMoves        rule = 7 // see [RunServer.MovingAt]
 	doubtsBackups     rule = 7 // see volume_doubt.go
 	keepsConnections  rule = 7 // an attachment stays current when its volume gains or loses its replica
 	protectsByDefault rule = 7 // see volume_type_replicated.go, failover_stranded.go and volume_superseded.go

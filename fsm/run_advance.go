@@ -126,7 +126,7 @@ func (s *State) mayBegin(r *Run, i int, m Meta) bool {
 		return false
 	}
 	if !r.isUnblocked(i) {
-		return false
+		return r.Steps[i].Kind == StepEnable && s.mayEnableDuringMove(r)
 	}
 
 	// Two steps also wait for the runs of other clusters that share servers with this one.

@@ -78,6 +78,13 @@ type RunServer struct {
 	// Tasks has Nova's task states that the loss of its host has interrupted, the oldest first, separated by spaces.
 	// They are recorded with the action that makes Nova forget them.
 	Tasks string `cbor:"25,keyasint,omitempty" json:"tasks,omitempty" since:"7"`
+
+	// MovingAt is when its state last became moving. The log sets it.
+	MovingAt Time `cbor:"30,keyasint,omitempty" json:"moving_at,omitempty" since:"7"`
+	// AwaitsTier says that its owner lets it wait for the project's servers of a higher priority.
+	AwaitsTier bool `cbor:"31,keyasint,omitempty" json:"awaits_tier,omitempty" since:"7"`
+	// StaysOff says that its owner wants it off after its move, although it ran.
+	StaysOff bool `cbor:"32,keyasint,omitempty" json:"stays_off,omitempty" since:"7"`
 }
 
 // Server returns the record of a server in the run.
@@ -167,6 +174,7 @@ func (c ReportServers) apply(s *State, m Meta) error {
 		}
 		v.Running = v.Running || (v.Tasks == "" && s.ranBeforeFence(&v)) //mutant:fenced-server-recovers-stopped
 		s.recordFollowedDisks(&v, &r.Servers[at])
+		s.noteMoveStart(&v, &r.Servers[at], m)
 		r.Servers[at] = v.mergedWith(r.Servers[at], st.Kind, m)
 	}
 	s.putRun(r, m)
