@@ -53,6 +53,9 @@ type Placer interface {
 type Destination struct {
 	Host, Zone string
 	Force      bool // an evacuation may bypass Nova's scheduler, which keeps a pinned server in its zone
+
+	// Stopped asks that an evacuation leaves the server stopped, if Nova can do that. Host may then be empty.
+	Stopped bool
 }
 
 // These errors of a [Compute] prove that a request has no effect.

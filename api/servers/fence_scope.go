@@ -23,6 +23,15 @@ func (v *Survey) HostsToFence(state *fsm.State, clusters []string, from, to stri
 	return p.vacatedHosts().sorted()
 }
 
+// HostsOfSiteLeft returns the compute hosts that [fsm.RunOptions.HostsOff] declares lost for a run's own cluster.
+func HostsOfSiteLeft(ctx context.Context, nova Compute, state *fsm.State, r *fsm.Run) ([]string, error) {
+	survey, err := AskHosts(ctx, nova)
+	if err != nil {
+		return nil, err
+	}
+	return survey.HostsToFence(state, []string{r.Cluster}, r.From, r.Target), nil
+}
+
 // StoppedByFence returns the servers that the fence of an auto-failover policy would stop, and that its
 // failover would not recover, by id. If the hosts of the site are unknown, any host may be one of them.
 func (v *Survey) StoppedByFence(ctx context.Context, state *fsm.State, t *fsm.AutoTerms) ([]*Server, error) {

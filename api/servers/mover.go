@@ -123,6 +123,8 @@ type stepWorker struct {
 	tracked []*trackedServer          // the servers that the step works on, in order
 	byID    map[string]*trackedServer // every listed server
 
+	tiers bootTiers
+
 	busyServers []string // of all clusters of the site; see checkServersIdle
 
 	reachabilityNoted   map[string]bool // by server; see noteUnreachable

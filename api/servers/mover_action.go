@@ -129,7 +129,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		err := w.verifyAttachments(ctx, t)
 		w.noteForeignVolume(t)
 		return noAction, err
-	case t.inBackoff(action):
+	case t.inBackoff(action), w.beginsTierWait(t, action):
 		return noAction, nil
 	}
 	return w.checkAction(ctx, t, action)
@@ -291,8 +291,10 @@ func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Acti
 		return w.changeVolume(ctx, t, action)
 	}
 	placer, ok := w.Compute.(Placer)
-	if !ok || !action.choosesHost() || t.destination.Host == "" {
+	to := t.destination
+	to.Stopped = action == Evacuate && t.StaysOff && t.tries[Evacuate] == 0 // an older nova-compute may be why it failed
+	if !ok || !action.choosesHost() || (to.Host == "" && !to.Stopped) {
 		return w.Compute.Act(ctx, t.ID, action)
 	}
-	return placer.Place(ctx, t.ID, action, t.destination)
+	return placer.Place(ctx, t.ID, action, to)
 }

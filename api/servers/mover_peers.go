@@ -28,7 +28,7 @@ type delay struct {
 	permanent bool // waiting cannot help: an operator must act
 }
 
-// delayOf returns why a server must wait for a failover, a peer run or its affinity group, or nil.
+// delayOf returns why a server must wait for a failover, a peer run, its affinity group or its tier, or nil.
 func (w *stepWorker) delayOf(t *trackedServer) *delay {
 	if slices.Contains(w.leaveIDs, t.ID) {
 		return nil
@@ -55,7 +55,7 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 			return &delay{reason: "the other instances of the affinity group must be shelved first"}
 		}
 	}
-	return nil
+	return w.delayByTier(t)
 }
 
 // stillOnSourceHost reports whether a server is still to leave its host.

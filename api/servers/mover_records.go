@@ -71,6 +71,7 @@ func (w *stepWorker) commitFault(ctx context.Context) error {
 
 // reportCommand omits what the log cannot take before an upgrade is finalized.
 func (w *stepWorker) reportCommand(run string, records []fsm.RunServer) fsm.Command {
+	w.omitTierFields(records)
 	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run, Fault: w.committedFault}
 	if w.state.Supports(cmd) != nil {
 		for i := range records {

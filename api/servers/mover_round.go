@@ -35,11 +35,15 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 	if err := w.retryNova(ctx, w.readLateRequests); err != nil {
 		return err
 	}
+	w.buildTiers()
 	for {
 		// Decide on an action for each active server.
 		w.refreshState()
 		if w.isAmended() {
 			return errAmended
+		}
+		if err := w.refreshTiers(ctx); err != nil {
+			return err
 		}
 		w.noteAdvances()
 		active := w.selectActive()

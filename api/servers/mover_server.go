@@ -70,11 +70,13 @@ func (t *trackedServer) initRecord(c *candidate) {
 	}
 	t.Priority = c.Priority
 	t.State = fsm.ServerWaiting
+	t.AwaitsTier = false
 	t.applyVerdict(c)
 }
 
 func (t *trackedServer) applyVerdict(c *candidate) {
 	t.Running = c.Running
+	t.StaysOff = c.Running && !c.runsAfterMove()
 	t.Way = fsm.ServerWay(c.Way)
 	t.VolumeRoot = c.server.LocalDisk && !c.localRoot
 	t.Detach = strings.Join(c.detach, " ")
@@ -97,6 +99,8 @@ func (t *trackedServer) observe(s Server) {
 	t.server = s
 	t.observedAt = time.Now()
 }
+
+func (t *trackedServer) runsAfterMove() bool { return t.server.runsAfterMove(t.Running) }
 
 // lastAction returns the last action that any run may have sent for the server.
 func (t *trackedServer) lastAction() Action { return Action(t.Sent) }

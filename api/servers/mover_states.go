@@ -72,6 +72,7 @@ func (w *stepWorker) moveTransitions() []transition {
 		{anyState, methodIs(fsm.WayEvacuate), perform(Evacuate)},
 		{Broken, lacksItsDirectory, blockWithoutDirectory},
 		{Broken, always, perform(Stop)}, // Nova neither shelves nor migrates a server in error
+		{Active, migratesSwitchedOff, perform(Stop)},
 		{anyState, methodIs(fsm.WayShelve), perform(Shelve)},
 		{anyState, methodIs(fsm.WayMigrate), perform(Migrate)},
 	}
@@ -98,7 +99,7 @@ func (w *stepWorker) reconnectedTransitions() []transition {
 		{Active, w.differsFromLog, perform(Stop)},
 		{Active, always, perform(verify)},
 		{Stopped, w.differsFromLog, w.nextVolumeChange},
-		{Stopped, wasRunning, perform(Start)},
+		{Stopped, (*trackedServer).runsAfterMove, perform(Start)},
 		{Stopped, neverStartedOnItsHost, perform(Start)},
 		{Stopped, always, perform(verify)},
 		{Offloaded, always, blockAfterFailedUnshelve},
@@ -123,7 +124,8 @@ func always(*trackedServer) bool { return true }
 
 func touchedByRun(t *trackedServer) bool { return t.lastAction() != noAction }
 
-func wasRunning(t *trackedServer) bool { return t.Running }
+// migratesSwitchedOff holds for a server that is to stay off. Only the migration of a stopped server boots no guest.
+func migratesSwitchedOff(t *trackedServer) bool { return t.StaysOff && t.Way == fsm.WayMigrate }
 
 func shelvedByOwner(t *trackedServer) bool { return !t.Running && !t.lastAction().isShelveStep() }
 
@@ -137,12 +139,12 @@ func methodIs(method fsm.ServerWay) func(*trackedServer) bool {
 	return func(t *trackedServer) bool { return t.Way == method }
 }
 
-// bootedByMove holds for a server that was off, and that its move may have started. An unshelve boots
+// bootedByMove holds for a server that is to be off, and that its move may have started. An unshelve boots
 // every server, an evacuation boots one that is in error, and see [neverStartedOnItsHost].
 func bootedByMove(t *trackedServer) bool {
 	stopIntended := t.lastAction() == Stop && t.requestInFlight()
 	boots := t.evacuationIntended() || t.lastAction() == Start || t.tries[Start] > 0 || stopIntended
-	return !t.Running && (boots || t.Way == fsm.WayShelve) //mutant:stopped-server-left-running
+	return !t.runsAfterMove() && (boots || t.Way == fsm.WayShelve) //mutant:stopped-server-left-running
 }
 
 // neverStartedOnItsHost holds after a failed migration. Only a start creates the guest that the next move needs.

@@ -54,7 +54,7 @@ type Verdict struct {
 	Project   string   `json:"project"`
 	Host      string   `json:"host"`
 	Status    string   `json:"status"`
-	Priority  int64    `json:"priority"` // the highest moves first
+	Priority  int64    `json:"priority"` // the project's highest moves first
 	Running   bool     `json:"running"`
 	Volumes   []string `json:"volumes"`         // those in the cluster
 	Disks     []string `json:"disks,omitempty"` // the names of the disks that Nova keeps, if they are replicated

@@ -1,7 +1,6 @@
 package servers
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -111,7 +110,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	plan.Others = p.otherConsumers()
 
 	// The servers of all clusters compete for the same capacity.
-	slices.SortStableFunc(candidates, compareMoveOrder)
+	p.sortForMove(candidates)
 	p.allocateCapacity(candidates)
 	plan.Warnings = append(plan.Warnings, p.checkGateways(ctx, candidates)...)
 	p.testInstances = p.competingTestInstances(candidates)
@@ -133,6 +132,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 		}
 	}
 	plan.DownHosts = down.sorted()
+	plan.Warnings = append(plan.Warnings, propertyWarnings(candidates)...)
 	return plan, candidates, nil
 }
 
@@ -227,24 +227,6 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		plan.Warnings = append(plan.Warnings, newWarning(warnNoVolumes, message))
 	}
 	return plan
-}
-
-// compareMoveOrder orders servers by priority. Among equals the running ones come first, and then the
-// large ones, which would not fit into what the small ones leave.
-func compareMoveOrder(a, b *candidate) int {
-	switch {
-	case b.isBystander && !a.isBystander: // no forecast has counted a bystander's capacity
-		return -1
-	case a.isBystander && !b.isBystander:
-		return 1
-	case a.Priority != b.Priority:
-		return cmp.Compare(b.Priority, a.Priority)
-	case a.Running && !b.Running:
-		return -1
-	case b.Running && !a.Running:
-		return 1
-	}
-	return cmp.Or(cmp.Compare(b.server.Flavor.MemoryMB, a.server.Flavor.MemoryMB), cmp.Compare(a.Name, b.Name))
 }
 
 // allocateCapacity starts a new ledger, and completes the verdicts in the given order.

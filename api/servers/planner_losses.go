@@ -8,9 +8,13 @@ import (
 
 // expectedLosses returns the side effects of recovering a server.
 func (p *planner) expectedLosses(c *candidate) (all []Note) {
-	if c.Running {
+	switch {
+	case c.runsAfterMove():
 		all = append(all, Note{"memory", "the instance boots again, and loses its memory"})
-	} else if c.method != Migrate {
+	case c.Running:
+		all = append(all, Note{"stays_off", "the instance loses its memory, and stays off because of its " + stayOffKey})
+	}
+	if !c.runsAfterMove() && c.method != Migrate {
 		all = append(all, Note{"boots", "Nova boots the instance for a moment, and then stops it"})
 	}
 	if c.method == Evacuate && c.server.needsResetToEvacuate() && !c.Running {
@@ -49,7 +53,7 @@ func (p *planner) zoneChangeLosses(c *candidate) []Note {
 	case c.method == Evacuate:
 		return []Note{{"scheduler", "the evacuation may bypass Nova's scheduler, " +
 			"so no filter checks networks or cells; " + pinned + ", that pin stays"}}
-	case c.method == Migrate && !c.Running:
+	case c.method == Migrate && !c.runsAfterMove():
 		return []Note{{"boots", pinned + ", it is shelved instead, and boots for a moment"}}
 	case c.method == Migrate:
 		return []Note{{"image", pinned + ", it is shelved instead, and its root disk is copied through Glance"}}
@@ -82,9 +86,7 @@ func (p *planner) serverWarnings(c *candidate) (all []Note) {
 		all = append(all, Note{"host_heard", "compute host " + s.Host + " has not missed a heartbeat yet: " +
 			"check the name, and that it is powered off"})
 	}
-	if _, ok := s.priority(); !ok {
-		all = append(all, Note{"priority", "the instance's " + priorityKey + " is not a whole number, and counts as 0"})
-	}
+	all = append(all, s.propertyNotes()...)
 	if p.ledger != nil {
 		return all
 	}

@@ -1,25 +1,10 @@
 package servers
 
 import (
-	"cmp"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
-
-// priorityKey is the key of a server's metadata that orders the moves.
-const priorityKey = "lockstep:priority"
-
-// priority returns the server's priority, or 0 and false if the metadata value is not a whole number.
-func (s *Server) priority() (int64, bool) {
-	n, err := strconv.ParseInt(cmp.Or(strings.TrimSpace(s.Metadata[priorityKey]), "0"), 10, 32)
-	if err != nil {
-		return 0, false
-	}
-	return n, true
-}
 
 // candidate is a server with the planner's findings about it.
 type candidate struct {
@@ -37,7 +22,11 @@ type candidate struct {
 	changesZone bool   // it goes to another zone
 	changesPool bool   // see [planner.mayChangePool]
 	poolCluster string // see [planner.poolCluster]
+
+	position movePosition
 }
+
+func (c *candidate) runsAfterMove() bool { return c.server.runsAfterMove(c.Running) }
 
 // hostLost reports whether a host is declared to be powered off, see collectLostHosts.
 func (p *planner) hostLost(host string) bool { return p.lostHostSet[host] }
@@ -170,7 +159,7 @@ func (p *planner) chooseMethod(c *candidate) Action {
 		return Shelve
 	case p.mayChangePool(c): //mutant:migration-changes-pool
 		return Shelve
-	case c.hasLocalDisk(s) || !c.Running: // shelving drops ephemeral disks, and unshelving boots
+	case c.hasLocalDisk(s) || !c.runsAfterMove(): // shelving drops ephemeral disks, and unshelving boots
 		return Migrate
 	case p.avoidsShelving(c):
 		return Migrate

@@ -12,6 +12,7 @@ const (
 	warnNeverIsolated  = "never_isolated"
 	warnNoSites        = "no_sites"
 	warnNoVolumes      = "no_volumes"
+	warnProperty       = "bad_property"
 	warnStandbyOpen    = "standby_open"
 	warnTestInstances  = "twins"
 
@@ -41,6 +42,7 @@ func (n Note) Remedy() string {
 		warnNeverIsolated:  "add it to the aggregate of its site",
 		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",
+		warnProperty:       "correct it with `openstack server set --property`",
 		warnTestInstances:  "end it with `lockstep history drills cancel`",
 		warnStandbyOpen: "set " + standbyKey + "=" + standbyIsolate + " on the sites' aggregates, " +
 			"and keep all clusters at one site (docs/sites.md)",

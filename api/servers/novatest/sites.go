@@ -87,9 +87,15 @@ func (g *Guest) claims(h *host) bool { return g.Host == h.name || g.action != ""
 func (s *Sites) Place(ctx context.Context, id string, action servers.Action, to servers.Destination) error {
 	defer s.enter()()
 	g, h := s.guest(id), s.host(to.Host)
-	fits := h.up() && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
+	fits := to.Host != "" && h.up() && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
 	if err := s.begin(ctx, g, action); err != nil {
 		return err
+	}
+	if to.Stopped && g.State == servers.Active && (g.Pin == "" || !to.Force) { // microversion 2.95, which cannot force
+		g.State = servers.Stopped
+	}
+	if to.Host == "" {
+		return nil
 	}
 	if action == servers.Unshelve && g.Pin != "" {
 		g.Pin = to.Zone

@@ -59,6 +59,8 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 		Transport: transport, Glance: endpoint(o.Glance), Neutron: endpoint(o.Neutron), NovaDisks: servers.NovaDisks(o.NovaDisks),
 		Deployment:  cfg.Deployment,
 		ImageStores: o.ImageStores,
+
+		PriorityProjects: o.PriorityProjects,
 	}
 	c.barbican = openstack.NewBarbican(services, endpoint(o.Barbican))
 	if o.CheckCatalog {

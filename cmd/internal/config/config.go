@@ -344,7 +344,7 @@ func Default() Config {
 		Snapshots: Snapshots{Every: time.Hour, Keep: 48},
 		OpenStack: OpenStack{
 			Interface: "internal", NovaDisks: "unknown", VerifySignatures: true, CheckCatalog: true,
-			Staging: Staging{Size: 100, QemuImg: "qemu-img"}, ImageStores: []string{},
+			Staging: Staging{Size: 100, QemuImg: "qemu-img"}, ImageStores: []string{}, PriorityProjects: []string{},
 		},
 		Placement: scheduler.DefaultRules(),
 		Webhooks:  map[string]Webhook{},

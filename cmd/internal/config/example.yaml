@@ -89,6 +89,9 @@ openstack:
   # Glance's store at each site, as in [ceph-a, ceph-b]. Each gets the images of shelved
   # instances. []: both stores, if Glance has two.
   image_stores: []
+  # IDs of the projects whose instances recover before all others, in this order. The other
+  # projects take turns.
+  priority_projects: []
   verify_signatures: true   # false: a signed image passes like any other
   check_catalog: true       # false: do not report that the catalog's volume endpoints lead elsewhere
   region: ""                # in Keystone's catalog; set it if there are several

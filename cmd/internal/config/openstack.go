@@ -32,6 +32,9 @@ type OpenStack struct {
 
 	// ImageStores names a store of Glance at each site, or a single one that survives the loss of either.
 	ImageStores []string `yaml:"image_stores"`
+
+	// PriorityProjects has the ids of the projects whose instances recover before all others, in that order.
+	PriorityProjects []string `yaml:"priority_projects"`
 	// VerifySignatures refuses a signed image unless its signature is right.
 	VerifySignatures bool `yaml:"verify_signatures"`
 	// CheckCatalog reports volume endpoints in Keystone's catalog that do not lead to this deployment.
@@ -89,6 +92,10 @@ func (v *validation) openStack(c Config) {
 		v.check(isValid, "openstack.image_stores", store, "different names from enabled_backends in glance-api.conf, as in [ceph-a, ceph-b]")
 	}
 	v.check(len(o.ImageStores) == 0 || o.Nova != "", "openstack.image_stores", strings.Join(o.ImageStores, ", "), "none, unless openstack.nova is set")
+	for i, project := range o.PriorityProjects {
+		isValid := project != "" && !slices.Contains(o.PriorityProjects[:i], project)
+		v.check(isValid, "openstack.priority_projects", project, "different ids from `openstack project list`")
+	}
 	v.choice("openstack.interface", o.Interface)
 	if o.DefaultZone != "" {
 		v.zone("openstack.default_availability_zone", o.DefaultZone)

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
 )
+
+// withStoppedEvacuation is the first microversion whose evacuation leaves a server stopped.
+const withStoppedEvacuation = "2.95"
 
 // Act implements [servers.Compute].
 func (n *Nova) Act(ctx context.Context, server string, action servers.Action) error {
@@ -31,14 +35,30 @@ func (n *Nova) Place(ctx context.Context, server string, action servers.Action, 
 	if action != servers.Evacuate {
 		return n.act(ctx, server, action, computeVersion, fields)
 	}
+	if to.Host == "" {
+		return n.evacuate(ctx, server, to, map[string]any{})
+	}
 	providers, err := n.releaseAbandonedClaims(ctx, server)
 	if err != nil { // not wrapped: whatever the cause, the evacuation was not sent
 		return fmt.Errorf("%w: release the allocations of an earlier evacuation: %s", servers.ErrNotNow, err.Error())
 	}
 	if to.Force && providers <= 1 && !n.mayEnter(ctx, server, to.Zone) {
 		fields["force"] = true
+		to.Stopped = false // no microversion can do both
 	}
-	return n.act(ctx, server, action, computeVersion, fields)
+	return n.evacuate(ctx, server, to, fields)
+}
+
+// evacuate leaves the server stopped if that is asked, and Nova can. Even then Nova starts the guest, but powers it
+// off at once. An older Nova answers 406, and one with older compute hosts 400 or 409.
+func (n *Nova) evacuate(ctx context.Context, server string, to servers.Destination, fields map[string]any) error {
+	if to.Stopped {
+		err := n.act(ctx, server, servers.Evacuate, withStoppedEvacuation, fields)
+		if !slices.Contains([]int{http.StatusNotAcceptable, http.StatusBadRequest, http.StatusConflict}, Status(err)) {
+			return err
+		}
+	}
+	return n.act(ctx, server, servers.Evacuate, computeVersion, fields)
 }
 
 // mayEnter reports whether Nova shows that no pin keeps a server from a zone. It can from 2.96.

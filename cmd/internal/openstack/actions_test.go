@@ -2,6 +2,7 @@ package openstack_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,25 @@ func TestOnlyAPinMakesAMoveNameAZoneOrBypassTheScheduler(t *testing.T) {
 		nova := openstack.NewNova(cloud, somewhere)
 		if err := nova.Place(t.Context(), "s", tt.action, servers.Destination{Host: "b1", Zone: "az2", Force: true}); last != tt.ask {
 			t.Errorf("after %d %s: asked %s, %v; want %s", tt.status, tt.answer, last, err, tt.ask)
+		}
+	}
+}
+
+func TestAnEvacuationLeavesAServerStoppedWhereNovaCan(t *testing.T) {
+	t.Parallel()
+	const stopped, running = `2.95 {"evacuate":{}}`, `2.59 {"evacuate":{}}`
+	for status, want := range map[int][]string{200: {stopped}, 503: {stopped}, 406: {stopped, running}, 400: {stopped, running}} {
+		var asked []string
+		cloud := cloudOf(answers(func(r *http.Request, body string) (int, string) {
+			asked = append(asked, strings.TrimPrefix(r.Header.Get("OpenStack-API-Version"), "compute ")+" "+body)
+			if len(asked) == 1 {
+				return status, ""
+			}
+			return http.StatusOK, ""
+		}))
+		err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", servers.Evacuate, servers.Destination{Stopped: true})
+		if !slices.Equal(asked, want) || (err != nil) != (status == 503) {
+			t.Errorf("after %d: asked %s, %v; want %s", status, asked, err, want)
 		}
 	}
 }

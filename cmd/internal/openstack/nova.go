@@ -37,6 +37,9 @@ func NewNova(cloud Cloud, endpoint string) *Nova {
 // NovaDisks implements [servers.DiskLocator].
 func (n *Nova) NovaDisks() servers.NovaDisks { return n.service.NovaDisks }
 
+// PriorityProjects implements [servers.ProjectRanker].
+func (n *Nova) PriorityProjects() []string { return n.service.PriorityProjects }
+
 // Attachment returns the id of the attachment by which a server uses a volume, or "" if the Nova of
 // each region itself denies that it does. It asks in the name of the token's user.
 func (n *Nova) Attachment(ctx context.Context, token, server, volume string) (string, error) {

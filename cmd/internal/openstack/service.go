@@ -41,6 +41,8 @@ type Cloud struct {
 	Deployment      string   // the name by which this deployment answers at a volume endpoint
 	ImageStores     []string // see [servers.ImageInventory]; empty: unknown
 
+	PriorityProjects []string // see [servers.ProjectRanker]
+
 	// Settings names what to check if a service is not found. It is empty for a node, whose errors name its keys.
 	Settings string
 }

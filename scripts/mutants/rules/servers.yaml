@@ -91,7 +91,7 @@
 - name: stopped-server-left-running
   guarantee: G18
   rule: a stopped server is stopped again after an unshelve
-  new: 'return !t.Running && boots'
+  new: 'return !t.runsAfterMove() && boots'
   tests: [./api/servers EmptiesTheSite]
 
 - name: doubt-counts-as-following
