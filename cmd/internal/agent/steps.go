@@ -30,6 +30,9 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 		fence := guard.Fence{Log: node, Hook: programs.Run, Logger: logger.With("service", host)}
 		if compute != nil {
 			fence.Running = func(ctx context.Context) ([]fsm.RunningServer, error) { return servers.ListRunning(ctx, compute) }
+			fence.SiteHosts = func(ctx context.Context, r *fsm.Run) ([]string, error) {
+				return servers.HostsOfSiteLeft(ctx, compute, node.Applied(), r)
+			}
 		}
 		member := &steps.Member{
 			Host: host, Log: node, Lease: held[backend.Name], Program: fence.Run, Logger: logger.With("service", host),

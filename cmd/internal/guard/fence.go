@@ -27,10 +27,12 @@ type Fence struct {
 
 	// Running asks Nova for the servers that run. It is nil on a node without Nova.
 	Running func(context.Context) ([]fsm.RunningServer, error)
+	// SiteHosts asks Nova for the compute hosts that [fsm.RunOptions.HostsOff] covers. It is nil on a node without Nova.
+	SiteHosts func(context.Context, *fsm.Run) ([]string, error)
 }
 
 // Run passes every other step on to Hook. The built-in fence succeeds as soon as the leases of all
-// writers have run out, or the cluster's fence hooks have stopped them all.
+// writers have run out, the cluster's fence hooks have stopped them all, or an operator has declared them all off.
 func (f Fence) Run(ctx context.Context, task fsm.StepTask) (steps.Result, error) {
 	if task.Name != fsm.GuardFence {
 		return f.Hook(ctx, task)
@@ -51,16 +53,19 @@ func (f Fence) Run(ctx context.Context, task fsm.StepTask) (steps.Result, error)
 	racing, finish := context.WithCancel(ctx)
 	defer finish()
 	var leases sync.WaitGroup
+	var confirmed bool
+	hooksEnded := make(chan struct{})
 	if errLeases == nil {
 		running.record(ctx)
 		leases.Go(func() {
-			revoked, errLeases = f.awaitLeases(racing, task, &run, revoked)
+			revoked, confirmed, errLeases = f.awaitLeases(racing, task, &run, revoked, hooksEnded)
 			if errLeases == nil {
 				finish()
 			}
 		})
 	}
 	poweredOff, errHooks := f.runHooks(racing, task, &run)
+	close(hooksEnded)
 	if errHooks == nil {
 		finish()
 	}
@@ -69,6 +74,8 @@ func (f Fence) Run(ctx context.Context, task fsm.StepTask) (steps.Result, error)
 	switch {
 	case errHooks == nil:
 		return steps.Result{Fenced: poweredOff, Message: "the fence hooks have stopped all hosts"}, nil
+	case errLeases == nil && confirmed:
+		return steps.Result{Fenced: revoked, Message: "an operator has confirmed that the hosts are off, which ends the wait for their leases"}, nil
 	case errLeases == nil:
 		return steps.Result{Fenced: revoked, Message: "the leases of " + explain.Count(len(revoked), "host") + " have expired"}, nil
 	}
@@ -92,25 +99,50 @@ func (f Fence) revoke(ctx context.Context, task fsm.StepTask, run *fsm.Run) ([]s
 	return hosts, nil
 }
 
-// awaitLeases waits until no writer can run a guest. A host that has attached a volume meanwhile needs
-// a wait of its own. The timer stands still while this machine is suspended, which only lengthens the wait.
-func (f Fence) awaitLeases(ctx context.Context, task fsm.StepTask, run *fsm.Run, revoked []string) ([]string, error) {
-	for len(revoked) > 0 {
-		f.Logger.Info("guard leases revoked", "run", run.ID, "hosts", len(revoked), "wait", lease.FenceWait)
-		if err := ticks.Sleep(ctx, lease.FenceWait); err != nil { //mutant:guard-fence-does-not-wait
-			return nil, err
+// awaitLeases waits until no writer can run a guest, and reports whether it relies on an operator's word for that.
+// A host that has attached a volume meanwhile needs a wait of its own.
+func (f Fence) awaitLeases(
+	ctx context.Context, task fsm.StepTask, run *fsm.Run, revoked []string, hooksEnded <-chan struct{},
+) (_ []string, confirmed bool, _ error) {
+	for pending := revoked; len(pending) > 0; {
+		f.Logger.Info("guard leases revoked", "run", run.ID, "hosts", len(pending), "wait", lease.FenceWait)
+		byWord, err := f.awaitHosts(ctx, run.ID, pending, hooksEnded)
+		if err != nil {
+			return nil, false, err
 		}
+		confirmed = confirmed || byWord
 		writers, err := f.revoke(ctx, task, run)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		all := union(revoked, writers)
 		if len(all) == len(revoked) { //mutant:late-writer-gets-no-wait
 			break
 		}
+		pending = slices.DeleteFunc(writers, func(host string) bool { return slices.Contains(revoked, host) })
 		revoked = all
 	}
-	return revoked, nil
+	return revoked, confirmed, nil
+}
+
+// awaitHosts waits until the leases of some revoked hosts have run out, or an operator has declared them all off.
+// The timer stands still while this machine is suspended, which only lengthens the wait.
+func (f Fence) awaitHosts(ctx context.Context, runID string, hosts []string, hooksEnded <-chan struct{}) (confirmed bool, _ error) {
+	waiting, end := context.WithCancel(ctx)
+	defer end()
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		defer end()
+		awaitHooks(waiting, hooksEnded)
+		confirmed = f.awaitConfirmation(waiting, runID, hosts)
+	})
+	err := ticks.Sleep(waiting, lease.FenceWait) //mutant:guard-fence-does-not-wait
+	end()
+	watcher.Wait()
+	if confirmed {
+		return true, ctx.Err()
+	}
+	return false, err
 }
 
 // runHooks returns the hosts that the fence hooks have stopped, if those include all writers.

@@ -235,7 +235,13 @@
 - name: guard-fence-does-not-wait
   guarantee: G24
   rule: the fence waits out the leases
-  new: 'if err := ticks.Sleep(ctx, lease.Duration); err != nil {'
+  new: 'err := ticks.Sleep(waiting, lease.Duration)'
+  tests: [./cmd/internal/guard G24]
+
+- name: word-for-one-host-ends-the-wait
+  guarantee: G24
+  rule: an operator's word ends the wait only if it covers every writer
+  new: 'if len(hosts) == 0 || !isUnconfirmed(hosts[0]) {'
   tests: [./cmd/internal/guard G24]
 
 - name: late-writer-gets-no-wait
