@@ -36,6 +36,8 @@ type Run struct {
 	Counts      map[string]int `json:"server_counts"`          // by the Server constants
 	Servers     []RunServer    `json:"servers,omitempty"`      // lists leave them out
 
+	Progress *RunProgress `json:"progress,omitempty"` // nil until it has listed a server
+
 	Drill *Drill `json:"drill,omitempty"` // exactly with KindDrill
 
 	// Record holds the facts of a run that has ended, as [Failover.Record] does.
@@ -44,6 +46,30 @@ type Run struct {
 	// Only an automatic failover has these.
 	Policy   string      `json:"policy,omitempty"`
 	Evidence []AutoCheck `json:"evidence,omitempty"`
+}
+
+// RunProgress says how far the recovery of a run's servers is.
+type RunProgress struct {
+	Back  int `json:"back"`  // need nothing more, and are not unreachable
+	Total int `json:"total"` // all but those that are left
+
+	AwaitingTier int `json:"awaiting_tier,omitempty"` // wait for servers of their projects, which TimeLeft omits
+
+	// TimeLeft is nil in lists, unless the run is running, and while nothing is measured.
+	TimeLeft *Estimate `json:"time_left,omitempty"`
+}
+
+// Estimate is how long a recovery will take, derived from a run or a drill.
+type Estimate struct {
+	Seconds      float64 `json:"seconds"`
+	WithFailover bool    `json:"with_failover"` // it includes the fence and the promotion
+
+	// The run or drill that was measured:
+	Run         string    `json:"run"`
+	Kind        string    `json:"kind"`
+	Mode        string    `json:"mode"` // empty for a drill
+	RequestedAt time.Time `json:"requested_at"`
+	Servers     int       `json:"servers"` // how many it has started
 }
 
 // Kinds of a run.

@@ -24,6 +24,9 @@ type RunServer struct {
 	QueuedOn string `json:"queued_on,omitempty"`
 
 	Unreachable bool `json:"unreachable,omitempty"` // it runs, but a port or the gateway of a router is down
+
+	AwaitsTier bool `json:"awaits_tier,omitempty"` // it waits for servers of its project; Problem names them
+	StaysOff   bool `json:"stays_off,omitempty"`   // it ran, but its owner wants it off after the move
 }
 
 // ServerEvent is the data of an [Event] of the type server.
@@ -70,6 +73,9 @@ type ServerPlan struct {
 	With        []string     `json:"with,omitempty"`         // the other clusters that the plan takes along
 	AssumedLost []string     `json:"assumed_lost,omitempty"` // the hosts of that site, if none was named as lost
 	Warnings    []ServerNote `json:"warnings,omitempty"`
+
+	// RecoveryTime is nil if no server would move, or if no run or drill of the cluster has started one.
+	RecoveryTime *Estimate `json:"recovery_time,omitempty"`
 }
 
 // PlannedServer is what would happen to one server.

@@ -83,8 +83,26 @@ components:
         fenced_hosts?: {is: [text], description: Compute hosts that a fence step has powered off.}
         server_counts: {type: object, additionalProperties: number, description: The number of servers in each state.}
         servers?: {is: [run_server], description: The highest priority first. Lists and events leave them out.}
+        progress?: run_progress
         drill?: drill
         record?: {type: object, description: "The facts of a run that has ended, like the record of a failover."}
+    run_progress:
+      description: Absent until the run has listed a server.
+      record:
+        back: {is: number, description: "Servers that need nothing more, and are not unreachable."}
+        total: {is: number, description: All servers but those that are left.}
+        awaiting_tier?: {is: number, description: "Servers that wait for others of their project. `time_left` omits those waits."}
+        time_left?: {is: estimate, description: "Absent in lists, unless the run is running, and while nothing is measured."}
+    estimate:
+      description: How long a recovery will take, and the run or drill from which that is derived.
+      record:
+        seconds: {type: number}
+        with_failover: {is: boolean, description: It includes the fence and the promotion.}
+        run: text
+        kind: {type: string, enum: [failover, follow, drill]}
+        mode: {type: string, enum: ["", forced, planned], description: Empty for a drill.}
+        requested_at: instant
+        servers: {is: number, description: How many servers that run or drill has started.}
     run_step:
       record:
         name: text
@@ -126,6 +144,8 @@ components:
         state: server_progress
         problem: {is: text, description: Cause and remedy.}
         unreachable?: {is: boolean, description: "It runs, but a port or the gateway of a router is down."}
+        awaits_tier?: {is: boolean, description: "It waits for servers of its project with a higher priority, as `problem` says."}
+        stays_off?: {is: boolean, description: "It ran, but its owner wants it off after the move."}
         ended_at?: instant
     server_event: {extends: run_server, record: {run: uuid, cluster: text}}
     server_plan:
@@ -142,6 +162,7 @@ components:
         with?: {is: [text], description: The other clusters that the plan takes along.}
         assumed_lost?: {is: [text], description: "The hosts of that site, if none was named as lost."}
         warnings?: [server_note]
+        recovery_time?: {is: estimate, description: "Absent if no server would move, or if no run or drill of the cluster has started one."}
     planned_server:
       record:
         id: text

@@ -46,6 +46,9 @@ func Server(s client.RunServer) Sentence {
 		if !s.Running {
 			more = "stays stopped"
 		}
+		if s.StaysOff {
+			more = "stays off, as its owner has asked"
+		}
 	case client.ServerCurrent:
 		level = Good
 		more = "needs no new connection"

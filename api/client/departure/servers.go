@@ -93,6 +93,7 @@ func (m *Move) differsFromOpenRun() bool {
 // result is empty, because a partial list would mislead.
 func (moves Moves) Servers() (all client.ServerPlan) {
 	seen := map[string]bool{}
+	isMeasured := true
 	for _, m := range moves {
 		if !m.Options.Servers || m.Err != nil {
 			continue
@@ -108,6 +109,8 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			all.With = p.With
 			all.AssumedLost = p.AssumedLost
 		}
+		all.RecoveryTime = longer(all.RecoveryTime, m.Checked.Servers.RecoveryTime)
+		isMeasured = isMeasured && (m.Checked.Servers.RecoveryTime != nil || !advice.MovesServers(*m.Checked.Servers))
 		for _, s := range m.plannedServers() {
 			if !seen[s.ID] {
 				all.Servers = append(all.Servers, s)
@@ -118,5 +121,16 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 	slices.SortStableFunc(all.Servers, func(a, b client.PlannedServer) int {
 		return cmp.Compare(b.Priority, a.Priority)
 	})
+	if !isMeasured {
+		all.RecoveryTime = nil
+	}
 	return all
+}
+
+// longer returns the estimate that takes longer. The clusters of a site recover at the same time.
+func longer(a, b *client.Estimate) *client.Estimate {
+	if a == nil || (b != nil && b.Seconds > a.Seconds) {
+		return b
+	}
+	return a
 }

@@ -71,7 +71,7 @@ func (r record) downtime(servers []client.RunServer) []string {
 		switch {
 		case s.State != client.ServerFollowed: // the record does not know since when it runs, if it does
 			subject = "The last of the recovered instances"
-		case s.Running && s.EndedAt.After(last):
+		case s.Running && !s.StaysOff && s.EndedAt.After(last):
 			last = s.EndedAt
 		}
 	}

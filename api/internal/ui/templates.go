@@ -76,6 +76,8 @@ func (h *Handlers) functions() template.FuncMap {
 		"skipping":     advice.Skipping,
 		"cancelling":   advice.Cancelling,
 		"servers":      advice.Servers,
+		"runProgress":  advice.RunProgress,
+		"recoveryTime": advice.RecoveryTime,
 		"serverPlan":   advice.ServerPlan,
 		"serverSteps":  advice.ServerPlanSteps,
 		"plannedRows":  plannedRows,

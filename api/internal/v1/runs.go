@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -131,6 +133,9 @@ func answerRun(x *web.Exchange, status int, id string) error {
 	v, err := wholeRun(&r)
 	if err != nil {
 		return err
+	}
+	if v.Progress != nil {
+		v.Progress.TimeLeft = estimateView(servers.EstimateTimeLeft(x.State, &r, fsm.TimeOf(time.Now())))
 	}
 	drillAudience{state: x.State, sees: x.Sees}.restrict(&v, &r)
 	x.Header().Set(headerIndex, strconv.FormatUint(r.Index, 10))

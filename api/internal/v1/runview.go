@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -35,6 +36,44 @@ func runView(r *fsm.Run) client.Run {
 	}
 	for i := range r.Servers {
 		v.Counts[string(r.Servers[i].State)]++
+	}
+	v.Progress = progressOf(r)
+	return v
+}
+
+// progressOf counts the servers that are back. It returns nil for a run without servers.
+func progressOf(r *fsm.Run) *client.RunProgress {
+	if len(r.Servers) == 0 {
+		return nil
+	}
+	p := &client.RunProgress{}
+	for i := range r.Servers {
+		s := &r.Servers[i]
+		if s.State == fsm.ServerLeft {
+			continue
+		}
+		p.Total++
+		if s.State.Settled() && !s.Unreachable {
+			p.Back++
+		}
+		if s.AwaitsTier && !s.State.Terminal() {
+			p.AwaitingTier++
+		}
+	}
+	return p
+}
+
+// estimateView returns nil for an estimate that is not known.
+func estimateView(e servers.Estimate, known bool) *client.Estimate {
+	if !known {
+		return nil
+	}
+	v := &client.Estimate{
+		Seconds: math.Ceil(e.Time.Seconds()), WithFailover: e.WithFailover,
+		Run: e.From.ID, Kind: string(e.From.Kind), RequestedAt: e.From.RequestedAt.Time(), Servers: e.Measured,
+	}
+	if !isDrill(&e.From) {
+		v.Mode = string(e.From.Mode)
 	}
 	return v
 }
@@ -103,7 +142,7 @@ func serverView(s *fsm.RunServer) client.RunServer {
 	return client.RunServer{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, NewHost: arrivedOn, QueuedOn: queuedOn, Priority: s.Priority,
 		Running: s.Running, Way: string(s.Way), State: string(s.State), Problem: s.Problem, EndedAt: s.EndedAt.Time(),
-		Unreachable: s.Unreachable && s.State.Settled(),
+		Unreachable: s.Unreachable && s.State.Settled(), AwaitsTier: s.AwaitsTier && !s.State.Terminal(), StaysOff: s.StaysOff,
 	}
 }
 

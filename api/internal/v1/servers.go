@@ -77,7 +77,7 @@ func (h *Handlers) planServers(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusOK, serverPlan(q, p))
+	return x.JSON(http.StatusOK, serverPlan(x.State, q, p))
 }
 
 // question reads the query of planServers. The failover need not be possible now.
@@ -154,7 +154,7 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 		return c, nil
 	}
 	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(servers.Follows), len(p.Servers)-p.Count(servers.Current))
-	shown := serverPlan(q, p)
+	shown := serverPlan(x.State, q, p)
 	withoutConsent := writersOf(x.State, r, shown).Refusal()
 	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover)); {
 	case err != nil:
@@ -202,11 +202,12 @@ func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
 	return all
 }
 
-func serverPlan(q servers.Question, p servers.Plan) *client.ServerPlan {
+func serverPlan(state *fsm.State, q servers.Question, p servers.Plan) *client.ServerPlan {
 	shown := &client.ServerPlan{
 		Cluster: q.Cluster, Target: q.Target, Mode: client.Planned, Servers: []client.PlannedServer{},
 		DownHosts: p.DownHosts, UnknownHosts: p.UnknownHosts, UnknownLeave: p.UnknownLeave, Others: p.Others,
 		From: p.From, With: p.With, AssumedLost: p.AssumedLost, Warnings: notes(p.Warnings),
+		RecoveryTime: estimateView(servers.EstimateRecovery(state, q, p)),
 	}
 	if q.Forced {
 		shown.Mode = client.Forced

@@ -175,6 +175,9 @@ func printServerPlan(w *term.Screen, p client.ServerPlan) {
 	if sum.More != "" {
 		w.Line(sum.More)
 	}
+	if estimate := advice.RecoveryTime(p); estimate != "" {
+		w.Say(estimate)
+	}
 	health.PrintSteps(w, advice.ServerPlanSteps(p))
 }
 

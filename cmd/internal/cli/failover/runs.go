@@ -82,6 +82,7 @@ func printRun(w *term.Screen, r client.Run) {
 		{"state", r.State},
 		{"failover", r.Failover},
 		{"instances", advice.Servers(r)},
+		{"progress", advice.RunProgress(r)},
 		{"lost hosts", strings.Join(advice.LostHosts(r.Asked), ", ")},
 		{"together with", strings.Join(r.Asked.With, ", ")},
 		{"fenced hosts", strings.Join(r.FencedHosts, ", ")},

@@ -15,6 +15,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
+// progressInterval is the least time between two lines about the progress of a run.
+const progressInterval = 2 * time.Second
+
 // journal follows a run, and prints a line for each change. A picture could not hold all servers.
 type journal struct {
 	phases
@@ -22,6 +25,9 @@ type journal struct {
 	said     map[string]string // the last line about each step and server
 	run      client.Run
 	failover client.Failover // without an ID unless the run has one of its own
+
+	back       int // in the last line about the progress
+	progressAt time.Time
 }
 
 func newJournal(w *term.Screen, begin time.Time) *journal {
@@ -85,7 +91,21 @@ func (j *journal) note(r client.Run) {
 			j.say(r, "retry hint", "to stop retrying", advice.Sentence{Text: "lockstep history runs cancel " + r.ID})
 		}
 	}
+	j.noteProgress(r)
 	j.run = r
+}
+
+// noteProgress prints how many servers are back if that has changed, at most once per progressInterval.
+func (j *journal) noteProgress(r client.Run) {
+	if r.State != client.RunRunning || r.Progress == nil || r.Progress.Back == r.Progress.Total {
+		return
+	}
+	isFirst := j.progressAt.IsZero()
+	if isFirst || (r.Progress.Back != j.back && time.Since(j.progressAt) >= progressInterval) {
+		j.back = r.Progress.Back
+		j.progressAt = time.Now()
+		j.say(r, "progress", "progress", advice.Sentence{Text: advice.RunProgress(r)})
+	}
 }
 
 // serverLabels returns the name of each server, with the start of its id if the name is not unique.
