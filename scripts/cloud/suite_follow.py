@@ -10,6 +10,7 @@ import story_drill
 import story_follow_keys
 import story_retention
 import story_stretched_zone
+import story_tiers
 from console import Console
 from lab import Lab
 from sites import HOME, HOSTS, Sites
@@ -75,6 +76,8 @@ def one_zone(lab: Lab, options: argparse.Namespace) -> None:
             console.repair(story.disaster(fence=False))
         with kills(story, options, 5):
             story.fail_back()
+    if len(story.fleet.servers) >= 6:
+        story_tiers.tell(story)
 
 
 PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell,
