@@ -86,6 +86,7 @@ const (
 	protectsByDefault rule = 7 // see volume_type_replicated.go, failover_stranded.go and volume_superseded.go
 	schedulesAll      rule = 7 // a backup schedule without a selection takes every volume
 	followsVolumes    rule = 7 // see volume_backup_followed.go
+	sparesKeys        rule = 7 // see volume_key_spare.go
 	checksHeaders     rule = 7 // an adoption reads the header of an encrypted volume
 	limitsByPool      rule = 7 // a new deployment limits its retained volumes by their pools
 	countsCharacters  rule = 7 // the bound of a type's name counts characters, not bytes

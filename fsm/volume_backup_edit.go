@@ -152,4 +152,5 @@ func (s *State) dropBackup(b *VolumeBackup) {
 	s.tellGone(ofBackup, b.ID)
 	s.cancelChange(ChangePurgeBackup, b.ID)
 	s.removeBackup(b)
+	s.queueSpareOfDropped(b)
 }

@@ -140,7 +140,8 @@ func (s *State) seriesOf(name, volume string) (Volume, BackupSeries, error) {
 }
 
 // StartScheduledBackup starts a backup that is due. The backup belongs to the volume's project, but counts
-// for no quota. It shares the volume's key, because only a user could copy that.
+// for no quota. It shares the volume's key, because only a user could copy that within the project. See
+// volume_key_spare.go for what protects that key.
 type StartScheduledBackup struct {
 	Schedule string `cbor:"1,keyasint"`
 	VolumeID string `cbor:"2,keyasint"`

@@ -7,6 +7,9 @@ import "iter"
 type PurgedKey struct {
 	ProjectID string `cbor:"1,keyasint"` // of the volume
 	KeyID     string `cbor:"2,keyasint"`
+
+	// Spare says that not the key awaits deletion, but its spare. ProjectID is then empty.
+	Spare bool `cbor:"3,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 // maxPurgedKeys bounds the keys that await deletion. Further ones stay in Barbican.
@@ -34,7 +37,9 @@ func (s *State) PurgedKeys() iter.Seq[PurgedKey] { return values(s.purgedKeys) }
 func (s *State) PurgedKeysOf(project string, limit int) []string {
 	var ids []string
 	eachChild(s.purgedKeys, project, func(_ string, k *PurgedKey) bool {
-		ids = append(ids, k.KeyID)
+		if !k.Spare {
+			ids = append(ids, k.KeyID)
+		}
 		return len(ids) < limit
 	})
 	return ids
@@ -58,9 +63,13 @@ func (s *State) recordPurgedKeys(project string, keys []string) {
 		return // UnusedKeys reads every record
 	}
 	for _, id := range s.UnusedKeys(keys) {
-		if s.purgedKeys.Len() < maxPurgedKeys {
-			s.putPurgedKey(&PurgedKey{ProjectID: project, KeyID: id})
-		}
+		s.queuePurgedKey(&PurgedKey{ProjectID: project, KeyID: id})
+	}
+}
+
+func (s *State) queuePurgedKey(k *PurgedKey) {
+	if s.purgedKeys.Len() < maxPurgedKeys {
+		s.putPurgedKey(k)
 	}
 }
 
