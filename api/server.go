@@ -320,7 +320,7 @@ func (s *Server) addSurfaces() error {
 		return err
 	}
 	if s.v1, err = v1.New(v1.Config{
-		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey, Disks: s.cfg.Disks,
+		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey, RestoreForOwner: s.cfg.restoreForOwner, Disks: s.cfg.Disks,
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
 		GuardIsDown: s.cfg.GuardIsDown,
 		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
@@ -430,6 +430,10 @@ func (cfg *Config) checkKey(ctx context.Context, id string) error {
 	}
 	_, err := cfg.Barbican.Secret(ctx, "", id)
 	return err
+}
+
+func (cfg *Config) restoreForOwner(ctx context.Context, b *fsm.VolumeBackup, v *fsm.Volume, commit func(key string) error) error {
+	return kit.RestoreForOwner(ctx, cfg.Barbican, b, v, commit)
 }
 
 // ownLogLevel is the default for LogLevel. It knows only this node.

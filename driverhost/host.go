@@ -116,6 +116,9 @@ type Config struct {
 	// Nil fails what needs one.
 	Key func(ctx context.Context, id string) ([]byte, error)
 
+	// CheckSpareKey returns nil if Barbican has a spare of a scheduled backup's key. It may be nil.
+	CheckSpareKey func(ctx context.Context, id string) error
+
 	// OnCall, if not nil, is called after each call to a driver's process, from any
 	// goroutine.
 	OnCall func(host string, call Call)

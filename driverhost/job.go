@@ -54,6 +54,7 @@ type jobEnv struct {
 
 	backups      Backups
 	readKey      func(ctx context.Context, id string) ([]byte, error) // nil without Barbican
+	checkSpare   func(ctx context.Context, id string) error           // likewise
 	localSources *sourceTable
 	sourcePeers  SourcePeers // nil if volumes migrate only within the node
 

@@ -1,6 +1,7 @@
 package driverhost
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -159,12 +160,26 @@ func (j *job) restoreBackup(ctx context.Context) (*fsm.BackedUpVolume, error) {
 		if err := j.checkBeforeRestore(ctx, check); err != nil {
 			return err
 		}
+		if err := j.refuseDeletedKey(check); err != nil {
+			return err
+		}
 		if err := readMetadata(ctx); err != nil {
 			return err
 		}
 		return j.copyFromStore(ctx, check)
 	})
 	return metadata, err
+}
+
+// refuseDeletedKey fails a restore that would leave the volume with a deleted key, and not with a copy of its spare.
+func (j *job) refuseDeletedKey(check *backupCheck) error {
+	v, _ := j.env.state.Applied().Volume(j.op.VolumeID)
+	key := cmp.Or(j.op.KeyID, v.KeyID)
+	if !check.onlySpareKey || key != check.backup.Volume.KeyID {
+		return nil
+	}
+	return fmt.Errorf("the key %s is deleted: to use its spare, type: lockstep volume backup store restore STORE CLUSTER --backup %s",
+		key, check.backup.ID)
 }
 
 // copyFromStore writes a checked backup to the volume. That reads every chunk, so it counts as a full check.

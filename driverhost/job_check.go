@@ -72,6 +72,8 @@ type backupCheck struct {
 	env    jobEnv
 	store  BackupStore
 	backup Backup // has its stored size after checkChain
+
+	onlySpareKey bool // checkKey has found the key deleted, and its spare present
 }
 
 func (e jobEnv) newBackupCheck(id string) (*backupCheck, error) {
@@ -113,6 +115,15 @@ func (c *backupCheck) checkKey(ctx context.Context) error {
 		return nil
 	}
 	_, err := c.env.readKey(ctx, c.backup.Volume.KeyID)
+
+	// A restore of a scheduled backup can use the spare of a deleted key.
+	record, _ := c.env.state.Applied().VolumeBackup(c.backup.ID)
+	if errors.Is(err, ErrKeyMissing) && record.HasSpareKey() && c.env.checkSpare != nil {
+		if spareErr := c.env.checkSpare(ctx, record.KeyID); spareErr == nil || isRetryable(spareErr) {
+			err = spareErr
+			c.onlySpareKey = spareErr == nil
+		}
+	}
 	switch {
 	case errors.Is(err, ErrKeyMissing): //mutant:backup-without-its-key
 		return WithCause(fsm.KeyUnavailable, &BrokenBackupError{ID: c.backup.ID, Err: err})

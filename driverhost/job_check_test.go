@@ -86,3 +86,33 @@ func TestABackupNeedsItsKey(t *testing.T) {
 		n.expectFault("first", fsm.BackupKeyMissing)
 	})
 }
+
+func TestAScheduledBackupNeedsItsKeyOrTheSpare(t *testing.T) {
+	t.Parallel()
+	bubble(t, "and its volume needs a key that exists", func(t *testing.T) {
+		n := withVault(t)
+		finish := func(cmd fsm.Command) fsm.Volume {
+			n.must(cmd)
+			time.Sleep(time.Minute)
+			v, _ := n.Applied().Volume("v")
+			return v
+		}
+		n.must(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "t", Encryption: fsm.Encryption{ID: "e"}}})
+		finish(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", Size: 1, Host: hostName, VolumeType: "t", KeyID: "k"}})
+		n.must(fsm.SetBackupSchedule{Schedule: fsm.BackupSchedule{Name: "s", VolumeID: "v", Every: time.Hour, Keep: 1, FullEvery: 1}})
+		n.on("key", answers(driverhost.ErrKeyMissing))
+		finish(fsm.StartScheduledBackup{Schedule: "s", VolumeID: "v", BackupID: "b"})
+
+		finish(fsm.RestoreVolume{ID: "v", BackupID: "b", KeyID: "k"})
+		if _, restored := n.Applied().LastRestore("v"); restored {
+			t.Error("the volume was restored with a deleted key")
+		}
+		if v := finish(fsm.RestoreVolume{ID: "v", BackupID: "b", KeyID: "copy"}); v.KeyID != "copy" {
+			t.Errorf("after a restore with a copy of the spare, got %+v", v)
+		}
+
+		n.on("spare", answers(driverhost.ErrKeyMissing))
+		finish(fsm.RestoreVolume{ID: "v", BackupID: "b"})
+		n.expectFault("b", fsm.BackupKeyMissing)
+	})
+}

@@ -94,6 +94,7 @@ func withVault(t *testing.T) *node {
 	n := start(newWorld(t), d.driver, func(cfg *driverhost.Config, svc *driverhost.Service) {
 		cfg.Backups = driverhost.Backups{Offered: []fsm.BackupStore{{Name: "s"}}, Stores: map[string]driverhost.BackupStore{"s": d}}
 		cfg.Key = func(ctx context.Context, id string) ([]byte, error) { return []byte(id), d.call(ctx, "key", id) }
+		cfg.CheckSpareKey = func(ctx context.Context, id string) error { return d.call(ctx, "spare", id) }
 		cfg.Images, svc.Open = d, opener(d.driver, d)
 	})
 	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})

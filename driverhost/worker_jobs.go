@@ -20,6 +20,7 @@ func (w *worker) newJobEnv(caller *operationCaller, sources *sourceTable) jobEnv
 		logger:        w.logger,
 		backups:       w.cfg.Backups,
 		readKey:       w.cfg.Key,
+		checkSpare:    w.cfg.CheckSpareKey,
 		localSources:  sources,
 		sourcePeers:   w.cfg.SourcePeers,
 		retryDelay:    w.cfg.Retry,

@@ -112,9 +112,9 @@ func indexCatalogRestores(state *fsm.State) map[string]string {
 	return bySource
 }
 
-// commitForEntry reads the catalog entry of a request, and commits the command that build makes of it.
+// commitForEntry reads the catalog entry of a request, and calls commit with it.
 // The store may take longer than the request timeout.
-func (h *Handlers) commitForEntry(x *web.Exchange, build func(*fsm.CatalogEntry) (fsm.Command, error)) error {
+func (h *Handlers) commitForEntry(x *web.Exchange, commit func(*fsm.CatalogEntry) error) error {
 	if x.Repeated {
 		return nil
 	}
@@ -128,27 +128,23 @@ func (h *Handlers) commitForEntry(x *web.Exchange, build func(*fsm.CatalogEntry)
 			return storeFault(store, err)
 		}
 		entry.Backup.Store = store.Name
-		cmd, err := build(&entry)
-		if err != nil {
-			return err
-		}
 		if clientLeft() {
 			return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was changed.")
 		}
-		return x.Within(h.Timeout, func() error { return x.Commit(entry.Backup.ID, cmd) })
+		return x.Within(h.Timeout, func() error { return commit(&entry) })
 	})
 }
 
 // importCatalogEntry answers POST /v1/backup-stores/{name}/catalog/{id}/import.
 func (h *Handlers) importCatalogEntry(x *web.Exchange) error {
-	err := h.commitForEntry(x, func(entry *fsm.CatalogEntry) (fsm.Command, error) {
+	err := h.commitForEntry(x, func(entry *fsm.CatalogEntry) error {
 		// An encrypted backup names its type by id, and a type that was created again has a new one.
 		b := entry.Backup
 		if _, isKnown := x.State.VolumeType(b.TypeID); b.KeyID != "" && !isKnown {
 			recreated, _ := x.State.TypeNamed(entry.VolumeType)
 			b.TypeID = cmp.Or(recreated.ID, b.TypeID)
 		}
-		return fsm.ImportVolumeBackup{Backup: b, Others: true, FromCatalog: true}, nil
+		return x.Commit(b.ID, fsm.ImportVolumeBackup{Backup: b, Others: true, FromCatalog: true})
 	})
 	if err != nil {
 		return err
@@ -219,11 +215,18 @@ func (h *Handlers) restoreCatalogEntry(x *web.Exchange) error {
 
 	// The volume gets a new id. Under the original one, the storage may still have newer data.
 	id := x.NewID("volume")
-	err := h.commitForEntry(x, func(entry *fsm.CatalogEntry) (fsm.Command, error) {
+	err := h.commitForEntry(x, func(entry *fsm.CatalogEntry) error {
 		v, err := volumeForEntry(x.State, entry)
+		if err != nil {
+			return err
+		}
 		v.ID = id
 		v.Cluster = asked.Cluster
-		return fsm.RescueVolume{Volume: v, BackupID: entry.Backup.ID}, err
+		b, _ := x.State.VolumeBackup(entry.Backup.ID)
+		return h.RestoreForOwner(x.Context(), &b, &v, func(key string) error {
+			v.KeyID = key
+			return x.Commit(b.ID, fsm.RescueVolume{Volume: v, BackupID: b.ID})
+		})
 	})
 	if err != nil {
 		return err
@@ -249,7 +252,6 @@ func volumeForEntry(state *fsm.State, entry *fsm.CatalogEntry) (fsm.Volume, erro
 	return fsm.Volume{
 		Name: fsm.RestoredNamePrefix + b.ID, ProjectID: project, UserID: user, Size: b.Size,
 		VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
-		KeyID:       b.KeyID, // an administrator could not copy the key of another project
 		RescuedFrom: fsm.CatalogSource(b.ID),
 	}, nil
 }

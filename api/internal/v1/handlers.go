@@ -117,6 +117,9 @@ type Config struct {
 	// CheckKey returns why the nodes cannot read a key in Barbican.
 	CheckKey func(ctx context.Context, id string) error
 
+	// RestoreForOwner calls commit with the key for a volume into which an operator restores a backup.
+	RestoreForOwner func(ctx context.Context, b *fsm.VolumeBackup, v *fsm.Volume, commit func(key string) error) error
+
 	// PreviewImport returns what the check of an import would report about the volumes after one.
 	PreviewImport func(ctx context.Context, cluster, after string) (fsm.ReportChecked, error)
 

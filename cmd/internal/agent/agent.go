@@ -116,6 +116,7 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	if keeper := known.cloud.keys; keeper != nil {
 		node.members.CheckKeys = keeper.Check
 		parts.add("barbican", keeper.Run)
+		parts.add("spare keys", func(ctx context.Context) error { return keeper.KeepSpares(ctx, node.Process) })
 		parts.add("purged keys", func(ctx context.Context) error { return keeper.DeletePurgedKeys(ctx, node.Process) })
 	}
 	if nova := known.cloud.nova; nova != nil {
@@ -204,7 +205,8 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 	}
 	return driverhost.New(driverhost.Config{
 		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
-		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, Key: around.Key, SourcePeers: around.SourcePeers,
+		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, SourcePeers: around.SourcePeers,
+		Key: around.Key, CheckSpareKey: around.CheckSpareKey,
 	})
 }
 

@@ -90,6 +90,7 @@ func (c *cloud) forDrivers(cfg config.Config, sourcePeers driverhost.SourcePeers
 	around := driverhost.Config{Images: c.images(cfg, logger), SourcePeers: sourcePeers}
 	if c.keys != nil {
 		around.Key = c.keys.Key
+		around.CheckSpareKey = c.keys.CheckSpare
 	}
 	return around
 }

@@ -1,5 +1,5 @@
 // Package keys is a node's use of Barbican. It reads the keys of volumes for jobs, deletes those that are no longer
-// needed, and finds those that a failover would lack. It keeps no key.
+// needed, finds those that a failover would lack, and stores spares for scheduled backups. It keeps no key itself.
 package keys
 
 import (
@@ -22,6 +22,8 @@ type Barbican interface {
 	Secret(ctx context.Context, token, id string) ([]byte, error)
 	Store(ctx context.Context, token string, key []byte) (string, error)
 	StoreNamed(ctx context.Context, token, name string, key []byte) (string, error)
+	StoreFor(ctx context.Context, user, name string, key []byte) (string, error)
+	Find(ctx context.Context, name string) ([]string, error)
 	Share(ctx context.Context, token, id string) error
 	Delete(ctx context.Context, token, id string) error
 	User(ctx context.Context) (string, error)

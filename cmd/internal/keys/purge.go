@@ -30,7 +30,7 @@ type Log interface {
 	Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error)
 }
 
-// DeletePurgedKeys deletes the keys of purged volumes while this node leads, until ctx ends.
+// DeletePurgedKeys deletes the keys of purged volumes, and needless spares, while this node leads, until ctx ends.
 func (k *Keeper) DeletePurgedKeys(ctx context.Context, log Log) error {
 	refused := map[fsm.PurgedKey]bool{}
 	retriedAt := time.Now()
@@ -61,19 +61,23 @@ func (k *Keeper) sweepPurgedKeys(ctx context.Context, log Log, refused map[fsm.P
 		ids[i] = key.KeyID
 	}
 	unused := state.UnusedKeys(ids)
+	neededSpares := state.NeededSpares()
 
 	for _, key := range due {
 		// A key that a record names again only leaves the queue.
 		var err error
-		if slices.Contains(unused, key.KeyID) {
+		switch {
+		case key.Spare && !neededSpares[key.KeyID]:
+			err = k.deleteSpares(ctx, key.KeyID)
+		case !key.Spare && slices.Contains(unused, key.KeyID):
 			err = k.Delete(ctx, "", key.KeyID)
 		}
-		refusal, isRefusal := errors.AsType[*api.BarbicanRefusal](err)
-		if isRefusal && refusal.Status != http.StatusNotFound {
+		refusal, isRefused := errors.AsType[*api.BarbicanRefusal](err)
+		if isRefused && refusal.Status != http.StatusNotFound {
 			refused[key] = true
 			continue
 		}
-		if err != nil && !isRefusal {
+		if err != nil && !isRefused {
 			return fmt.Errorf("delete key %s: %w", key.KeyID, err)
 		}
 		if err := forgetPurgedKey(ctx, log, key); err != nil {

@@ -63,6 +63,15 @@ func (b *Barbican) Store(ctx context.Context, token string, key []byte) (string,
 
 // StoreNamed is like [Barbican.Store], with a name by which the key's owner can find it.
 func (b *Barbican) StoreNamed(ctx context.Context, token, name string, key []byte) (string, error) {
+	return b.store(ctx, token, name, key, readers{Project: true})
+}
+
+// StoreFor keeps a new key in the nodes' project. A user of another project may read it, but not delete it.
+func (b *Barbican) StoreFor(ctx context.Context, user, name string, key []byte) (string, error) {
+	return b.store(ctx, "", name, key, readers{Users: []string{user}, Project: true})
+}
+
+func (b *Barbican) store(ctx context.Context, token, name string, key []byte, list readers) (string, error) {
 	var made struct {
 		Ref string `json:"secret_ref"`
 	}
@@ -76,10 +85,27 @@ func (b *Barbican) StoreNamed(ctx context.Context, token, name string, key []byt
 	if uuid.Validate(id) != nil {
 		return "", errors.New("the answer of Barbican names no secret: check openstack.barbican")
 	}
-	if err := b.allow(ctx, token, id, readers{Project: true}); err != nil {
+	if err := b.allow(ctx, token, id, list); err != nil {
 		return "", errors.Join(err, b.Delete(ctx, token, id))
 	}
 	return id, nil
+}
+
+// Find returns the ids of the secrets with a name in the nodes' project, up to Barbican's page size.
+func (b *Barbican) Find(ctx context.Context, name string) (ids []string, _ error) {
+	var found struct {
+		Secrets []struct {
+			Name string `json:"name"`
+			Ref  string `json:"secret_ref"`
+		} `json:"secrets"`
+	}
+	err := b.ask(ctx, "", request{method: http.MethodGet, path: "/secrets?name=" + url.QueryEscape(name)}, &found)
+	for _, secret := range found.Secrets {
+		if secret.Name == name { // Barbican takes the name as a pattern
+			ids = append(ids, path.Base(secret.Ref))
+		}
+	}
+	return ids, err
 }
 
 // readers is the access list of a secret.

@@ -218,7 +218,7 @@
 - name: key-of-a-late-volume-deleted
   guarantee: data
   rule: a key stays while its volume may still be committed
-  new: 'if refused || !refused {'
+  new: 'if true {'
   tests: [./api/internal/cinder/encryption .]
 
 - name: member-destroys-a-scheduled-backup

@@ -40,17 +40,7 @@ func overwrite(x *kit.Exchange, b *fsm.VolumeBackup, id string) (fsm.Volume, err
 		return v, err
 	}
 
-	// An operator cannot copy the owner's key, so the volume shares it with the backup.
-	cmd := fsm.RestoreVolume{ID: v.ID, BackupID: b.ID, Host: x.LocalFor(&v), KeyID: b.KeyID}
-	var copiedKey string
-	if v.ProjectID == x.Project || !x.State.HoldsOwnersData(b, &v) {
-		copiedKey, err = x.Keys().CopyOver(&v, b.KeyID)
-		if err != nil {
-			return v, err
-		}
-		cmd.KeyID = copiedKey
-	}
-	err = x.Keys().Settle(x.Commit(v.ID, cmd), v.ID, copiedKey)
+	err = commitRestore(x, b, &v)
 	switch r, ok := errors.AsType[*fsm.Refusal](err); {
 	case ok && r.Reason == fsm.SmallerThanBackup:
 		return v, web.BadRequest("Invalid volume: volume size %d is too small to restore backup of size %d.", v.Size, b.Size)
@@ -58,6 +48,21 @@ func overwrite(x *kit.Exchange, b *fsm.VolumeBackup, id string) (fsm.Volume, err
 		return v, web.BadRequest("Invalid volume: Volume to be restored to must be available%s", leftBehindHint(x, &v))
 	}
 	return v, inCindersWords(err)
+}
+
+// commitRestore commits a restore, with the key that the volume needs afterwards.
+func commitRestore(x *kit.Exchange, b *fsm.VolumeBackup, v *fsm.Volume) error {
+	commit := func(key string) error {
+		return x.Commit(v.ID, fsm.RestoreVolume{ID: v.ID, BackupID: b.ID, Host: x.LocalFor(v), KeyID: key})
+	}
+	if v.ProjectID != x.Project && x.State.HoldsOwnersData(b, v) {
+		return kit.RestoreForOwner(x.Context(), x.Barbican, b, v, commit)
+	}
+	copiedKey, err := x.Keys().WithSpareOf(b).CopyOver(v, b.KeyID)
+	if err != nil {
+		return err
+	}
+	return x.Keys().Settle(commit(copiedKey), v.ID, copiedKey)
 }
 
 // leftBehindHint returns the next step if a failover has left the volume behind. Only operators see clusters.

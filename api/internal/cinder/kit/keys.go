@@ -49,6 +49,8 @@ type Keys struct {
 	x     *Exchange
 	token string
 	name  string // of new keys
+
+	spared string // the key whose spare the account may read, see [Keys.WithSpareOf]
 }
 
 // Keys returns the caller's.
@@ -61,9 +63,11 @@ func (x *Exchange) NodeKeys() Keys { return Keys{x: x} }
 
 // ForVolume names new keys after a volume, so that they can be found if its record is lost.
 func (k Keys) ForVolume(id string) Keys {
-	k.name = "volume-" + id
+	k.name = volumeKeyName(id)
 	return k
 }
+
+func volumeKeyName(volume string) string { return "volume-" + volume }
 
 // ForCopy names new keys after a backup or an image of a volume.
 func (k Keys) ForCopy(what, volume string) Keys {
@@ -103,6 +107,9 @@ func (k Keys) Read(id string) (secret []byte, err error) {
 	}
 	err = k.ask("read the secret "+web.Cut(id), func() error {
 		secret, err = k.x.Barbican.Secret(k.x.Context(), k.token, id)
+		if spares, ok := k.x.Barbican.(sparingBarbican); ok && id == k.spared && isNotFound(err) {
+			secret, err = spares.Spare(k.x.Context(), id)
+		}
 		return err
 	})
 	return secret, err
@@ -127,6 +134,7 @@ func (k Keys) CopyOver(v *fsm.Volume, id string) (string, error) {
 	if err != nil || id == "" {
 		return "", err
 	}
+	k.spared = "" // the volume needs a key that exists
 	if present, _ := k.Read(v.KeyID); bytes.Equal(key, present) {
 		return "", nil
 	}
@@ -147,11 +155,16 @@ func (k Keys) Lend(id string) error {
 // Settle returns the outcome of a commit, and releases the keys that it may have made needless. After an
 // unknown outcome they stay, because the entry may still arrive.
 func (k Keys) Settle(outcome error, record string, keys ...string) error {
-	_, refused := errors.AsType[*fsm.Refusal](outcome)
-	if outcome == nil || refused && web.Final(outcome) { //mutant:key-of-a-late-volume-deleted
+	if isKnown(outcome) { //mutant:key-of-a-late-volume-deleted
 		k.Release(record, keys...)
 	}
 	return outcome
+}
+
+// isKnown reports whether a commit has succeeded, or can no longer succeed.
+func isKnown(outcome error) bool {
+	_, refused := errors.AsType[*fsm.Refusal](outcome)
+	return outcome == nil || (refused && web.Final(outcome))
 }
 
 // maxPurgedKeysPerDeletion bounds the keys of purged volumes that one request releases.

@@ -31,7 +31,7 @@ func (o *order) key(x *kit.Exchange, t *fsm.VolumeType, source *fsm.Volume) (str
 	}
 	switch from := cmp.Or(sn.KeyID, source.KeyID, b.KeyID, o.image.Properties[imageKey]); {
 	case from != "" && t.Encrypted():
-		return x.Keys().ForVolume(o.ID).Copy(from)
+		return x.Keys().ForVolume(o.ID).WithSpareOf(&b).Copy(from)
 	case from != "":
 		return "", web.BadRequest("%sThe source is encrypted, and volume type %s is not. Name an encrypted type.", kit.PrefixInvalid, t.Name)
 	}
