@@ -10,10 +10,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+import requests
+
 import keys
 import nodes
 import services
-from lab import HERE, Lab, expect, say, until
+from lab import HERE, PATIENCE, Lab, expect, say, until
 from typist import Typist, commands
 from user import User, answers
 
@@ -21,6 +23,7 @@ MANUAL = HERE.parents[1] / "docs/backups.md"
 DATA_SIZE = 1 << 20
 JOB_TIMEOUT = 600  # seconds
 SCHEDULE = "lockstep volume backup schedule set nightly --type replicated --every 8784h --keep 1"
+ENCRYPTED_SCHEDULE = "lockstep volume backup schedule set sealed --volume {volume} --every 8784h --keep 1"
 
 
 @dataclass
@@ -71,6 +74,7 @@ def start_swift(admin: User) -> dict[str, object]:
     endpoint = {"service_id": service["id"], "interface": "public", "region_id": "test", "url": url}
     admin.must("keystone", "POST", "/endpoints", {"endpoint": endpoint})
     role = admin.must("keystone", "POST", "/roles", {"role": {"name": "ResellerAdmin"}})["role"]
+    admin.must("keystone", "POST", "/roles", {"role": {"name": "swiftoperator"}})
     account = User(lab, "services", "service")
     admin.must("keystone", "PUT", f"/projects/{account.project}/users/{account.id}/roles/{role['id']}")
     return {"url": "catalog", "insecure": True, "keystone": {
@@ -166,6 +170,68 @@ class Deployment:
         until(f"the backups of {volume.name}", finished, JOB_TIMEOUT)
 
 
+def secrets_of(user: User) -> dict[str, str]:
+    """Returns the names of the secrets in a user's project, by id."""
+    found = user.get("barbican", "/secrets?limit=100")["secrets"]
+    return {secret["secret_ref"].rpartition("/")[2]: secret["name"] for secret in found}
+
+
+def destroy_secrets(member: User, service: User) -> None:
+    """Lets a member try to delete the secrets of their own project and of the nodes'."""
+    for secret in secrets_of(member) | secrets_of(service):
+        member.ask("barbican", "DELETE", f"/secrets/{secret}")
+    expect(not secrets_of(member), "the member has failed to delete their own secrets")
+
+
+def check_swift_accounts(member: User, service: User) -> None:
+    """The member's project has only scheduled backups, so its account must be empty."""
+    def read(user: User, account: str) -> requests.Response:
+        return requests.get(url.replace("$(project_id)s", account), headers={"X-Auth-Token": user.token}, timeout=PATIENCE)
+
+    def objects(user: User, account: str) -> list[str]:
+        return [name for container in read(user, account).text.split() for name in read(user, f"{account}/{container}").text.split()]
+
+    url = next(e["url"] for e in service.get("keystone", "/endpoints")["endpoints"] if "/AUTH_" in e["url"])
+    backups = member.get("cinder", "/backups")["backups"]
+    expect(read(member, member.project).ok and not objects(member, member.project), "the project's account has objects")
+    expect(any(backups[0]["id"] in name and "volume_" in name for name in objects(service, "lockstep")), "the account lockstep lacks the backup")
+    expect(read(member, "lockstep").status_code == 403, "a member may read the account lockstep")
+
+
+def outlive_the_key(deployment: Deployment, volume: Volume) -> str:
+    """A member deletes every secret that they can, and restores a scheduled backup. Returns the name of the spare key."""
+    member = volume.owner
+    service = User(member.lab, "services", "service")
+    deployment.create(volume)
+    deployment.write(volume, DATA_SIZE)
+    record = deployment.record_of(volume)
+    spare = "lockstep-spare-" + record["encryption_key_id"]
+    deployment.type(ENCRYPTED_SCHEDULE.format(volume=record["id"]))
+    deployment.await_backups(volume)
+    until("the spare key", lambda: spare in secrets_of(service).values())
+    if "swift" in member.lab.values["stores"][0]:
+        check_swift_accounts(member, service)
+
+    destroy_secrets(member, service)
+    backup = deployment.backups_of(record["id"])[0]["id"]
+    copy = Volume("copy", member, volume.type, volume.data)
+    member.must("cinder", "POST", f"/backups/{backup}/restore", {"restore": {"name": copy.name}})
+    until("the restore", lambda: deployment.record_of(copy)["status"] in ("available", "error", "error_restoring"), JOB_TIMEOUT)
+    deployment.verify(copy)
+    destroy_secrets(member, service)
+    return spare
+
+
+def add_member(admin: User, name: str) -> User:
+    """Returns a new member of a new project. Both have the same name."""
+    project = admin.must("keystone", "POST", "/projects", {"project": {"name": name, "domain_id": "default"}})["project"]
+    user = admin.must("keystone", "POST", "/users", {"user": {"name": name, "password": admin.lab.password, "domain_id": "default"}})["user"]
+    for role in admin.get("keystone", "/roles")["roles"]:
+        if role["name"] in ("member", "creator", "swiftoperator"):
+            admin.must("keystone", "PUT", f"/projects/{project['id']}/users/{user['id']}/roles/{role['id']}")
+    return User(admin.lab, name, name)
+
+
 def lose_and_recover(admin: User) -> None:
     alice = User(admin.lab, "alice", "shop")
     bob = User(admin.lab, "bob", "farm")
@@ -186,6 +252,9 @@ def lose_and_recover(admin: User) -> None:
     old.back_up(alice, cards, incremental=True)
     old.back_up(admin, wages)
     old.await_backups(orders)
+    ledger = Volume("ledger", add_member(admin, "carol-" + os.urandom(4).hex()), "luks")
+    spare = outlive_the_key(old, ledger)
+    lost_ledger = old.record_of(ledger)["id"]
     lost_orders = old.record_of(orders)["id"]
     old.destroy()
 
@@ -195,7 +264,7 @@ def lose_and_recover(admin: User) -> None:
     new.create_types()
     for line in recovery:
         new.type(line)
-    for volume in volumes:
+    for volume in *volumes, ledger:
         new.verify(volume)
     plan = new.type("lockstep failover prod@files site-b --mode forced --plan")
     expect("original" not in plan and "without a reachable backup" not in plan, "the plan warns about restored volumes")
@@ -209,4 +278,11 @@ def lose_and_recover(admin: User) -> None:
         new.type(line + " --yes")
     until("the imported backup to expire", lambda: not new.backups_of(lost_orders), JOB_TIMEOUT)
     new.type("lockstep volume backup list --all-projects")
+
+    # The spare key goes with its last backup, and the restored volume has its own.
+    service = User(admin.lab, "services", "service")
+    admin.must("cinder", "DELETE", f"/backups/{new.backups_of(lost_ledger)[0]['id']}")
+    until("the spare key to be deleted", lambda: spare not in secrets_of(service).values())
+    destroy_secrets(ledger.owner, service)
+    new.verify(ledger)
     new.destroy()
