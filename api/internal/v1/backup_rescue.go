@@ -209,14 +209,14 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 	}
 	id := x.NewID("volume")
 	if !x.Repeated {
-		if err := r.commit(id); err != nil {
+		if err := h.commitFallback(r, id); err != nil {
 			return err
 		}
 	}
 	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
 }
 
-func (r *backupRescue) commit(id string) error {
+func (h *Handlers) commitFallback(r *backupRescue, id string) error {
 	f, err := r.findFallback()
 	if err != nil {
 		return err
@@ -241,8 +241,10 @@ func (r *backupRescue) commit(id string) error {
 	}
 	v.Size = max(v.Size, f.Backup.Size)
 	v.Metadata = []fsm.KeyValue{{Key: fsm.SourceBackupKey, Value: f.Backup.ID}}
-	v.KeyID = f.Backup.KeyID // an operator could not copy it
-	return r.x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID})
+	return h.RestoreForOwner(r.x.Context(), &f.Backup, &v, func(key string) error {
+		v.KeyID = key
+		return r.x.Commit(id, fsm.RescueVolume{Volume: v, BackupID: f.Backup.ID})
+	})
 }
 
 func (r *backupRescue) noConsent(original *fsm.Volume) error {
