@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ceph/go-ceph/rados"
 	ceph "github.com/ceph/go-ceph/rbd"
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
@@ -102,9 +103,31 @@ func BenchmarkPointThroughput(b *testing.B) {
 	}
 }
 
+const (
+	benchmarkPoint   = "benchmark"
+	pointCallsAtOnce = 32 // as in the agent
+)
+
 // BenchmarkPointFailover compares a forced failover of instances with two disks with the return to their points after it.
+// The return may double the time, or take twice as long as the bare calls, whichever is more.
 func BenchmarkPointFailover(b *testing.B) {
-	const goal, id = 2, "benchmark"
+	var floor time.Duration
+	b.Run("floor", func(b *testing.B) {
+		_, floor = timePointFailover(b, (*pointLab).bareReturn)
+	})
+	b.Run("driver", func(b *testing.B) {
+		failover, returning := timePointFailover(b, (*pointLab).inspectAndReturn)
+		if limit := max(failover, 2*floor); returning > limit {
+			b.Errorf("the return takes %v after a failover of %v, want at most %v", returning, failover, limit)
+		}
+	})
+}
+
+// timePointFailover fails instances over, and returns each to its point. Both times need new images, because an image's
+// calls get slower with the journal that a lost site no longer consumes.
+func timePointFailover(b *testing.B, returnToPoint func(*pointLab) error) (failover, returning time.Duration) {
+	b.Helper()
+	const id = benchmarkPoint
 	n := newNovaLab(newLab(b), busyProgram(b))
 	instances := make([]*pointLab, *pointInstances)
 	each := func(limit int, do func(*pointLab) error) {
@@ -150,22 +173,56 @@ func BenchmarkPointFailover(b *testing.B) {
 	defer n.control("start a")
 	began := time.Now()
 	n.must(failOverWith(n.leased(), n.driver, n.failoverOf(false, all)))
-	without := time.Since(began)
+	failover = time.Since(began)
 	n.active = target
-	each(32, func(p *pointLab) error {
-		found, err := p.keeper().InspectPoint(p.leased(), p.pointRequest(id))
-		if err != nil || !found[0].Changed || !found[1].Changed {
-			return errors.Join(fmt.Errorf("got %+v, want two changed disks", found), err)
-		}
-		return p.keeper().ReturnToPoint(p.leased(), p.returnRequest(id, "kept-1"))
-	})
-	with := time.Since(began)
+	each(pointCallsAtOnce, returnToPoint)
+	returning = time.Since(began) - failover
 	n.expectAt(target, all, want)
 
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(without.Seconds(), "s/without")
-	b.ReportMetric(with.Seconds(), "s/with")
-	if with > goal*without {
-		b.Errorf("the failover takes %v with points, want at most %v times the %v without", with, goal, without)
+	b.ReportMetric(failover.Seconds(), "s/without")
+	b.ReportMetric((failover + returning).Seconds(), "s/with")
+	return failover, returning
+}
+
+func (p *pointLab) inspectAndReturn() error {
+	found, err := p.keeper().InspectPoint(p.leased(), p.pointRequest(benchmarkPoint))
+	if err != nil || !found[0].Changed || !found[1].Changed {
+		return errors.Join(fmt.Errorf("got %+v, want two changed disks", found), err)
 	}
+	return p.keeper().ReturnToPoint(p.leased(), p.returnRequest(benchmarkPoint, "kept-1"))
+}
+
+// bareReturn makes only the calls without which no disk can return to a point: a snapshot keeps the newer data,
+// a read gets those of the point, and a write puts them back. It knows beforehand which bytes have changed.
+func (p *pointLab) bareReturn() error {
+	var calls errgroup.Group
+	for _, v := range p.disks {
+		calls.Go(func() error {
+			pool := p.poolAt(p.active, v)
+			return onAll(pool, []driverhost.Volume{v}, func(i *ceph.Image) error {
+				if _, err := i.CreateSnapshot(pointPrefix + "kept-1"); err != nil {
+					return err
+				}
+				data, err := readAtPoint(pool, v)
+				if err != nil {
+					return err
+				}
+				_, err = i.WriteAt(data, 0)
+				return errors.Join(err, i.Flush())
+			})
+		})
+	}
+	return calls.Wait()
+}
+
+func readAtPoint(pool *rados.IOContext, v driverhost.Volume) ([]byte, error) {
+	point, err := ceph.OpenImageReadOnly(pool, imageName(v), pointPrefix+benchmarkPoint)
+	if err != nil {
+		return nil, err
+	}
+	defer point.Close()
+	data := make([]byte, written)
+	_, err = point.ReadAt(data, 0)
+	return data, err
 }
