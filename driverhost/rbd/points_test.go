@@ -25,7 +25,7 @@ func TestPointsOfABusyInstanceAreExactAtTheTarget(t *testing.T) {
 		var last uint64
 		for range 5 {
 			id := p.usablePoint()
-			p.Logf("longest round of writes: %v", p.awaitRounds(writer))
+			p.Logf("longest write: %v", p.awaitRounds(writer))
 			want := p.numbers("default", id)
 			p.expectOneMoment(want)
 			if got := p.numbers(target, id); !slices.Equal(got, want) || want[0] <= last {
@@ -295,7 +295,7 @@ func TestPointOfAKilledDriverFailsNoWrite(t *testing.T) {
 			<-ended
 		}
 		_ = process.Close() // it may report the kill
-		p.Logf("longest round of writes: %v", p.awaitRounds(writer))
+		p.Logf("longest write: %v", p.awaitRounds(writer))
 
 		p.driver = p.open(p.program, "default")
 		id := p.usablePoint()

@@ -26,8 +26,11 @@ var (
 
 // BenchmarkPointStall compares a writer's longest wait during a point of four disks with that during a plain snapshot of one.
 func BenchmarkPointStall(b *testing.B) {
-	const goal = 1.5
 	p := newPointLab(newNovaLab(newLab(b), busyProgram(b)), 3)
+	goal := 1.5
+	if p.program.name == oursWithSnapshots.name {
+		goal++ // a write may also wait for a mirror snapshot next to the point
+	}
 	writer := p.startWriter()
 	chance := rand.New(rand.NewPCG(1, 1))
 	stallOf := func(do func()) time.Duration {
@@ -41,12 +44,7 @@ func BenchmarkPointStall(b *testing.B) {
 	var plain, points []time.Duration
 	for range *pointSamples {
 		var id string
-		plain = append(plain, stallOf(func() {
-			p.change(p.disks[0], func(i *ceph.Image) error {
-				_, err := i.CreateSnapshot(pointPrefix + uuid.NewString()) // rbd-mirror stops at a name that is used again
-				return err
-			})
-		}))
+		plain = append(plain, stallOf(p.takePlainSnapshot))
 		points = append(points, stallOf(func() { id = p.take() }))
 		p.awaitVerdict(id)
 		p.prune([]string{id})
@@ -61,6 +59,23 @@ func BenchmarkPointStall(b *testing.B) {
 	if medianOf(points).Seconds() > goal*medianOf(plain).Seconds() {
 		b.Errorf("a point stalls writes for %v, want at most %v times the %v of a plain snapshot", medianOf(points), goal, medianOf(plain))
 	}
+}
+
+// takePlainSnapshot takes a snapshot of one disk. With snapshot mirroring, it takes that of a tenant, because only a
+// snapshot between two mirror snapshots is replicated safely.
+func (p *pointLab) takePlainSnapshot() {
+	p.Helper()
+	if p.program.name == oursWithSnapshots.name {
+		snapshot := driverhost.Snapshot{ID: uuid.NewString(), Volume: p.disks[1]}
+		_, err := p.driver.CreateSnapshot(p.leased(), driverhost.SnapshotRequest{Token: p.pointRequest("").Token, Snapshot: snapshot})
+		p.must(err)
+		p.snapshots = append(p.snapshots, snapshot)
+		return
+	}
+	p.change(p.disks[0], func(i *ceph.Image) error {
+		_, err := i.CreateSnapshot(pointPrefix + uuid.NewString()) // rbd-mirror stops at a name that is used again
+		return err
+	})
 }
 
 // BenchmarkPointThroughput counts a writer's rounds in windows with and without a point, its check and a removal.

@@ -25,7 +25,8 @@ const pointPrefix = "backup.lockstep-point.snap."
 type pointLab struct {
 	*novaLab
 
-	disks []driverhost.Volume // the root disk comes first
+	disks     []driverhost.Volume   // the root disk comes first
+	snapshots []driverhost.Snapshot // of tenants
 }
 
 // withPoints runs a test in both modes of mirroring.
@@ -193,6 +194,9 @@ func (p *pointLab) sendAll(disks ...driverhost.Volume) {
 func (p *pointLab) deleteInstance() {
 	p.Helper()
 	p.remove(p.disks[0])
+	for _, snapshot := range p.snapshots {
+		p.must(p.driver.DeleteSnapshot(p.leased(), driverhost.SnapshotRequest{Token: p.pointRequest("").Token, Snapshot: snapshot}))
+	}
 	for _, v := range p.disks[1:] {
 		p.must(p.driver.DeleteVolume(p.leased(), driverhost.VolumeRequest{Token: p.pointRequest("").Token, Volume: v}))
 	}
@@ -208,7 +212,7 @@ type orderedWriter struct {
 
 	mu      sync.Mutex
 	rounds  uint64
-	longest time.Duration // of a round
+	longest time.Duration // of a write
 }
 
 func (p *pointLab) startWriter() *orderedWriter {
@@ -247,17 +251,19 @@ func (p *pointLab) startWriter() *orderedWriter {
 }
 
 func (w *orderedWriter) writeRound(images []*ceph.Image, n uint64) error {
-	began := time.Now()
+	var longest time.Duration
 	for _, image := range images {
+		began := time.Now()
 		_, err := image.WriteAt(binary.BigEndian.AppendUint64(nil, n), recordAt)
 		if err := errors.Join(err, image.Flush()); err != nil { // a cache may hide the error of the write
 			return err
 		}
+		longest = max(longest, time.Since(began))
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.rounds = n
-	w.longest = max(w.longest, time.Since(began))
+	w.longest = max(w.longest, longest)
 	return nil
 }
 
@@ -267,7 +273,7 @@ func (w *orderedWriter) count() uint64 {
 	return w.rounds
 }
 
-// awaitRounds waits until the writer has written to all disks again. It returns the longest round since the last call.
+// awaitRounds waits until the writer has written to all disks again. It returns the longest write since the last call.
 func (p *pointLab) awaitRounds(w *orderedWriter) time.Duration {
 	p.Helper()
 	want := w.count() + 2
