@@ -88,6 +88,22 @@ type agent struct {
 	cloud *cloud
 }
 
+// inventoried is a Nova with an inventory.
+type inventoried struct {
+	trackedNova
+
+	inventory *servers.Inventory
+}
+
+// trackedNova is what a tracker uses of Nova.
+type trackedNova interface {
+	servers.Compute
+	servers.Placer
+	servers.ActionLister
+}
+
+func (n inventoried) Inventory() *servers.Inventory { return n.inventory }
+
 func (a agent) Applied() *fsm.State { return a.cloud.log.Applied() }
 
 func (a agent) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {

@@ -46,7 +46,7 @@ type cloud struct {
 	rng           *rand.Rand
 	lag           int // an image is replicated in one of so many seconds
 	trackerPaused bool
-	trackedNova   servers.Compute // if set, the next tracker gets it
+	trackedNova   trackedNova // if set, the next tracker gets it
 	stopTracker   context.CancelFunc
 	reported      map[string]bool
 
@@ -362,7 +362,9 @@ func (c *cloud) startWorkers() {
 	}
 	ctx, crash := crashable(c.t.Context(), "tracker")
 	c.stopTracker = crash
-	nova := cmp.Or[servers.Compute](c.trackedNova, agent)
+	nova := inventoried{trackedNova: cmp.Or[trackedNova](c.trackedNova, agent)}
+	nova.inventory = servers.NewInventory(nova.trackedNova, agent.Applied)
+	c.workers.Go(func() { nova.inventory.Run(ctx) })
 	c.workers.Go(func() {
 		defer c.isTracked.Store(false)
 		(&disks.Tracker{Cluster: cluster, Service: member, Log: agent, Nova: nova, Storage: agent.storage, Logger: hclog.NewNullLogger()}).Run(ctx)

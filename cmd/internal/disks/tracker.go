@@ -22,10 +22,6 @@ const (
 	roundInterval = 10 * time.Second
 	// longestRetry bounds the pause before an unfinished instance is tracked again. The pause grows with the wait.
 	longestRetry = 2 * time.Minute
-	// fullListInterval is how often all instances are listed. A list of the changes depends on Nova's clocks.
-	fullListInterval = 15 * time.Minute
-	// listOverlap is how far a list of changes reaches back into the previous one.
-	listOverlap = 2 * time.Second
 	// stepTimeout bounds the lists of a round, and the work on one instance.
 	stepTimeout = 10 * time.Minute
 	// parallelInstances is how many instances are tracked at once.
@@ -38,16 +34,14 @@ type Tracker struct {
 	Cluster string
 	Service string // the member that reports
 	Log     servers.Log
-	Nova    servers.Compute
+	Nova    servers.Compute // a [servers.InventoryKeeper]
 	Storage Storage
 	Logger  hclog.Logger
 
-	instances  map[string]servers.Server // as last listed
-	listedAt   time.Time                 // by Nova's clock
-	fullListAt time.Time                 // by this node's clock
-	visits     map[string]visit          // by instance
-	flattener  flattener
-	lastError  string
+	instances map[string]servers.Server // as last listed
+	visits    map[string]visit          // by instance
+	flattener flattener
+	lastError string
 }
 
 // visit is the last time that an instance was tracked.
@@ -55,6 +49,8 @@ type visit struct {
 	inputs  string    // see [round.inputsOf]
 	since   time.Time // when the inputs last changed
 	retryAt time.Time // zero if nothing was left to do
+
+	isPostponed bool // the instance has not been tracked yet; see [round.postponeFinished]
 }
 
 // round is what one round has read. The instances of a round share it.
@@ -136,34 +132,21 @@ func (r *round) read(ctx context.Context) error {
 	return nil
 }
 
-// listInstances updates t.instances. Nova's times have whole seconds, so each instance in a list of changes is
-// tracked again, even if it looks the same.
-func (t *Tracker) listInstances(ctx context.Context) error {
-	var since time.Time
-	isFull := time.Since(t.fullListAt) >= fullListInterval
-	if !isFull {
-		since = t.listedAt.Add(-listOverlap)
-	}
-	listed, at, err := t.Nova.Servers(ctx, since)
+// listInstances updates r.instances.
+func (r *round) listInstances(ctx context.Context) error {
+	listed, err := servers.ListServers(ctx, r.Nova, servers.SelectingProperties(r.state)...)
 	if err != nil && !errors.Is(err, servers.ErrCellDown) {
 		return err
 	}
-	t.listedAt = at
-	if isFull {
-		t.fullListAt = time.Now()
-		t.instances = make(map[string]servers.Server, len(listed))
-	}
+	r.instances = make(map[string]servers.Server, len(listed))
 	for _, s := range listed {
-		t.instances[s.ID] = s
-		if !isFull {
-			delete(t.visits, s.ID)
-		}
+		r.instances[s.ID] = s
 	}
 	return nil
 }
 
 // dueInstances returns the instances that have records, are selected, or are shelved and have a replica.
-// It omits those for which nothing has changed.
+// It omits those for which nothing has changed. Those without records come first.
 func (r *round) dueInstances() []string {
 	relevant := map[string]bool{}
 	for id := range r.listed {
@@ -183,18 +166,30 @@ func (r *round) dueInstances() []string {
 	}
 	maps.DeleteFunc(r.visits, func(id string, _ visit) bool { return !relevant[id] })
 
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(relevant)), func(id string) bool {
+	ids := slices.Sorted(maps.Keys(relevant))
+	r.postponeFinished(ids)
+	var unrecorded, changed, postponed []string
+	for _, id := range ids {
 		last := r.visits[id]
 		isRetryDue := !last.retryAt.IsZero() && !time.Now().Before(last.retryAt)
-		return last.inputs == r.inputsOf(id, r.state) && !isRetryDue
-	})
+		switch isDue := isRetryDue || last.inputs != r.inputsOf(id, r.state); {
+		case isDue && len(r.state.DisksOf(id)) == 0:
+			unrecorded = append(unrecorded, id)
+		case isDue:
+			changed = append(changed, id)
+		case last.isPostponed && len(postponed) < postponedPerRound:
+			postponed = append(postponed, id)
+		}
+	}
+	return slices.Concat(unrecorded, changed, postponed)
 }
 
-// inputsOf returns a text that changes with anything on which the tracking of an instance depends.
+// inputsOf returns a text that changes with anything on which the tracking of an instance depends. Nova's times
+// have whole seconds, so only the revision tells that an instance has changed again.
 func (r *round) inputsOf(id string, state *fsm.State) string {
 	s := r.instances[id]
 	inputs := []any{
-		s.UpdatedAt, s.LaunchedAt, s.State, s.Task, s.Host, r.siteOf[s.Host], r.cluster.Disks.Selects(s.Project, s.Metadata),
+		s.Revision, s.UpdatedAt, s.LaunchedAt, s.State, s.Task, s.Host, r.siteOf[s.Host], r.cluster.Disks.Selects(s.Project, s.Metadata),
 		r.listed[id], r.problem, r.cluster.Epoch, r.cluster.Disks == nil, r.state.IsReprotected(r.Cluster), r.flattener.outcomeOf(id),
 		r.recoveryOf(&s),
 	}
@@ -238,7 +233,7 @@ func (r *round) trackAll(ctx context.Context, ids []string) error {
 
 // withInputs returns the visit that follows v, without a retry.
 func (v visit) withInputs(inputs string) visit {
-	if v.inputs != inputs {
+	if v.inputs != inputs || v.isPostponed {
 		return visit{inputs: inputs, since: time.Now()}
 	}
 	return visit{inputs: inputs, since: v.since}
