@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -145,18 +146,26 @@ func (c *Client) SelectDisks(ctx context.Context, cluster string, s DiskSelectio
 
 // PlanDisks asks Nova and the storage what a selection would change. It may take [ServerListTime].
 func (c *Client) PlanDisks(ctx context.Context, cluster string, s DiskSelection) (DiskPlan, error) {
-	return c.planDisks(ctx, cluster, s.values())
+	return c.planDisks(ctx, cluster, s, url.Values{})
 }
 
 // PlanDisksWithCost is like [Client.PlanDisks], and also has the storage measure each new disk.
 func (c *Client) PlanDisksWithCost(ctx context.Context, cluster string, s DiskSelection) (DiskPlan, error) {
-	query := s.values()
-	query.Set("cost", "true")
-	return c.planDisks(ctx, cluster, query)
+	return c.planDisks(ctx, cluster, s, url.Values{"cost": {"true"}})
 }
 
-func (c *Client) planDisks(ctx context.Context, cluster string, query url.Values) (DiskPlan, error) {
-	return ask[DiskPlan](ctx, c, request{method: http.MethodGet, path: disksPath(cluster) + "/plan", query: query, wait: ServerListTime})
+// maxProjectsInURL keeps a request within the 8 KiB that proxies allow.
+const maxProjectsInURL = 100
+
+func (c *Client) planDisks(ctx context.Context, cluster string, s DiskSelection, query url.Values) (DiskPlan, error) {
+	r := request{method: http.MethodGet, path: disksPath(cluster) + "/plan", query: query, wait: ServerListTime}
+	if len(s.Projects) > maxProjectsInURL {
+		r.method = http.MethodPost
+		r.body = s
+	} else {
+		maps.Copy(query, s.values())
+	}
+	return ask[DiskPlan](ctx, c, r)
 }
 
 func (s DiskSelection) values() url.Values {

@@ -22,6 +22,12 @@ paths:
       query: [disks_all, disks_projects, disks_property, disks_rate, disks_cost, consistency]
       answers: {200: disk_plan}
       responses: {"409": {$ref: "#/components/responses/v1_409"}}
+    post:
+      summary: Show the same for a selection that does not fit into a URL
+      description: It changes nothing.
+      query: [disks_cost]
+      body: disks_select
+      answers: {200: disk_plan}
 components:
   parameters:
     disks_all: {name: all, in: query, description: Select all instances., schema: {type: string, enum: ["true", "false"]}}

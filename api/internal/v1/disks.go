@@ -17,6 +17,7 @@ func (h *Handlers) diskRoutes() []web.Route {
 		{Method: http.MethodGet, Path: path, Access: reads, Handle: shown(showDisks)},
 		{Method: http.MethodPut, Path: path, Access: web.Needs("lockstep:disks:set"), Handle: h.selectDisks},
 		{Method: http.MethodGet, Path: path + "/plan", Access: reads, Waits: true, Handle: shown(h.planDisks)},
+		{Method: http.MethodPost, Path: path + "/plan", Access: reads, Waits: true, Handle: shown(h.planDisks)},
 	}
 }
 

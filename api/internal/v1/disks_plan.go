@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -58,11 +59,11 @@ type diskPlanner struct {
 	found     DiskAnswer
 }
 
-// planDisks answers GET /v1/clusters/{name}/disks/plan.
+// planDisks answers GET and POST /v1/clusters/{name}/disks/plan.
 func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
 	p := &diskPlanner{recorded: map[string]client.InstanceDisks{}, found: DiskAnswer{Instances: map[string]DiskUsage{}}}
 	err := x.Within(h.Timeout, func() error {
-		if err := p.readRequest(x); err != nil {
+		if err := p.readRequest(x, h); err != nil {
 			return err
 		}
 		return p.readMeasurements(x, h)
@@ -87,18 +88,31 @@ func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
 	return p.plan(), nil
 }
 
-// readRequest refuses what the log would refuse.
-func (p *diskPlanner) readRequest(x *web.Exchange) error {
-	all, allErr := x.Flag("all")
-	measure, costErr := x.Flag("cost")
-	if err := cmp.Or(allErr, costErr); err != nil {
-		return err
+// askedSelection reads the query, or the body of a POST. The most projects that are allowed do not fit into a URL.
+func (h *Handlers) askedSelection(x *web.Exchange) (asked client.DiskSelection, err error) {
+	if x.Request.Method == http.MethodPost {
+		err = x.Decode(h.schemas, "disks_select", &asked)
+		return asked, err
+	}
+	all, err := x.Flag("all")
+	if err != nil {
+		return asked, err
 	}
 	rate, err := strconv.ParseInt(cmp.Or(x.Query.Get("rate"), "0"), 10, 64)
 	if err != nil {
-		return web.FieldFault("rate", web.Cut(x.Query.Get("rate")), "rate must be a number of bytes per second.")
+		return asked, web.FieldFault("rate", web.Cut(x.Query.Get("rate")), "rate must be a number of bytes per second.")
 	}
-	cmd, err := selectionCommand(x, client.DiskSelection{All: all, Projects: x.Query["projects"], Property: x.Query.Get("property"), Rate: rate})
+	return client.DiskSelection{All: all, Projects: x.Query["projects"], Property: x.Query.Get("property"), Rate: rate}, nil
+}
+
+// readRequest refuses what the log would refuse.
+func (p *diskPlanner) readRequest(x *web.Exchange, h *Handlers) error {
+	asked, selectionErr := h.askedSelection(x)
+	measure, costErr := x.Flag("cost")
+	if err := cmp.Or(selectionErr, costErr); err != nil {
+		return err
+	}
+	cmd, err := selectionCommand(x, asked)
 	if err != nil {
 		return err
 	}

@@ -403,3 +403,17 @@ func TestATestInstanceBootsFromTheCopiesOfReplicatedDisks(t *testing.T) {
 		t.Errorf("Nova would see %s", shown.Body)
 	}
 }
+
+func TestTheLargestSelectionOfProjectsHasADryRun(t *testing.T) {
+	t.Parallel()
+	d := newDiskCloud(t)
+	var selection client.DiskSelection
+	for i := range 1000 {
+		selection.Projects = append(selection.Projects, fmt.Sprintf("%032x", i))
+	}
+	d.boot(t, fromImage("web", selection.Projects[999]), "", "")
+	if plan := must(d.api.PlanDisksWithCost(t.Context(), apitest.ClusterAA, selection)); plan.Start != 1 || plan.Cost == nil {
+		t.Errorf("%d instances start, at the cost %v", plan.Start, plan.Cost)
+	}
+	must(d.api.SelectDisks(t.Context(), apitest.ClusterAA, selection))
+}

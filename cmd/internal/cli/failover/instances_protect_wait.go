@@ -14,7 +14,7 @@ import (
 
 const (
 	diskPollInterval = time.Second
-	// diskPlanInterval is the least pause between two lists of all instances in Nova.
+	// diskPlanInterval is the least pause between two plans, each of which asks the storage about all selected instances.
 	diskPlanInterval = 5 * time.Second
 	// diskProblemTime is how long problems must last. A member looks at the disks every 10 s, so one may be solved already.
 	diskProblemTime = 30 * time.Second
