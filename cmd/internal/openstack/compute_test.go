@@ -44,16 +44,24 @@ func TestOnlyARefusalProvesThatAnActionHasNoEffect(t *testing.T) {
 func TestNovaKnowsThePropertiesOfADeletedImage(t *testing.T) {
 	t.Parallel()
 	for novaStatus, want := range map[int]string{http.StatusOK: "2.0", http.StatusNotAcceptable: ""} {
+		requests := 0
 		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			requests++
 			if strings.HasPrefix(r.URL.Path, "/v2/images/") {
 				return http.StatusNotFound, ""
 			}
 			return novaStatus, `{"server": {"image": {"properties": {"hw_tpm_version": "2.0"}}}}`
 		}))
 		cloud.Glance = somewhere
-		got, err := openstack.NewNova(cloud, somewhere).ImageProperty(t.Context(), &servers.Server{ID: "s", Image: "i"}, "hw_tpm_version")
-		if got != want || (err == nil) != (want != "") {
-			t.Errorf("Nova answers %d: got %q, %v; want %q", novaStatus, got, err, want)
+		nova := openstack.NewNova(cloud, somewhere)
+		for _, id := range []string{"first", "second"} {
+			got, err := nova.ImageProperty(t.Context(), &servers.Server{ID: id, Image: "i"}, "hw_tpm_version")
+			if got != want || (err == nil) != (want != "") {
+				t.Errorf("Nova answers %d: got %q, %v; want %q", novaStatus, got, err, want)
+			}
+		}
+		if requests != 2 {
+			t.Errorf("Nova answers %d: got %d requests for one image, want 2", novaStatus, requests)
 		}
 	}
 }

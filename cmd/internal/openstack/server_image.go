@@ -20,49 +20,67 @@ const (
 
 var _ servers.ImageChecker = (*Nova)(nil)
 
-// imageCache has the properties that were read lately, by image.
+// imageCache has the answers that were read lately, by image.
 type imageCache struct {
-	mu         sync.Mutex
-	properties map[string]map[string]any
-	clearedAt  time.Time
+	mu        sync.Mutex
+	answers   map[string]imageAnswer
+	clearedAt time.Time
 }
 
-func (c *imageCache) load(image string) (map[string]any, bool) {
+// imageAnswer has the properties of an image, or else the reason why nobody knows them.
+type imageAnswer struct {
+	properties map[string]any
+	err        error
+}
+
+func (c *imageCache) load(image string) (imageAnswer, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.clearedAt) > imageCacheTime {
-		c.properties = map[string]map[string]any{}
+		c.answers = map[string]imageAnswer{}
 		c.clearedAt = time.Now()
 	}
-	properties, ok := c.properties[image]
-	return properties, ok
+	answer, ok := c.answers[image]
+	return answer, ok
 }
 
 // store must follow load.
-func (c *imageCache) store(image string, properties map[string]any) {
+func (c *imageCache) store(image string, answer imageAnswer) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.properties[image] = properties
+	c.answers[image] = answer
 }
 
-// ImageProperty implements [servers.ImageChecker]. It asks Glance once for each image. If that fails, for
-// example because the image was deleted, a recent Nova still knows the properties.
+// ImageProperty implements [servers.ImageChecker]. It asks once for each image.
 func (n *Nova) ImageProperty(ctx context.Context, s *servers.Server, key string) (string, error) {
-	properties, errGlance := n.imageInGlance(ctx, s.Image)
-	if errGlance != nil {
-		var err error
-		if properties, err = n.imageInNova(ctx, s.ID); err != nil {
-			return "", fmt.Errorf("read image %s: %w", s.Image, errGlance)
+	answer, ok := n.images.load(s.Image)
+	if !ok {
+		var isShared bool
+		if answer, isShared = n.readImage(ctx, s); isShared {
+			n.images.store(s.Image, answer)
 		}
 	}
-	value, _ := properties[key].(string)
-	return value, nil
+	value, _ := answer.properties[key].(string)
+	return value, answer.err
+}
+
+// readImage asks Glance. If that fails, for example because the image was deleted, a recent Nova still knows the
+// properties. It reports whether the answer also holds for the other servers of the image.
+func (n *Nova) readImage(ctx context.Context, s *servers.Server) (answer imageAnswer, isShared bool) {
+	properties, errGlance := n.imageInGlance(ctx, s.Image)
+	if errGlance == nil {
+		return imageAnswer{properties: properties}, true
+	}
+	isDeleted := Status(errGlance) == http.StatusNotFound
+	properties, errNova := n.imageInNova(ctx, s.ID)
+	if errNova == nil {
+		return imageAnswer{properties: properties}, isDeleted
+	}
+	isNovaTooOld := Status(errNova) == http.StatusNotAcceptable
+	return imageAnswer{err: fmt.Errorf("read image %s: %w", s.Image, errGlance)}, isDeleted && isNovaTooOld
 }
 
 func (n *Nova) imageInGlance(ctx context.Context, image string) (map[string]any, error) {
-	if properties, ok := n.images.load(image); ok {
-		return properties, nil
-	}
 	if !n.glance.isKnown(ctx) {
 		return nil, fmt.Errorf("the catalog has no Glance: check %s", n.glance.key())
 	}
@@ -70,7 +88,6 @@ func (n *Nova) imageInGlance(ctx context.Context, image string) (map[string]any,
 	if err := n.glance.ask(ctx, request{method: http.MethodGet, path: "/images/" + url.PathEscape(image)}, &properties); err != nil {
 		return nil, err
 	}
-	n.images.store(image, properties)
 	return properties, nil
 }
 
