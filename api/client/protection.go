@@ -28,11 +28,19 @@ type Protection struct {
 	Causes       []SharedCause   `json:"causes"`        // the worst first
 	Warnings     []string        `json:"warnings,omitempty"`
 	Verification []Verification  `json:"verification,omitempty"` // of each cluster that has replicas
+	Inventory    *Inventory      `json:"inventory,omitempty"`    // nil without Nova, and until the node has read all instances
 
 	VolumeProtections
 
 	Servers     []ServerProtection `json:"servers"`      // the worst first, then by id
 	NextServers string             `json:"next_servers"` // marker for [Client.Protection]; empty on the last page
+}
+
+// Inventory says how current a node's copy of Nova's list of instances is.
+type Inventory struct {
+	Instances   int    `json:"instances"`
+	Age         string `json:"age"`           // since the node last read Nova's changes, as in 3s
+	FullPassAge string `json:"full_pass_age"` // since it last read all instances
 }
 
 // ProtectionCount counts volumes or servers by their verdict.

@@ -113,8 +113,14 @@ components:
         causes: {is: [shared_cause], description: The worst first.}
         warnings?: [text]
         verification?: {is: [verification], description: Of each cluster that has replicas.}
+        inventory?: {is: inventory, description: "Absent without Nova, and until the node has read all instances."}
         servers: {is: [server_protection], description: "The worst first, then by ID."}
         next_servers: {is: text, description: "Marker for `/v1/protection`; empty on the last page."}
+    inventory:
+      record:
+        instances: number
+        age: {is: text, description: "Time since the node last read Nova's changes, as in 3s."}
+        full_pass_age: {is: text, description: Time since it last read all instances.}
     site_lag:
       record:
         backend_id: text

@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// ErrInventoryCold means that the caller's time has ended before the first pass of an [Inventory].
+var ErrInventoryCold = errors.New("this node is still reading its first list of all instances")
+
 // InventoryKeeper is a [Compute] with an inventory. For any other, each reader lists all servers.
 type InventoryKeeper interface {
 	// Inventory returns one whose [Inventory.Run] is, or will be, running.
@@ -25,6 +28,7 @@ type Inventory struct {
 	state func() *fsm.State
 
 	wakeUpdate, wakePass chan struct{}
+	answers              answers
 
 	mu      sync.Mutex
 	changed chan struct{} // closed when an update or a pass has ended
@@ -182,7 +186,7 @@ func (inv *Inventory) await(ctx context.Context, condition func() (bool, error))
 		case <-changed:
 		case <-ctx.Done():
 			if inv.isCold() {
-				return fmt.Errorf("this node is still reading its first list of all instances: %w", ctx.Err())
+				return fmt.Errorf("%w: %w", ErrInventoryCold, ctx.Err())
 			}
 			return ctx.Err()
 		}

@@ -15,6 +15,9 @@ import (
 // Look asks Nova about the servers of a cluster, and plans the recovery of each. It changes nothing.
 func Look(ctx context.Context, nova Compute, state *fsm.State, q Question) (Plan, error) {
 	survey := &Survey{nova: nova, isForOnePlan: true}
+	if q.Forced {
+		survey.reuse = reuseForReport(nova)
+	}
 	if err := survey.read(ctx); err != nil {
 		return Plan{}, err
 	}

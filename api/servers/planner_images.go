@@ -33,14 +33,16 @@ func (p *planner) checkImages(ctx context.Context, all []*Server) {
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, imageCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(imageCheckTimeout))
 	defer cancel()
 	forEachParallel(all, func(s *Server) {
 		novaChecksInTime := p.hostLost(s.Host) && !p.dryRun // it refuses the evacuation, which harms nothing
 		if s.Image == "" || s.TPM || s.imageFinding != nil || novaChecksInTime {
 			return
 		}
-		version, err := checker.ImageProperty(ctx, s, tpmProperty)
+		version, err := p.reuse.tpmVersions.one(s.Image, p.reuse.maxAge, func() (string, error) {
+			return checker.ImageProperty(ctx, s, tpmProperty)
+		})
 		s.imageFinding = &imageFinding{hasTPM: version != ""}
 		if err != nil {
 			s.imageFinding.unreadable = err.Error()

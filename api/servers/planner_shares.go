@@ -22,7 +22,7 @@ func (p *planner) checkShares(ctx context.Context, all []*Server) {
 	if !ok || (p.Forced && !p.dryRun) { // the servers are down, so the mover asks only after a refusal
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, shareCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(shareCheckTimeout))
 	defer cancel()
 	var unsupported, incomplete atomic.Bool
 	forEachParallel(all, func(s *Server) {
@@ -30,7 +30,10 @@ func (p *planner) checkShares(ctx context.Context, all []*Server) {
 			return
 		}
 		var err error
-		s.hasShares, err = checker.HasShares(ctx, s.ID)
+		s.hasShares, err = p.reuse.shares.one(s.ID, p.reuse.maxShareAge, func() (bool, error) { return checker.HasShares(ctx, s.ID) })
+		if s.hasShares { // its owner may be about to detach it
+			p.reuse.shares.forget(s.ID)
+		}
 		s.sharesChecked = err == nil
 		if errors.Is(err, errors.ErrUnsupported) {
 			unsupported.Store(true)

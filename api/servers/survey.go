@@ -25,6 +25,7 @@ type Survey struct {
 	cellDown bool      // servers is incomplete, see [ErrCellDown]
 	network  network
 
+	reuse        reuse
 	source       serverSource
 	isForOnePlan bool // so it needs only the servers that the plan concerns
 	needsProof   bool // the plan decides whether guests are stopped, and can wait for Nova
@@ -37,7 +38,19 @@ type Survey struct {
 
 // Ask reads the hosts, all servers and the capacity of a cloud. It waits for a cold [Inventory].
 func Ask(ctx context.Context, nova Compute) (*Survey, error) {
-	v := &Survey{nova: nova}
+	v := &Survey{nova: nova, reuse: reuseForReport(nova)}
+	return v, v.read(ctx)
+}
+
+// AskAndRenew is [Ask] for a periodic check. It takes its time, and leaves its slow answers to later surveys.
+func AskAndRenew(ctx context.Context, nova Compute) (*Survey, error) {
+	if inv := InventoryOf(nova); inv != nil && inv.isCold() {
+		_ = inv.awaitUpdate(ctx) // what is kept depends on the number of servers; read reports an error
+	}
+	v := &Survey{nova: nova, reuse: reuseForRenewal(nova)}
+	if _, wasSlow := v.reuse.images.load("", maxAnswerAge); wasSlow {
+		_, _ = v.reuse.listImages(ctx, nova) // after an error, a report asks by itself
+	}
 	return v, v.read(ctx)
 }
 
@@ -60,17 +73,27 @@ func (v *Survey) read(ctx context.Context) error {
 	if err := v.hosts.refresh(ctx, v.nova); err != nil {
 		return err
 	}
+	if v.reuse.answers == nil {
+		v.reuse = noReuse()
+	}
 	var calls sync.WaitGroup
 	var aggregatesErr error
 	if placer, ok := v.nova.(Placer); ok {
 		v.cloud = &room.Cloud{Hosts: slices.Collect(maps.Keys(v.hosts.byName)), HostOf: v.hostOf}
-		calls.Go(func() { v.cloud.Capacity, v.capacityErr = placer.Capacity(ctx) })
-		calls.Go(func() { v.cloud.Groups, v.groupsErr = placer.Groups(ctx) })
+		calls.Go(func() {
+			v.cloud.Capacity, v.capacityErr = v.reuse.capacity.ifSlow(v.reuse.maxAge, func() (*room.Capacity, error) { return placer.Capacity(ctx) })
+		})
+		calls.Go(func() {
+			v.cloud.Groups, v.groupsErr = v.reuse.groups.ifSlow(v.reuse.maxAge, func() ([]room.Group, error) { return placer.Groups(ctx) })
+		})
 		calls.Go(func() { aggregatesErr = v.readAggregates(ctx, placer) })
 	}
 	calls.Go(func() { v.network = readNetwork(ctx, v.nova) })
 	err := v.readServers(ctx)
 	calls.Wait()
+	if v.network.checker != nil && v.reuse.isShared {
+		v.network.checker = reusingChecker{NetworkChecker: v.network.checker, reuse: v.reuse}
+	}
 	return markSlow(ctx, cmp.Or(err, aggregatesErr, ctx.Err()))
 }
 

@@ -75,6 +75,8 @@ func Protection(p client.Protection) Sentence {
 	}
 	if !p.NovaAnswered {
 		all = append(all, "No instance was checked with Nova.")
+	} else if p.Inventory != nil {
+		all = append(all, "The inventory of instances is "+p.Inventory.Age+" old.")
 	}
 	return Sentence{Level: Verdict(p.Verdict).Level, Text: all[0], More: strings.Join(all[1:], " ")}
 }

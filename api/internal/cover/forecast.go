@@ -2,6 +2,7 @@ package cover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -44,6 +45,9 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 		if ctx.Err() != nil {
 			f.missing.Detail = "its answer did not arrive in time"
 		}
+		if errors.Is(err, servers.ErrInventoryCold) {
+			f.missing.Detail = servers.ErrInventoryCold.Error()
+		}
 		cancel()
 	}
 	glance.Wait()
@@ -56,7 +60,7 @@ func doubt(code, message string) client.Cause {
 	return client.Cause{Code: code, Verdict: client.ProtectionUnknown, Message: message}
 }
 
-// ask lists Nova's servers once for all clusters.
+// ask surveys the cloud once for all clusters.
 func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error) {
 	f := forecast{verdicts: map[trip]*servers.Verdict{}}
 	survey, err := servers.Ask(ctx, nova)

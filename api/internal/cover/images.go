@@ -23,11 +23,7 @@ type images struct {
 }
 
 func listImages(ctx context.Context, nova servers.Compute) (found images) {
-	lister, ok := nova.(servers.ImageLister)
-	if !ok {
-		return found
-	}
-	found.ImageInventory, found.err = lister.ImageInventory(ctx)
+	found.ImageInventory, found.err = servers.ListImages(ctx, nova)
 	found.byServer = map[string][]servers.StoredImage{}
 	for _, image := range found.Images {
 		found.byServer[image.ShelvedServer] = append(found.byServer[image.ShelvedServer], image)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/servers"
@@ -29,6 +30,7 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 	if !p.NovaAnswered && (nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)) {
 		t.of(f.missing) // Nova may have servers that no attachment names
 	}
+	p.Inventory = inventoryView(nova)
 	p.Warnings = append(p.Warnings, c.orphanedDiskWarnings()...)
 	p.Warnings = append(p.Warnings, c.imageWarnings(&f)...)
 	disks := c.disks(&f)
@@ -47,6 +49,20 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 		p.Servers, p.NextServers = p.Servers[:limit], markerOf(&p.Servers[limit-1])
 	}
 	return p
+}
+
+// inventoryView returns nil unless the node has an inventory that has read all servers.
+func inventoryView(nova servers.Compute) *client.Inventory {
+	inventory := servers.InventoryOf(nova)
+	if inventory == nil {
+		return nil
+	}
+	status := inventory.Status()
+	if status.PassedAt.IsZero() {
+		return nil
+	}
+	age := func(at time.Time) string { return time.Since(at).Round(time.Second).String() }
+	return &client.Inventory{Instances: status.Servers, Age: age(status.UpdatedAt), FullPassAge: age(status.PassedAt)}
 }
 
 // markerOf returns a text that sorts as the list of servers does.

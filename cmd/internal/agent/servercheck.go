@@ -21,7 +21,7 @@ import (
 const (
 	checkServersTick  = time.Minute      // also the wait after the start, so that the node has caught up
 	checkServersEvery = 15 * time.Minute // a check asks Neutron about every server
-	checkServersLimit = 5 * time.Minute
+	checkServersLimit = 15 * time.Minute
 
 	// earlyCheckPause is the least pause before an early check, as a multiple of the last check's duration.
 	earlyCheckPause = 20
@@ -130,7 +130,7 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 	defer cancel()
 	state := c.state()
 	ask := sync.OnceValues(func() (*servers.Survey, error) {
-		survey, err := servers.Ask(ctx, c.nova)
+		survey, err := servers.AskAndRenew(ctx, c.nova)
 		if err == nil {
 			found.unselected = unselectedServers(survey, state)
 		}

@@ -46,7 +46,7 @@ func metricParts(root string) ([]part, error) {
 		switch {
 		case strings.HasPrefix(m.name, "lockstep_journal_"):
 			journals = append(journals, m.row())
-		case strings.HasPrefix(m.name, "lockstep_servers_"):
+		case strings.HasPrefix(m.name, "lockstep_servers_"), strings.HasPrefix(m.name, "lockstep_inventory_"):
 			instances = append(instances, m.row())
 		default:
 			usual = append(usual, m.row())

@@ -44,14 +44,14 @@ func (r *recorder) repeat(b *testing.B) {
 	r.sent = nil
 }
 
-func stateWithServers(b *testing.B, count int) *fsm.State {
-	b.Helper()
+func stateWithServers(tb testing.TB, count int) *fsm.State {
+	tb.Helper()
 	const host = "n1@files"
 	state := fsm.NewState()
 	do := func(cmds ...fsm.Command) {
 		for _, cmd := range cmds {
 			if err := state.Apply(fsm.Meta{Index: state.Index() + 1, Term: 1}, cmd); err != nil {
-				b.Fatal(err)
+				tb.Fatal(err)
 			}
 		}
 	}

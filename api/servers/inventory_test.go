@@ -1,0 +1,284 @@
+package servers_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// changingNova lists changes as Nova does: by the time in each server's own row.
+type changingNova struct {
+	servers.Compute
+
+	inventory *servers.Inventory
+
+	mu     sync.Mutex
+	state  *fsm.State
+	rows   map[string]servers.Server
+	silent string // a server in a cell that is down
+	passes int
+}
+
+func (n *changingNova) Inventory() *servers.Inventory { return n.inventory }
+
+func (n *changingNova) locked(do func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	do()
+}
+
+func stamp(at time.Time) string { return at.UTC().Format(time.RFC3339) }
+
+// change writes a row with a new time, and lets the lists' overlap pass.
+func (n *changingNova) change(s servers.Server) {
+	s.UpdatedAt = stamp(time.Now())
+	n.locked(func() { n.rows[s.ID] = s })
+	time.Sleep(time.Minute)
+}
+
+// changeUnseen keeps the time of the row.
+func (n *changingNova) changeUnseen(s servers.Server) {
+	n.locked(func() {
+		s.UpdatedAt = n.rows[s.ID].UpdatedAt
+		n.rows[s.ID] = s
+	})
+}
+
+func (n *changingNova) Servers(_ context.Context, since time.Time) (all []servers.Server, at time.Time, err error) {
+	n.locked(func() {
+		if since.IsZero() {
+			n.passes++
+		}
+		for id, s := range n.rows {
+			if isListed := s.UpdatedAt >= stamp(since) && !since.IsZero() || s.State != servers.Deleted && since.IsZero(); isListed && id != n.silent {
+				all = append(all, s)
+			}
+		}
+	})
+	return all, time.Now(), nil
+}
+
+func (n *changingNova) Server(_ context.Context, id string) (servers.Server, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if id == n.silent {
+		return servers.Server{}, servers.ErrUnavailable
+	}
+	if s, ok := n.rows[id]; ok && s.State != servers.Deleted {
+		return s, nil
+	}
+	return servers.Server{ID: id, State: servers.Deleted}, nil
+}
+
+// start gives Nova a new inventory, from a file unless that is nil.
+func (n *changingNova) start(t *testing.T, file []byte) (stop func()) {
+	t.Helper()
+	n.inventory = servers.NewInventory(n, func() (state *fsm.State) {
+		n.locked(func() { state = n.state })
+		return state
+	})
+	if file != nil {
+		if err := n.inventory.Load(bytes.NewReader(file)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return runInventory(t, n.inventory)
+}
+
+func runInventory(t *testing.T, inventory *servers.Inventory) (stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { inventory.Run(ctx) })
+	synctest.Wait()
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+func (n *changingNova) want(t *testing.T, passes int, want string, properties ...string) {
+	t.Helper()
+	synctest.Wait()
+	all, err := servers.ListServers(t.Context(), n, properties...)
+	var got []string
+	for _, s := range all {
+		got = append(got, strings.Join(slices.Concat([]string{s.ID, s.State}, s.Volumes), " ")+s.Metadata["key"])
+	}
+	n.locked(func() {
+		if err != nil || strings.Join(got, ", ") != want || n.passes != passes {
+			t.Errorf("got %q, %v after %d passes; want %q after %d", got, err, n.passes, want, passes)
+		}
+	})
+}
+
+// withInventory begins with the servers a and b, of which b has changed last.
+func withInventory(t *testing.T, test func(t *testing.T, n *changingNova, stop func())) {
+	t.Helper()
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := &changingNova{state: fsm.NewState(), rows: map[string]servers.Server{}}
+		n.change(servers.Server{ID: "a", State: servers.Active})
+		n.change(servers.Server{ID: "b", State: servers.Active})
+		stop := n.start(t, nil)
+		defer stop()
+		test(t, n, stop)
+	})
+}
+
+func TestTheInventoryFollowsChangesWithoutAFurtherPass(t *testing.T) {
+	withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
+		n.change(servers.Server{ID: "a", State: servers.Stopped})
+		n.change(servers.Server{ID: "c", State: servers.Active})
+		n.change(servers.Server{ID: "b", State: servers.Deleted})
+		n.want(t, 1, "a stopped, c active")
+	})
+}
+
+func TestAPassFindsWhatChangesHideAndKeepsTheServersOfADownCell(t *testing.T) {
+	withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
+		n.changeUnseen(servers.Server{ID: "c", State: servers.Stopped})
+		n.locked(func() { n.silent = "a" })
+		time.Sleep(16 * time.Minute)
+		n.want(t, 2, "a active, b active, c stopped")
+		if _, err := servers.FindUses(t.Context(), n, fsm.NewState()); !errors.Is(err, servers.ErrCellDown) {
+			t.Errorf("an incomplete list counts as proof: %v", err)
+		}
+	})
+}
+
+func TestTheInventoryReadsAServerWhoseAttachmentsHaveChangedInTheLog(t *testing.T) {
+	withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
+		n.change(servers.Server{ID: "former", State: servers.Active})
+		n.change(servers.Server{ID: "b", State: servers.Active})
+		state := restoredState(t)
+		n.locked(func() { n.state = state })
+		time.Sleep(20 * time.Second)
+		n.changeUnseen(servers.Server{ID: "former", State: servers.Active, Volumes: []string{"moved"}})
+		n.want(t, 1, "a active, b active, former active moved")
+	})
+}
+
+func TestTheInventoryNoticesAnOlderCopyOfNovasDatabase(t *testing.T) {
+	withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
+		var copied servers.Server
+		n.locked(func() { copied = n.rows["a"] })
+		n.change(servers.Server{ID: "a", State: servers.Deleted})
+		n.change(servers.Server{ID: "c", State: servers.Active})
+		n.locked(func() {
+			n.rows["a"] = copied
+			delete(n.rows, "c")
+		})
+		time.Sleep(15 * time.Second)
+		n.want(t, 2, "a active, b active")
+	})
+}
+
+func TestTheInventorySurvivesARestartWithoutAPassOrASecret(t *testing.T) {
+	withInventory(t, func(t *testing.T, n *changingNova, stop func()) {
+		n.change(servers.Server{ID: "a", State: servers.Active, Fault: "secret", Metadata: map[string]string{"key": "=secret"}})
+		n.change(servers.Server{ID: "c", State: servers.Active})
+		stop()
+		file, err := n.inventory.Encode()
+		if err != nil || bytes.Contains(file, []byte("secret")) {
+			t.Fatalf("got %s, %v", file, err)
+		}
+		if servers.NewInventory(n, nil).Load(bytes.NewReader(file[:len(file)/2])) == nil {
+			t.Error("half of the file was loaded")
+		}
+
+		n.change(servers.Server{ID: "b", State: servers.Deleted})
+		defer n.start(t, file)()
+		n.want(t, 1, "a active=secret, c active", "key")
+	})
+}
+
+// inventoriedSites has an inventory that Nova tells no change, as after the restore of its database.
+type inventoriedSites struct {
+	*twoSites
+
+	inventory *servers.Inventory
+}
+
+func (s inventoriedSites) Inventory() *servers.Inventory { return s.inventory }
+
+func (s inventoriedSites) ServersOn(ctx context.Context, host string) ([]servers.Server, error) {
+	all, _, err := s.Servers(ctx, time.Time{})
+	return slices.DeleteFunc(all, func(server servers.Server) bool { return server.Host != host }), err
+}
+
+// unchangingNova answers only its first list of all servers, if any.
+type unchangingNova struct {
+	servers.Compute
+
+	passesLeft int
+}
+
+func (n *unchangingNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	if !since.IsZero() {
+		return nil, time.Now(), nil
+	}
+	if n.passesLeft == 0 {
+		<-ctx.Done()
+		return nil, time.Time{}, ctx.Err()
+	}
+	n.passesLeft--
+	return n.Compute.Servers(ctx, since)
+}
+
+func (s *twoSites) keepInventory(passes int) (stop func()) {
+	inventory := servers.NewInventory(&unchangingNova{Compute: s, passesLeft: passes}, fsm.NewState)
+	s.compute = inventoriedSites{twoSites: s, inventory: inventory}
+	return runInventory(s.log.t, inventory)
+}
+
+// addMany adds more servers than a plan reads by their ids. They sort before all others.
+func (s *twoSites) addMany() {
+	for i := range 40 {
+		s.add(fmt.Sprint("a", i))
+	}
+}
+
+func TestARecoveryDoesNotWaitForAColdInventory(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain")
+		if err := s.Add(servers.Server{ID: "bystander", Host: "a2", State: servers.Active, LocalDisk: true}); err != nil {
+			t.Fatal(err)
+		}
+		defer s.keepInventory(0)()
+		if took := s.recoverFromLoss(nil); took > 2*time.Minute {
+			t.Errorf("took %s", took)
+		}
+		s.log.want("plain", "followed active [evacuate]", "")
+		if got := s.log.record("bystander").State; got != fsm.ServerBlocked {
+			t.Errorf("the bystander is %q", got)
+		}
+	})
+}
+
+func TestG18_NoActionRestsOnAnInventoryThatIsNewerThanNova(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addMany()
+		db := s.CopyDatabase()
+		s.add("young")
+		attachment := s.log.Applied().Attachments("young" + member)[0]
+		defer s.keepInventory(1)()
+
+		s.recoverFromCopy(db)
+		s.log.want("a0", "followed active [evacuate]", "")
+		s.log.want("young", "blocked deleted []", "volume attachment delete "+attachment.ID)
+		if len(s.log.Applied().Attachments(attachment.VolumeID)) == 0 {
+			t.Error("the volume of an instance that Nova has forgotten was released")
+		}
+	})
+}
