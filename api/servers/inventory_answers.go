@@ -26,7 +26,7 @@ const (
 	keysPerAnswer = 500
 )
 
-// answers is what an [Inventory] keeps besides the servers. Nobody changes a value in it.
+// answers is what an [Inventory] keeps besides the servers. Its values never change.
 type answers struct {
 	capacity memo[*room.Capacity]
 	groups   memo[[]room.Group]
@@ -136,7 +136,7 @@ type reuse struct {
 
 	maxAge, maxShareAge time.Duration
 	isShared            bool // the answers are those of an inventory
-	isPatient           bool // nobody waits for the survey
+	isPatient           bool // no request waits for the survey
 }
 
 // noReuse is for a survey on which a decision rests.
@@ -162,7 +162,7 @@ func reuseForRenewal(nova Compute) reuse {
 
 // timeout returns the time for a check with a request for each server or image.
 func (r reuse) timeout(usual time.Duration) time.Duration {
-	const patience = 30
+	const patience = 18
 	if r.isPatient {
 		return patience * usual
 	}

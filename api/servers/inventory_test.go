@@ -60,7 +60,7 @@ func (n *changingNova) Servers(_ context.Context, since time.Time) (all []server
 			n.passes++
 		}
 		for id, s := range n.rows {
-			if isListed := s.UpdatedAt >= stamp(since) && !since.IsZero() || s.State != servers.Deleted && since.IsZero(); isListed && id != n.silent {
+			if isListed := (s.UpdatedAt >= stamp(since) && !since.IsZero()) || (s.State != servers.Deleted && since.IsZero()); isListed && id != n.silent {
 				all = append(all, s)
 			}
 		}

@@ -21,7 +21,7 @@ import (
 const (
 	checkServersTick  = time.Minute      // also the wait after the start, so that the node has caught up
 	checkServersEvery = 15 * time.Minute // a check asks Neutron about every server
-	checkServersLimit = 15 * time.Minute
+	checkServersLimit = 10 * time.Minute
 
 	// earlyCheckPause is the least pause before an early check, as a multiple of the last check's duration.
 	earlyCheckPause = 20

@@ -27,7 +27,7 @@ type imageCache struct {
 	clearedAt time.Time
 }
 
-// imageAnswer has the properties of an image, or else the reason why nobody knows them.
+// imageAnswer has the properties of an image, or else the reason why they are unknown.
 type imageAnswer struct {
 	properties map[string]any
 	err        error

@@ -1,4 +1,4 @@
 - {request: "GET /v1/clusters/mycluster@aa/disks", then: upgrade}
 - {request: "PUT /v1/clusters/mycluster@aa/disks", body: '{"all": false, "rate": 67108864}'}
 - {request: "GET /v1/clusters/mycluster@aa/disks/plan?cost=true"}
-- {request: "POST /v1/clusters/mycluster@aa/disks/plan", body: '{"all": true}'}
+- {request: "POST /v1/clusters/mycluster@aa/disks/plan", body: '{"all": false}'}
