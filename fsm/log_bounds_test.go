@@ -102,7 +102,7 @@ func (s slot) bound() int {
 	switch {
 	case s.leaf == "Metadata" && strings.HasPrefix(s.path, "ImportRecords"):
 		return 1000
-	case strings.Contains(s.path, ".Signature.") && s.leaf != "Hash":
+	case strings.Contains(s.path, ".Signature.") && s.leaf != "Hash", s.path == "ReportServers.Servers":
 		return 4096
 	case s.path == "CompleteMigration.Refused", s.path == "JudgeAuto.Verdict.Checks[].Message":
 		return 1024

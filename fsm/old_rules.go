@@ -90,6 +90,7 @@ const (
 	checksHeaders     rule = 7 // an adoption reads the header of an encrypted volume
 	limitsByPool      rule = 7 // a new deployment limits its retained volumes by their pools
 	countsCharacters  rule = 7 // the bound of a type's name counts characters, not bytes
+	holdsLargeRuns    rule = 7 // see [State.ServerLimits]
 )
 
 // has reports whether a rule applies.

@@ -43,9 +43,20 @@ func (v ServerState) Terminal() bool { return v.Settled() || v == ServerBlocked 
 
 // The bounds of servers.
 const (
-	MaxServers     = 10000        // in a run
-	MaxServerBatch = defaultItems // in one [ReportServers]
+	MaxServers     = 200_000 // in a run
+	MaxServerBatch = 4096    // in one [ReportServers]
+
+	oldMaxServers = 10_000 // see [holdsLargeRuns]
 )
+
+// ServerLimits returns how many servers a run can have, and how many one [ReportServers] may name. Both are
+// lower until the log format is finalized.
+func (s *State) ServerLimits() (inRun, inReport int) {
+	if s.has(holdsLargeRuns) {
+		return MaxServers, MaxServerBatch
+	}
+	return oldMaxServers, defaultItems
+}
 
 // RunServer is one of Nova's servers in a run.
 type RunServer struct {
@@ -89,7 +100,7 @@ type RunServer struct {
 
 // Server returns the record of a server in the run.
 func (r *Run) Server(id string) (RunServer, bool) {
-	if at, ok := r.findServer(id); ok {
+	if at, ok := findServer(r.Servers, id); ok {
 		return r.Servers[at], true
 	}
 	return RunServer{}, false
@@ -101,8 +112,8 @@ func (r *Run) hasStopped(id string) bool {
 	return listed && server.State != ServerLeft //mutant:left-server-counts-as-stopped
 }
 
-func (r *Run) findServer(id string) (int, bool) {
-	return slices.BinarySearchFunc(r.Servers, id, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
+func findServer(sorted []RunServer, id string) (int, bool) {
+	return slices.BinarySearchFunc(sorted, id, func(e RunServer, id string) int { return strings.Compare(e.ID, id) })
 }
 
 // Count returns how many servers are in one of the states.
@@ -130,7 +141,7 @@ func (v RunServer) resetForRetry() RunServer {
 // No report forgets that a server ran, unless its owner has asked otherwise, and no list forgets what was sent.
 type ReportServers struct {
 	Task    StepTask    `cbor:"1,keyasint,omitempty"`
-	Servers []RunServer `cbor:"2,keyasint,omitempty"`
+	Servers []RunServer `cbor:"2,keyasint,omitempty" items:"4096"`
 
 	// For names another run whose servers this move step also moves. The report has no effect unless
 	// [State.Shares] holds for that run, which the member must check before it acts.
@@ -163,15 +174,14 @@ func (c ReportServers) apply(s *State, m Meta) error {
 	}
 
 	// Merge them into its sorted list.
-	r.Servers = slices.Clone(r.Servers)
+	most, _ := s.ServerLimits()
+	added := unlistedServers(r.Servers, c.Servers)
+	if len(r.Servers)+len(added) > most {
+		return refuse(ErrTooLarge, ServersTooMany, most)
+	}
+	r.Servers = withBlankRecords(r.Servers, added)
 	for _, v := range c.Servers {
-		at, known := r.findServer(v.ID)
-		if !known {
-			if len(r.Servers) >= MaxServers {
-				return refuse(ErrTooLarge, ServersTooMany, MaxServers)
-			}
-			r.Servers = slices.Insert(r.Servers, at, RunServer{})
-		}
+		at, _ := findServer(r.Servers, v.ID)
 		v.Running = v.Running || (v.Tasks == "" && s.ranBeforeFence(&v)) //mutant:fenced-server-recovers-stopped
 		s.recordFollowedDisks(&v, &r.Servers[at])
 		s.noteMoveStart(&v, &r.Servers[at], m)
@@ -179,6 +189,32 @@ func (c ReportServers) apply(s *State, m Meta) error {
 	}
 	s.putRun(r, m)
 	return nil
+}
+
+// unlistedServers returns the sorted ids of the reported servers that a list lacks.
+func unlistedServers(sorted, reported []RunServer) (ids []string) {
+	for i := range reported {
+		if _, listed := findServer(sorted, reported[i].ID); !listed {
+			ids = append(ids, reported[i].ID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// withBlankRecords returns a copy of a list, with a record for each of the sorted ids. It copies each record once.
+func withBlankRecords(sorted []RunServer, ids []string) []RunServer {
+	if len(sorted)+len(ids) == 0 {
+		return sorted
+	}
+	merged := make([]RunServer, 0, len(sorted)+len(ids))
+	for _, id := range ids {
+		at, _ := findServer(sorted, id)
+		merged = append(merged, sorted[:at]...)
+		merged = append(merged, RunServer{ID: id})
+		sorted = sorted[at:]
+	}
+	return append(merged, sorted...)
 }
 
 // mergedWith returns the reported record, with the fields of the old record that the report must not lose.

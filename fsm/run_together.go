@@ -62,8 +62,11 @@ func (r *Run) overlaps(other *Run) bool {
 // sharesServer reports whether another run lists a server that r has not settled.
 func (r *Run) sharesServer(other *Run) bool {
 	return slices.ContainsFunc(r.Servers, func(v RunServer) bool {
-		_, inBoth := other.Server(v.ID)
-		return inBoth && !v.State.Settled()
+		if v.State.Settled() {
+			return false
+		}
+		_, inBoth := findServer(other.Servers, v.ID)
+		return inBoth
 	})
 }
 

@@ -87,7 +87,11 @@ func (s *State) encode(enc *cbor.Encoder) error {
 // snapshot is torn, damaged or of a newer format. No input makes ReadState panic, or
 // return a state on which a later command panics.
 func ReadState(r io.Reader) (*State, error) {
-	dec := cbor.NewDecoder(bufio.NewReaderSize(r, bufferSize))
+	mode, err := cbor.DecOptions{MaxArrayElements: MaxServers}.DecMode() // the longest list of any record
+	if err != nil {
+		return nil, fmt.Errorf("set up the decoder: %w", err)
+	}
+	dec := mode.NewDecoder(bufio.NewReaderSize(r, bufferSize))
 	var pre preamble
 	if err := dec.Decode(&pre); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", noEOF(err))
