@@ -30,8 +30,8 @@ const defaultPort = "9776"
 const DefaultAddress = "http://127.0.0.1:" + defaultPort
 
 const (
-	// maxAnswer is the maximum size of a response in bytes.
-	maxAnswer = 64 << 20
+	// maxAnswer is the maximum size of a response in bytes. A run has up to 200,000 servers.
+	maxAnswer = 1 << 30
 	// microversion is the newest microversion that this client understands.
 	microversion = "volume 3.70"
 )

@@ -227,11 +227,24 @@ func (c *Client) Runs(ctx context.Context, cluster string) iter.Seq2[Run, error]
 	})
 }
 
-// FollowRun yields a run now and after each change, until it ends or stops at a failed step. It
-// treats errors as [Client.FollowFailover] does.
+// FollowRun yields a run now and after each change, until it ends or stops at a failed step. It may skip
+// changes of a large run, and treats errors as [Client.FollowFailover] does.
 func (c *Client) FollowRun(ctx context.Context, id string) iter.Seq2[Run, error] {
-	return follow(ctx, c, "/v1/runs/"+segment(id), func(r Run) (uint64, bool) { return r.Index, r.State != RunRunning })
+	versions := follow(ctx, c, "/v1/runs/"+segment(id), func(r Run) (uint64, bool) { return r.Index, r.State != RunRunning })
+	return func(yield func(Run, error) bool) {
+		for r, err := range versions {
+			if !yield(r, err) {
+				return
+			}
+			if err == nil && r.State == RunRunning {
+				_ = pause(ctx, time.Duration(len(r.Servers))*pausePerServer) // the next read reports a cancellation
+			}
+		}
+	}
 }
+
+// pausePerServer spaces the reads of a large run, because each has all its servers.
+const pausePerServer = 100 * time.Microsecond
 
 // RetryRun repeats the failed steps of a run.
 func (c *Client) RetryRun(ctx context.Context, id string) (Run, error) {

@@ -123,7 +123,7 @@ func KnownCause(p client.Protection, code string) bool {
 		"disk_copying", "disk_missing", "disk_outdated", "disk_read_only", "evacuated", "groups", "host_alive", "host_down",
 		"host_silent", "key", "local_disk", "locked", "no_data", "no_host", "no_match", "no_room", "opted_out",
 		"other_cluster", "pin", "specs", "state", "unknown", "volume_lost", "vtpm", "zone",
-		"gateway", "host_fenced", "network", "no_network", "placement", "segment",
+		"gateway", "host_fenced", "network", "no_network", "placement", "segment", "too_many",
 	}
 	if remedyFor(client.Cause{Code: code}).hasRemedy() || slices.Contains(withoutRemedy, code) {
 		return true

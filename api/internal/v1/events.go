@@ -262,9 +262,16 @@ func (w *watched) runEvents(t viewContext) (fresh []event) {
 
 // serverEvents returns the servers of a run that differ from those that a stream has sent.
 func serverEvents(r *fsm.Run, sent []fsm.RunServer) (fresh []event) {
-	for _, s := range r.Servers {
-		at, known := slices.BinarySearchFunc(sent, s.ID, func(old fsm.RunServer, id string) int { return cmp.Compare(old.ID, id) })
-		if v := serverView(&s); !known || v != serverView(&sent[at]) {
+	for i := range r.Servers {
+		s := &r.Servers[i]
+		for len(sent) > 0 && sent[0].ID < s.ID { // both lists are sorted
+			sent = sent[1:]
+		}
+		known := len(sent) > 0 && sent[0].ID == s.ID
+		if known && sent[0] == *s {
+			continue
+		}
+		if v := serverView(s); !known || v != serverView(&sent[0]) {
 			fresh = append(fresh, event{index: r.Index, name: "server", data: client.ServerEvent{RunServer: v, Run: r.ID, Cluster: r.Cluster}})
 		}
 	}
