@@ -31,6 +31,8 @@ type cloud struct {
 	reject func(fsm.Command) bool                                  // answers Nova with 503
 
 	oldSite fsm.OldSiteState // as a failover finds it
+
+	movers sync.Map // by run; see [cloud.runStep]
 }
 
 func inCloud(t *testing.T, test func(*testing.T, *cloud)) {
@@ -155,10 +157,20 @@ func (c *cloud) step() {
 		c.do(fsm.ClaimStep{Task: owed.Task})
 		ctx, cancel := context.WithCancel(c.t.Context())
 		c.crash = cancel
-		err := (&servers.Mover{Compute: c, Log: c}).Do(ctx, owed.Task)
+		err := c.runStep(ctx, &servers.Mover{Compute: c, Log: c}, owed.Task)
 		c.do(fsm.EndStep{Task: owed.Task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprint(err)})
 		cancel()
 	}
+}
+
+// runStep uses the mover that has run the step before the switch, as a member does, and otherwise the given one.
+func (c *cloud) runStep(ctx context.Context, mover *servers.Mover, task fsm.StepTask) error {
+	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop {
+		c.movers.Store(task.Run, mover)
+	} else if earlier, ok := c.movers.LoadAndDelete(task.Run); ok {
+		mover, _ = earlier.(*servers.Mover)
+	}
+	return mover.Do(ctx, task)
 }
 
 func (c *cloud) last() fsm.Run {

@@ -189,13 +189,15 @@ type Evacuation struct {
 	Host     string // the destination; empty until one is chosen
 }
 
-// maxCalls bounds the requests that wait for Nova at once.
+// maxCalls bounds the requests that wait for Nova at once. Only the rounds of a large step make more, see [throttle.calls].
 const maxCalls = 16
 
 // forEachParallel calls do for all items, several at once, and waits for them.
-func forEachParallel[T any](items []T, do func(T)) {
+func forEachParallel[T any](items []T, do func(T)) { forEachLimited(items, maxCalls, do) }
+
+func forEachLimited[T any](items []T, atOnce int, do func(T)) {
 	var calls sync.WaitGroup
-	slots := make(chan struct{}, maxCalls)
+	slots := make(chan struct{}, atOnce)
 	for _, item := range items {
 		slots <- struct{}{}
 		calls.Go(func() {

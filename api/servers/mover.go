@@ -38,6 +38,8 @@ type Mover struct {
 	Disconnect func(ctx context.Context, cluster string, a fsm.Attachment) error
 	// Disks may be nil if no cluster replicates Nova's own disks.
 	Disks DiskGate
+
+	kept atomic.Pointer[preparation] // for the step after the switch
 }
 
 // Do runs a claimed attempt at a step, and is safe for concurrent use. The context must end with the
@@ -69,7 +71,7 @@ func (w *stepWorker) isAmended() bool {
 func (w *stepWorker) work(ctx context.Context) error {
 	task := w.task
 
-	// Every step plans again, because tenants attach volumes during a run.
+	// Every step looks for its servers again, because tenants attach volumes during a run.
 	if err := w.awaitControlPlane(ctx); err != nil {
 		return err
 	}
@@ -101,11 +103,18 @@ func (w *stepWorker) work(ctx context.Context) error {
 			return err
 		}
 	}
-	if task.Kind == fsm.StepList {
-		return nil
+	if task.Kind == fsm.StepStop {
+		if err := w.stopAll(ctx); err != nil {
+			return err
+		}
 	}
-	return w.stopAll(ctx)
+	w.keepPreparation()
+	return nil
 }
+
+func (w *stepWorker) isMove() bool { return w.task.Kind == fsm.StepMove }
+
+func (w *stepWorker) isStop() bool { return w.task.Kind == fsm.StepStop }
 
 // stepWorker runs one attempt at a step. Its decisions depend on Nova and the log, so another member
 // can take over at any point.
@@ -127,8 +136,17 @@ type stepWorker struct {
 
 	busyServers []string // of all clusters of the site; see checkServersIdle
 
+	throttle           throttle
+	readsSingly        bool                               // see mover_polling.go
+	recheckAfter       time.Duration                      // in this round; see skipRounds
+	currentAttachments func() map[string][]fsm.Attachment // by server, when this round first asks
+
+	isOutdated        bool // the ledger contradicts what Nova has done since the survey
+	isBlockedBySurvey bool // see dependsOnSurvey
+
 	reachabilityNoted   map[string]bool // by server; see noteUnreachable
 	reachabilityNotedAt time.Time
+	networkCheck        *networkCheck // nil unless one runs
 
 	surveyedAt     time.Time // when Nova first answered
 	placement      serviceHealth
@@ -194,13 +212,18 @@ func (w *stepWorker) checkSurvey() error {
 
 // listServers surveys the cloud, plans, and replaces the tracked servers.
 func (w *stepWorker) listServers(ctx context.Context) error {
+	w.prepared = nil
 	if err := w.read(ctx); err != nil {
 		return err
 	}
 	if err := w.checkSurvey(); err != nil {
 		return err
 	}
+	return w.trackPlannedServers(ctx)
+}
 
+// trackPlannedServers plans from the survey, and replaces the tracked servers.
+func (w *stepWorker) trackPlannedServers(ctx context.Context) error {
 	w.refreshState()
 	plan, candidates, err := w.buildPlan(ctx, w.recordedServers)
 	if err != nil {
@@ -210,6 +233,7 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 	w.byID = map[string]*trackedServer{}
 	w.tracked = nil
 	w.busyServers = nil
+	w.isBlockedBySurvey = false
 
 	// The record of a server that was deleted during the run still needs a final state.
 	for _, s := range w.deleted {
@@ -224,10 +248,12 @@ func (w *stepWorker) listServers(ctx context.Context) error {
 		if hasNote(c.Doubts, codeTask) && Action(c.record.Sent) != Stop {
 			w.busyServers = append(w.busyServers, c.ID)
 		}
-		if c.peerOnly && w.task.Kind != fsm.StepMove {
+		if c.exceedsRun || (c.peerOnly && w.task.Kind != fsm.StepMove) {
 			continue
 		}
+		w.isBlockedBySurvey = w.isBlockedBySurvey || slices.ContainsFunc(c.Obstacles, dependsOnSurvey)
 		t := w.trackServer(c.server)
+		t.notePlan(c)
 		t.peerOnly = c.peerOnly
 		t.localDisk = c.hasLocalDisk(c.server) && !c.replicas.switched
 		if t.ID == "" || w.task.Kind == fsm.StepList {

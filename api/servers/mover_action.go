@@ -226,14 +226,16 @@ func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next next
 		t.clearRequestInFlight()
 		return
 	}
-	if t.tries[action] >= maxTries {
+	if t.tries[action] >= maxTries+t.spareTries {
 		t.clearRequestInFlight()
 		t.fail(fmt.Sprintf("%s has failed %d times or more", action, maxTries))
 		t.transientFault = t.withCause(string(action) + " has failed, and is retried")
 		return
 	}
 
+	sentAt := time.Now()
 	err := w.callNova(ctx, t, action)
+	t.request = sentRequest{action: action, stage: requestAnswered, sentAt: sentAt, took: time.Since(sentAt)}
 	t.recordResponse(action, err)
 	switch {
 	case err == nil, t.done:

@@ -14,6 +14,9 @@ const controlPlaneTimeout = 4 * time.Hour
 
 // awaitControlPlane lists the servers for the first time in an attempt.
 func (w *stepWorker) awaitControlPlane(ctx context.Context) error {
+	if w.resumePlan(ctx) {
+		return nil
+	}
 	if !w.Forced {
 		return w.retryNova(ctx, w.listServers)
 	}

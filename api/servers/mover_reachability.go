@@ -32,21 +32,66 @@ type reachability struct {
 	patience    time.Duration // how long the problem may take to pass
 }
 
+// networkCheck asks Neutron beside the rounds, which must not wait for it.
+type networkCheck struct {
+	records []fsm.RunServer
+	ids     []string // those of the servers that run
+	cancel  context.CancelFunc
+	done    chan struct{}
+	network network // set once done is closed
+}
+
 // noteUnreachable tells operators early of the unreachable servers of a long move. It asks about each server once.
 func (w *stepWorker) noteUnreachable(ctx context.Context) error {
+	if w.networkCheck != nil {
+		return w.collectNetworkCheck(ctx)
+	}
 	if w.task.Kind != fsm.StepMove || time.Since(w.began) < portTimeout || time.Since(w.reachabilityNotedAt) < portTimeout {
 		return nil
 	}
 	due := slices.DeleteFunc(w.arrivedRecords(), func(record fsm.RunServer) bool {
 		return w.reachabilityNoted[record.ID] || time.Since(w.byID[record.ID].progressAt) < portTimeout
 	})
-	found := w.checkReachability(ctx, due)
 	for _, record := range due {
 		w.reachabilityNoted[record.ID] = true
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	check := &networkCheck{records: due, ids: w.runningServers(due), cancel: cancel, done: make(chan struct{})}
+	w.networkCheck = check
+	go func() {
+		defer close(check.done)
+		check.network = readServersNetwork(ctx, w.Compute, check.ids)
+	}()
+	return nil
+}
+
+// collectNetworkCheck records the unreachable servers once Neutron has answered.
+func (w *stepWorker) collectNetworkCheck(ctx context.Context) error {
+	check := w.networkCheck
+	select {
+	case <-check.done:
+	default:
+		return nil
+	}
+	w.stopNetworkCheck()
 	w.reachabilityNotedAt = time.Now()
-	due = slices.DeleteFunc(due, func(record fsm.RunServer) bool { return !found[record.ID].unreachable })
-	return w.recordReachability(ctx, due, found)
+
+	found := w.judgeServers(&check.network, check.ids, check.records)
+	run, _ := w.state.Run(w.run.ID)
+	unreachable := slices.DeleteFunc(check.records, func(record fsm.RunServer) bool {
+		current, _ := run.Server(record.ID)
+		return !found[record.ID].unreachable || current != record
+	})
+	return w.recordReachability(ctx, unreachable, found)
+}
+
+// stopNetworkCheck ends the check, if there is one, and waits for it.
+func (w *stepWorker) stopNetworkCheck() {
+	if check := w.networkCheck; check != nil {
+		check.cancel()
+		<-check.done
+		w.networkCheck = nil
+	}
 }
 
 // verifyReachability ends a move. It checks all servers that have arrived, also in earlier attempts, and returns
@@ -68,7 +113,11 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 		if err := pause(ctx, max(reachabilityPause, took)); err != nil {
 			return err
 		}
-		_ = w.pollServers(ctx) // an owner may stop or move a server meanwhile; without Nova, its last state counts
+		var due []*trackedServer
+		for _, record := range pending {
+			due = append(due, w.byID[record.ID])
+		}
+		_ = w.pollServers(ctx, due) // an owner may stop or move a server meanwhile; without Nova, its last state counts
 		again := w.checkReachability(ctx, pending)
 		for _, record := range pending {
 			found[record.ID] = again[record.ID].after(found[record.ID])
@@ -127,13 +176,9 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 			changed = append(changed, record)
 		}
 	}
-	for batch := range slices.Chunk(changed, maxRecordsPerEntry) {
-		if err := w.propose(ctx, w.reportCommand(ownRun, batch)); err != nil {
-			return fmt.Errorf("record servers: %w", err)
-		}
-	}
+	err := w.reportRecords(ctx, ownRun, changed)
 	w.refreshState()
-	return nil
+	return err
 }
 
 // unreachableFormat is the first log format that has [fsm.RunServer.Unreachable].
@@ -141,31 +186,46 @@ const unreachableFormat = 7
 
 // checkReachability asks Neutron about all running servers together, and returns the findings by server.
 func (w *stepWorker) checkReachability(ctx context.Context, records []fsm.RunServer) map[string]reachability {
-	found := map[string]reachability{}
-	var ids []string
+	ids := w.runningServers(records)
+	n := readServersNetwork(ctx, w.Compute, ids)
+	return w.judgeServers(&n, ids, records)
+}
+
+// runningServers returns the ids of the servers that should be reachable.
+func (w *stepWorker) runningServers(records []fsm.RunServer) (ids []string) {
 	for _, record := range records {
 		s := &w.byID[record.ID].server
 		if s.HasPorts && s.running() && (record.Unreachable || !w.hostDown(s.Host)) {
 			ids = append(ids, record.ID)
 		}
 	}
+	return ids
+}
+
+// readServersNetwork reads the agents, and the ports and gateways of some servers.
+func readServersNetwork(ctx context.Context, nova Compute, ids []string) network {
 	if len(ids) == 0 {
-		return found
+		return network{}
 	}
-	n := readNetwork(ctx, w.Compute)
-	if n.checker == nil && n.err == nil { // the cloud has no Neutron
-		return found
-	}
-	if n.err == nil {
+	n := readNetwork(ctx, nova)
+	if n.checker != nil {
 		portsCtx, cancel := withPortTimeout(ctx, len(ids))
 		_, n.err = n.addPorts(portsCtx, ids)
 		cancel()
 		n.readGateways(ctx)
 	}
+	return n
+}
 
+// judgeServers returns the findings by server. Ids names the records about which Neutron was asked.
+func (w *stepWorker) judgeServers(n *network, ids []string, records []fsm.RunServer) map[string]reachability {
+	found := map[string]reachability{}
+	if n.checker == nil && n.err == nil { // the cloud has no Neutron, or no server runs
+		return found
+	}
 	gateways := map[string]reachability{} // by port
 	for _, id := range ids {
-		found[id] = w.judgeReachability(&n, &w.byID[id].server, gateways)
+		found[id] = w.judgeReachability(n, &w.byID[id].server, gateways)
 	}
 	for _, record := range records {
 		found[record.ID] = found[record.ID].after(reachability{unreachable: record.Unreachable})

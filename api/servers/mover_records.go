@@ -10,8 +10,12 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// maxRecordsPerEntry bounds the servers in one entry of the log.
-const maxRecordsPerEntry = 64
+const (
+	// maxReportSize bounds the bytes of the records in one entry of the log.
+	maxReportSize = fsm.MaxEntry / 2
+	// recordOverhead is more than the bytes of a record without its free texts.
+	recordOverhead = 256
+)
 
 // ownRun is the value of [fsm.ReportServers.For] that means the reporting run. It sorts before every run id.
 const ownRun = ""
@@ -49,14 +53,36 @@ func (w *stepWorker) commitRecords(ctx context.Context) error {
 
 	// A successor reads this run's records. They come last, so that the peers have all that it finds.
 	for _, run := range slices.Backward(slices.Sorted(maps.Keys(changed))) {
-		for batch := range slices.Chunk(changed[run], maxRecordsPerEntry) {
-			if err := w.propose(ctx, w.reportCommand(run, batch)); err != nil {
-				return fmt.Errorf("record servers: %w", err)
-			}
+		if err := w.reportRecords(ctx, run, changed[run]); err != nil {
+			return err
 		}
 	}
 	w.refreshState()
 	return ctx.Err()
+}
+
+// reportRecords writes records in as few entries as possible, because each makes every node copy the run's list.
+func (w *stepWorker) reportRecords(ctx context.Context, run string, records []fsm.RunServer) error {
+	_, most := w.state.ServerLimits()
+	for len(records) > 0 {
+		count := 0
+		for size := 0; count < min(len(records), most) && size < maxReportSize; count++ {
+			size += recordSize(&records[count])
+		}
+		if err := w.propose(ctx, w.reportCommand(run, records[:count])); err != nil {
+			return fmt.Errorf("record servers: %w", err)
+		}
+		records = records[count:]
+	}
+	return nil
+}
+
+func recordSize(r *fsm.RunServer) int {
+	size := recordOverhead
+	for _, text := range []string{r.ID, r.Name, r.Project, r.Host, r.NewHost, r.Mark, r.Problem, r.LostZone, r.Detach, r.Tasks} {
+		size += len(text)
+	}
+	return size
 }
 
 // commitFault tells operators what the step waits for, if that has changed.

@@ -35,8 +35,9 @@ func (a Action) replacesAttachments() bool {
 }
 
 // readLateRequests reads what Nova has sent to the lost hosts since the list, which may have taken minutes.
+// A prepared step has just done that.
 func (w *stepWorker) readLateRequests(ctx context.Context) error {
-	if w.task.Kind != fsm.StepMove || len(w.lostHostSet) == 0 || w.hosts.slow {
+	if w.task.Kind != fsm.StepMove || len(w.lostHostSet) == 0 || w.hosts.slow || w.prepared != nil {
 		return nil
 	}
 	return w.pollNova(ctx)

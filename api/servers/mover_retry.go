@@ -17,7 +17,8 @@ import (
 
 const (
 	// recheckInterval is the least time between two looks at a fault.
-	recheckInterval = 5 * time.Second
+	recheckInterval    = 5 * time.Second
+	maxRecheckInterval = time.Minute
 	// faultReportDelay is how long Nova may fail before the step reports that it waits.
 	faultReportDelay = 10 * time.Second
 )
@@ -34,10 +35,20 @@ func (w *stepWorker) postpone(t *trackedServer, fault string) {
 
 // skipRounds is [stepWorker.postpone] for a wait that is no fault.
 func (w *stepWorker) skipRounds(t *trackedServer) {
-	// All servers resume together, which keeps their order. The interval leaves time for the rounds of the others.
-	rounds := len(w.tracked) / maxActiveServers
-	interval := recheckInterval + time.Duration(2*rounds)*minPause
-	t.resumeAt = w.began.Add(time.Since(w.began).Truncate(interval) + interval)
+	// All servers resume together, which keeps their order.
+	t.resumeAt = w.began.Add(time.Since(w.began).Truncate(w.recheckAfter) + w.recheckAfter)
+}
+
+// recheckIntervalFor returns for how long servers are postponed. It leaves time for the rounds of the others.
+func (w *stepWorker) recheckIntervalFor(active []*trackedServer) time.Duration {
+	waiting := len(active)
+	for _, t := range w.tracked {
+		if !t.done && !t.isUnderWay && !t.resumeAt.IsZero() {
+			waiting++
+		}
+	}
+	rounds := waiting / max(int(w.throttle.limit), minFirstLimit)
+	return min(recheckInterval+time.Duration(2*rounds)*minPause, maxRecheckInterval)
 }
 
 // retryTransientFaults reopens the servers that a transient fault has just ended, while the attempt has time.
@@ -71,7 +82,7 @@ func (t *trackedServer) reopen() {
 		t.State = fsm.ServerMoving
 	}
 	for action, tries := range t.tries {
-		t.tries[action] = min(tries, maxTries-1)
+		t.tries[action] = min(tries, maxTries+t.spareTries-1)
 	}
 }
 

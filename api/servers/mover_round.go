@@ -3,23 +3,19 @@ package servers
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const (
-	// maxActiveServers limits the servers in one round. Each may wait a minute for its guest to shut down.
-	maxActiveServers = 32
-	// The pause between rounds grows with the active servers, because each costs Nova time to list.
-	minPause       = 250 * time.Millisecond
-	pausePerServer = 30 * time.Millisecond
-	// pollOverlap is how far a list of changed servers reaches back into the previous one.
-	pollOverlap = 2 * time.Second
-	// maxServerAge is how long a server may be missing from those lists, which depend on Nova's clocks.
-	maxServerAge = 20 * time.Second
+	// The pause between rounds grows with the active servers while Nova lists them, and with all servers, because
+	// each costs this node and the log a little time in every round.
+	minPause        = 250 * time.Millisecond
+	pausePerServer  = 30 * time.Millisecond
+	pausePerTracked = 20 * time.Microsecond
 	// progressTimeout is how long Nova may be unreachable, or a server make no progress.
 	progressTimeout = 5 * time.Minute
 	// diskCopyTimeout replaces progressTimeout while Nova copies a local disk.
@@ -36,6 +32,8 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		return err
 	}
 	w.buildTiers()
+	w.throttle = newThrottle(w.countWorkingHosts())
+	defer w.stopNetworkCheck()
 	for {
 		// Decide on an action for each active server.
 		w.refreshState()
@@ -46,8 +44,11 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 			return err
 		}
 		w.noteAdvances()
+		w.adaptThrottle(w.tracked)
 		active := w.selectActive()
-		forEachParallel(active, func(t *trackedServer) { w.prepareAction(ctx, t, inProgress, next) })
+		w.beginRound(active)
+		w.forEachServer(active, func(t *trackedServer) { w.prepareAction(ctx, t, inProgress, next) })
+		w.adaptThrottle(active)
 		w.retryTransientFaults(active)
 
 		// Commit the intents first. Nova takes no fencing token, but the log rejects a replaced
@@ -60,7 +61,8 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		}
 
 		// Send the actions, and commit the results.
-		forEachParallel(active, func(t *trackedServer) { w.sendAction(ctx, t, next) })
+		w.forEachServer(active, func(t *trackedServer) { w.sendAction(ctx, t, next) })
+		w.adaptThrottle(active)
 		w.retryTransientFaults(active)
 		if err := w.commitRecords(ctx); err != nil {
 			return err
@@ -84,65 +86,28 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 	}
 }
 
+// beginRound sets what the servers of a round share.
+func (w *stepWorker) beginRound(active []*trackedServer) {
+	w.readsSingly = w.readsSingly || w.throttle.working > maxListedServers
+	w.recheckAfter = w.recheckIntervalFor(active)
+	w.currentAttachments = sync.OnceValue(func() map[string][]fsm.Attachment { return attachmentsByServer(w.Log.Applied()) })
+}
+
+// forEachServer is [forEachParallel] within the throttle of the step.
+func (w *stepWorker) forEachServer(servers []*trackedServer, do func(*trackedServer)) {
+	forEachLimited(servers, w.throttle.calls(), do)
+}
+
 // pauseAfter returns the time until the next round. It spares a struggling Nova while all servers wait.
 func (w *stepWorker) pauseAfter(active []*trackedServer) time.Duration {
 	if !slices.ContainsFunc(w.tracked, func(t *trackedServer) bool { return !t.done && !t.postponed() }) {
 		return recheckInterval / 2
 	}
-	return minPause + time.Duration(len(active))*pausePerServer
-}
-
-// selectActive returns the first unfinished servers that nothing delays.
-func (w *stepWorker) selectActive() []*trackedServer {
-	var active []*trackedServer
-	for _, t := range w.tracked {
-		if len(active) == maxActiveServers {
-			break
-		}
-		if t.done || t.postponed() {
-			continue
-		}
-		if d := w.delayOf(t); d != nil {
-			t.applyDelay(d)
-			continue
-		}
-		t.delayedSince = time.Time{}
-		t.sharedWith = w.sharingRuns(t)
-		w.mergePeerRecords(t)
-		active = append(active, t)
+	wait := max(minPause, time.Duration(len(w.tracked))*pausePerTracked)
+	if !w.readsSingly {
+		wait += time.Duration(len(active)) * pausePerServer
 	}
-	return active
-}
-
-// pollNova reads the changes in Nova. A move also forces down the hosts that are due.
-func (w *stepWorker) pollNova(ctx context.Context) error {
-	if err := w.hosts.refresh(ctx, w.Compute); err != nil {
-		return err
-	}
-	if w.task.Kind == fsm.StepMove {
-		if err := w.forceDownLostHosts(ctx); err != nil {
-			return err
-		}
-	}
-	return w.pollServers(ctx)
-}
-
-// pollServers reads the servers that have changed.
-func (w *stepWorker) pollServers(ctx context.Context) error {
-	if w.hosts.slow { // the next round reads its servers singly, which involves only their own cell
-		return nil
-	}
-	changed, at, err := w.Compute.Servers(ctx, w.listedAt.Add(-pollOverlap))
-	if err != nil && !errors.Is(err, ErrCellDown) {
-		return fmt.Errorf("list servers: %w", err)
-	}
-	w.listedAt = at
-	for _, s := range changed {
-		if t, ok := w.byID[s.ID]; ok {
-			t.observe(s)
-		}
-	}
-	return nil
+	return wait
 }
 
 // failRemaining fails the servers that have not ended, so that the record names them.

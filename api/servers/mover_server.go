@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +28,15 @@ type trackedServer struct {
 	tries       map[Action]int // how often Nova has accepted each action
 	lastErr     error          // explains a later failure
 	responseErr error          // of the last action
+
+	// For the limits of the step:
+	isUnderWay    bool      // it has a place in the rounds
+	needsNoAction bool      // as last planned, so it needs no place
+	queuedAt      time.Time // since when a limit holds it back, or zero
+	plannedHost   string    // which the ledger has reserved, even if Nova's scheduler chooses
+	request       sentRequest
+	rejections    int // requests that Nova has not accepted, as far as they have counted as overload
+	spareTries    int // see [maxSpareTries]
 
 	fault          string    // the last one that the server has waited for
 	resumeAt       time.Time // the server skips the rounds until then
@@ -81,12 +91,19 @@ func (t *trackedServer) applyVerdict(c *candidate) {
 	t.VolumeRoot = c.server.LocalDisk && !c.localRoot
 	t.Detach = strings.Join(c.detach, " ")
 	t.destination = Destination{Host: c.NewHost, Zone: c.NewZone, Force: c.changesZone}
+	t.notePlan(c)
 	t.changesZone = c.changesZone
 	t.changesPool = c.changesPool
 	t.disksSwitched = c.replicas.switched
 	t.diskConsent = c.diskConsent()
 	t.poolCluster = c.poolCluster
 	t.givesUpReplicas = t.givesUpReplicas || (c.replicas.switched && hasNote(c.Losses, codeRebuilt))
+}
+
+// notePlan keeps what decides about the server's place in the rounds.
+func (t *trackedServer) notePlan(c *candidate) {
+	t.plannedHost = cmp.Or(c.NewHost, c.reservedHost, t.plannedHost)
+	t.needsNoAction = c.Outlook == Current
 }
 
 // observe stores Nova's view of the server. A change restarts the progress timeout.

@@ -20,6 +20,8 @@ type serviceHealth struct {
 	mu                  sync.Mutex
 	err                 error
 	checkedAt, failedAt time.Time
+	slowAt              time.Time // of the last slow answer
+	answers             quickest
 }
 
 // check returns when the service last failed, and an error if it still does. A refusal shows that it works.
@@ -27,8 +29,15 @@ func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) e
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if time.Since(h.checkedAt) >= time.Second {
+		began := time.Now()
 		h.err = probe(ctx)
 		h.checkedAt = time.Now()
+		if h.answers.isSlow(time.Since(began), slowAnswer) {
+			h.slowAt = began
+		}
+		if h.err == nil {
+			h.answers.add(time.Since(began))
+		}
 	}
 	if h.err == nil || errors.Is(h.err, ErrRefused) {
 		return h.failedAt, nil

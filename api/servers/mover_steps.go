@@ -101,7 +101,7 @@ func (w *stepWorker) moveAll(ctx context.Context) error {
 	// checked, because a fence may also name machines that are not compute hosts.
 	plan := w.plan
 	plan.UnknownHosts = w.hosts.unknownNames(w.run.Options.LostHosts)
-	return plan.Mistake()
+	return cmp.Or(plan.Mistake(), plan.excessError(w.Cluster))
 }
 
 func (w *stepWorker) nextMoveAction(t *trackedServer) Action {
@@ -151,10 +151,12 @@ func (w *stepWorker) reassess(t *trackedServer) {
 
 // destinationMayBeDead reports whether Nova could put a server on a host that is not known to be alive.
 func (w *stepWorker) destinationMayBeDead(t *trackedServer) bool {
-	return w.hosts.anySchedulable(func(h Host) bool {
-		possible := t.destination.Host == "" || t.destination.Host == h.Name
-		return possible && (w.awaitsHeartbeat(h.Name) || w.lossUnconfirmed(h.Name))
-	})
+	mayBeDead := func(h Host) bool { return w.awaitsHeartbeat(h.Name) || w.lossUnconfirmed(h.Name) }
+	if t.destination.Host == "" {
+		return w.hosts.anySchedulable(mayBeDead)
+	}
+	host := w.hosts.byName[t.destination.Host]
+	return host.Up && !host.Disabled && mayBeDead(host)
 }
 
 // awaitsHeartbeat reports whether a host must send a heartbeat before it gets work, which would hang
@@ -175,16 +177,28 @@ func (w *stepWorker) awaitsHeartbeat(host string) bool {
 // from them. Nova itself would wait a minute.
 func (w *stepWorker) forceDownLostHosts(ctx context.Context) error {
 	w.forgetEndedHeartbeats()
+	type request struct {
+		host Host
+		err  error
+	}
+	var due []*request
 	for _, name := range w.lostHostSet.sorted() {
 		if host := w.hosts.byName[name]; host.Up && w.hosts.missed[name] && !w.hosts.alive[name] {
-			if err := w.Compute.ForceDown(ctx, host); err != nil {
-				return fmt.Errorf("force host %s down: %w", name, err)
-			}
-			host.Up = false
-			w.hosts.byName[name] = host
+			due = append(due, &request{host: host})
 		}
 	}
-	return nil
+	forEachParallel(due, func(r *request) { r.err = w.Compute.ForceDown(ctx, r.host) })
+
+	var first error
+	for _, r := range due {
+		if r.err != nil {
+			first = cmp.Or(first, fmt.Errorf("force host %s down: %w", r.host.Name, r.err))
+			continue
+		}
+		r.host.Up = false
+		w.hosts.byName[r.host.Name] = r.host
+	}
+	return first
 }
 
 // retryAfterDrillCleanup gives the capacity of a drill's test instances to the blocked servers. The

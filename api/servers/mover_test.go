@@ -243,11 +243,11 @@ func TestAPlannedFailoverStopsNoServerWhileOneIsBlocked(t *testing.T) {
 
 func TestTheHighestPrioritiesMoveFirstAndTogether(t *testing.T) {
 	inCloud(t, func(t *testing.T, c *cloud) {
-		for i := range 33 {
+		for i := range 13 { // one more than a host takes at once
 			c.add(servers.Server{ID: strconv.Itoa(i), Metadata: map[string]string{"lockstep:priority": strconv.Itoa(i)}})
 		}
 		c.run(fsm.RunDone, losing())
-		if first, also, last := c.record("32").EndedAt, c.record("1").EndedAt, c.record("0").EndedAt; first != also || last <= first {
+		if first, also, last := c.record("12").EndedAt, c.record("1").EndedAt, c.record("0").EndedAt; first != also || last <= first {
 			t.Errorf("ended at %d, %d and %d; want only the last to be later", first, also, last)
 		}
 	})

@@ -218,10 +218,8 @@ func (w *stepWorker) tellPeersOfWaits(ctx context.Context) error {
 		}
 	}
 	for run, records := range changed {
-		for batch := range slices.Chunk(records, maxRecordsPerEntry) {
-			if err := w.propose(ctx, w.reportCommand(run, batch)); err != nil {
-				return fmt.Errorf("record waiting servers: %w", err)
-			}
+		if err := w.reportRecords(ctx, run, records); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -52,7 +52,11 @@ type planner struct {
 	dryRun       bool
 	peersPending bool // failover requests for the clusters in With may still arrive
 
+	// prepared has the findings of an earlier plan from the same survey, or is nil.
+	prepared *preparation
+
 	// buildPlan sets the remaining fields.
+	checked       map[string]bool       // by server: the services have been asked about it
 	lostHostSet   hostSet               // the only hosts that may be evacuated
 	leaveIDs      []string              // Leave, resolved to ids
 	deleted       []*Server             // of the question's own cluster
@@ -65,6 +69,7 @@ type planner struct {
 	keyDoubts     map[string][]Note     // by server: an encryption key was not checked
 
 	attachmentsByServer map[string][]fsm.Attachment // as they were when the plan was built
+	indexedState        *fsm.State                  // of that time
 
 	quotaRisks      map[string]quotaRisk // by server
 	diskGenerations *sync.Map            // by server: the id of its [DiskGeneration], if Nova was asked
@@ -89,11 +94,7 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	if err != nil {
 		return Plan{}, nil, err
 	}
-	p.checkKeys(ctx, inOwnCluster)
-	p.checkShares(ctx, found)
-	p.checkImages(ctx, found)
-	p.checkDiskGenerations(ctx, found)
-	p.checkPorts(ctx, found)
+	p.checkServers(ctx, found)
 	p.differences = p.compareAggregates()
 	plan := p.newPlan(inOwnCluster)
 	p.leaveIDs, plan.UnknownLeave = resolveServerNames(p.Leave, found)
@@ -101,7 +102,6 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	// Assess each server by itself.
 	var candidates []*candidate
 	p.deleted = nil
-	p.quotaRisks = nil
 	for _, s := range found {
 		if s.State != Deleted {
 			candidates = append(candidates, p.assessServer(s, records[s.ID]))
@@ -109,11 +109,12 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 			p.deleted = append(p.deleted, s)
 		}
 	}
-	p.checkQuotas(ctx, candidates)
+	p.checkQuotas(ctx, slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return p.wasChecked(c.ID) }))
 	plan.Others = p.otherConsumers()
 
 	// The servers of all clusters compete for the same capacity.
 	p.sortForMove(candidates)
+	p.applyRunLimit(candidates, inOwnCluster, recorded(p.Cluster))
 	p.allocateCapacity(candidates)
 	plan.Warnings = append(plan.Warnings, p.checkGateways(ctx, candidates)...)
 	p.testInstances = p.competingTestInstances(candidates)
@@ -137,6 +138,28 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	plan.DownHosts = down.sorted()
 	plan.Warnings = append(plan.Warnings, propertyWarnings(candidates)...)
 	return plan, candidates, nil
+}
+
+// checkServers asks the services what Nova's list does not show about the servers, unless a preparation has that.
+func (p *planner) checkServers(ctx context.Context, found []*Server) {
+	p.quotaRisks = map[string]quotaRisk{}
+	if p.prepared != nil {
+		p.quotaRisks = p.prepared.quotaRisks
+	}
+	p.checked = make(map[string]bool, len(found))
+	unchecked := slices.DeleteFunc(slices.Clone(found), func(s *Server) bool { return p.wasChecked(s.ID) })
+	for _, s := range unchecked {
+		p.checked[s.ID] = true
+	}
+	p.checkKeys(ctx, p.checked)
+	p.checkShares(ctx, unchecked)
+	p.checkImages(ctx, unchecked)
+	p.checkDiskGenerations(ctx, unchecked)
+	p.checkPorts(ctx, unchecked)
+}
+
+func (p *planner) wasChecked(server string) bool {
+	return p.prepared != nil && p.prepared.checked[server]
 }
 
 // collectServers returns the records of the unsettled servers. Own has a key for every server that
@@ -232,9 +255,9 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 	return plan
 }
 
-// allocateCapacity starts a new ledger, and completes the verdicts in the given order.
+// allocateCapacity completes the verdicts in the given order. It starts a new ledger, unless the plan is prepared.
 func (p *planner) allocateCapacity(candidates []*candidate) {
-	if p.cloud != nil {
+	if p.cloud != nil && p.prepared == nil {
 		p.ledger = room.New(*p.cloud)
 	}
 

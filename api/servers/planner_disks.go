@@ -123,8 +123,14 @@ func (s *Server) bootsFrom(a fsm.Attachment) bool {
 	return s.RootDevice != "" && path.Base(a.Mountpoint) == path.Base(s.RootDevice)
 }
 
-// attachments returns the attachments between a server and a volume.
+// attachments returns the attachments between a server and a volume, by id.
 func (p *planner) attachments(server, volume string) []fsm.Attachment {
+	if p.state == p.indexedState { // a plan asks for each server, and a volume may have a thousand
+		own := slices.Clone(p.attachmentsByServer[strings.ToLower(server)])
+		own = slices.DeleteFunc(own, func(a fsm.Attachment) bool { return a.VolumeID != volume })
+		slices.SortFunc(own, func(a, b fsm.Attachment) int { return strings.Compare(a.ID, b.ID) })
+		return own
+	}
 	return slices.DeleteFunc(p.state.Attachments(volume), func(a fsm.Attachment) bool {
 		return !strings.EqualFold(a.Instance, server)
 	})

@@ -12,11 +12,17 @@ import (
 
 // indexAttachments notes the attachments of each server, because the state finds them only by volume.
 func (p *planner) indexAttachments() {
-	p.attachmentsByServer = map[string][]fsm.Attachment{}
-	for a := range p.state.EveryAttachment(0) {
+	p.attachmentsByServer = attachmentsByServer(p.state)
+	p.indexedState = p.state
+}
+
+func attachmentsByServer(state *fsm.State) map[string][]fsm.Attachment {
+	all := map[string][]fsm.Attachment{}
+	for a := range state.EveryAttachment(0) {
 		id := strings.ToLower(a.Instance)
-		p.attachmentsByServer[id] = append(p.attachmentsByServer[id], a)
+		all[id] = append(all[id], a)
 	}
+	return all
 }
 
 // collectUnattachedServers adds the servers of lost hosts that use a cluster only according to Nova.

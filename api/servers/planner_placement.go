@@ -47,6 +47,7 @@ func (p *planner) chooseDestination(c *candidate) {
 
 	// Name the host only where Nova's scheduler would not find a right one by itself.
 	host := p.hosts.byName[name]
+	c.reservedHost = name
 	c.changesZone = host.Zone != p.zoneOf(c)
 	movesWithGroup := request.Server != c.ID
 	switch {

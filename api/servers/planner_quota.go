@@ -49,7 +49,6 @@ type quotaRisk struct {
 
 // checkQuotas finds the servers that should not be shelved, and assesses them again.
 func (p *planner) checkQuotas(ctx context.Context, candidates []*candidate) {
-	p.quotaRisks = map[string]quotaRisk{}
 	mayBeShelved := slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool {
 		return c.Outlook != Follows || c.method == Evacuate || c.server.State == Offloaded || c.protected || c.staysOnItsHost()
 	})

@@ -24,6 +24,9 @@ type candidate struct {
 	poolCluster string // see [planner.poolCluster]
 
 	position movePosition
+
+	reservedHost string // by the ledger
+	exceedsRun   bool   // see [planner.applyRunLimit]
 }
 
 func (c *candidate) runsAfterMove() bool { return c.server.runsAfterMove(c.Running) }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -67,8 +66,9 @@ func (w *stepWorker) finishDeleted(ctx context.Context, t *trackedServer) error 
 	}
 
 	// Nova deletes a server even if it fails to delete the attachments, as it does while the gates are closed.
-	for a := range w.Log.Applied().EveryAttachment(0) {
-		if !strings.EqualFold(a.Instance, t.ID) {
+	for _, listed := range w.currentAttachments()[t.ID] {
+		a, exists := w.Log.Applied().Attachment(listed.ID)
+		if !exists {
 			continue
 		}
 		if err := w.deleteAttachment(ctx, a); err != nil {

@@ -141,6 +141,9 @@ func (v *Survey) findServers(ctx context.Context, ids []string) (found []*Server
 
 // readConcernedServers prepares the survey for a plan. Logged has a key for each server that the log names.
 func (p *planner) readConcernedServers(ctx context.Context, logged map[string]bool) error {
+	if p.prepared != nil {
+		return nil
+	}
 	if p.source == fromInventory && !p.isVerified {
 		p.verifyNewest(ctx, logged)
 		_, listsHosts := p.nova.(HostLister)

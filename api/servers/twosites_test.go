@@ -198,7 +198,7 @@ func (s *twoSites) lead() {
 func (s *twoSites) work(task fsm.StepTask) {
 	ctx, crash := context.WithCancel(s.log.t.Context())
 	defer crash()
-	err := (&servers.Mover{Compute: s.compute, Log: s.log, Disks: s.gate}).Do(context.WithValue(ctx, crashKey{}, crash), task)
+	err := s.log.runStep(context.WithValue(ctx, crashKey{}, crash), &servers.Mover{Compute: s.compute, Log: s.log, Disks: s.gate}, task)
 	s.log.do(fsm.EndStep{Task: task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprint(err)})
 }
 

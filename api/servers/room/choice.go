@@ -13,7 +13,11 @@ type choice struct {
 	counted  string         // the host on which members has the server itself
 }
 
-// chooseHost returns the best host that fits. Among equals that is the one with the most free memory, as in Nova.
+// ArrivalsAtOnce is how many servers a host should start at once. It is the default of Nova's max_concurrent_builds.
+const ArrivalsAtOnce = 10
+
+// chooseHost returns the best host that fits. Among equals that is the one with the most free memory, as in Nova,
+// unless the server would have to wait longer there for those before it.
 func (l *Ledger) chooseHost(w *Wish, failures map[*host]int64) (best *host, lack Lack) {
 	need := w.Flavor.Need()
 	c := choice{
@@ -23,14 +27,15 @@ func (l *Ledger) chooseHost(w *Wish, failures map[*host]int64) (best *host, lack
 	}
 
 	// Costs compare element by element, so an earlier criterion outweighs all later ones.
-	var least [5]int64
+	var least [6]int64
 	for _, h := range l.hosts {
 		rank := w.Rank(h.name)
 		if rank < 0 {
 			continue
 		}
 		kept := min(len(h.metadata[tenantKey]), 1) // if such a host suits, it is for this project
-		cost := [5]int64{failures[h], int64(rank), int64(-kept), int64(c.crowding(h)), -h.Free[MemoryMB]}
+		turn := h.arrivals / ArrivalsAtOnce
+		cost := [6]int64{failures[h], int64(rank), int64(-kept), int64(c.crowding(h)), int64(turn), -h.Free[MemoryMB]}
 		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
 			continue
 		}

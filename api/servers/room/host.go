@@ -16,6 +16,7 @@ type host struct {
 	Stock
 
 	name           string
+	arrivals       int                 // the reservations of servers that are not on it yet
 	measured       bool                // Stock is known
 	metadata       map[string][]string // of its aggregates
 	requiredTraits []string            // the traits that its aggregates require of each server

@@ -130,6 +130,20 @@ func (l *Ledger) Shun(server string) {
 	}
 }
 
+// Occupy counts a server that has come to a host without the ledger. It reports whether the reservations still hold.
+func (l *Ledger) Occupy(server, name string, f Flavor) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h, known := l.byName[name]
+	if !known || l.groups[server] != nil {
+		return false
+	}
+	need := l.normalizeCPUs(f.Need())
+	fits := h.hasCapacity(need, Amounts{})
+	h.Free = h.Free.Minus(need)
+	return fits || h.arrivals == 0
+}
+
 func (l *Ledger) reserve(w *Wish, g *reservation, h *host) {
 	g.host = h
 	g.amounts = Amounts{}
@@ -139,6 +153,7 @@ func (l *Ledger) reserve(w *Wish, g *reservation, h *host) {
 	}
 	h.Free = h.Free.Minus(g.amounts)
 	if g.joined {
+		h.arrivals++
 		l.countGroupMember(w.Server, h, 1)
 	}
 	if old, ok := l.byName[w.Holds]; ok && w.Frees && old != h {
@@ -152,6 +167,7 @@ func (l *Ledger) release(server string, g *reservation) {
 		return
 	}
 	if g.joined {
+		g.host.arrivals--
 		l.countGroupMember(server, g.host, -1)
 	}
 	g.host.Free = g.host.Free.Plus(g.amounts)
