@@ -182,6 +182,8 @@ RUNS ?= 20
 LEASES ?=
 #: Volumes in bench-files
 FILES ?= 10000
+#: Instances in the larger cloud of bench-instances
+INSTANCES ?= 10000
 #: Turns of bench-peers
 ROUNDS ?= 5
 #: Images of Ceph in bench-peers and bench-ceph-verify
@@ -707,6 +709,14 @@ bench-backups: build ## Fail if a backup or a restore is slower than with Cinder
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
 	$(INSTALL) $(NEEDS_move)
 	scripts/move/run -bin bin/lockstep -bench
+
+.PHONY: bench-instances
+bench-instances: ## Fail if recovering 1,000 or INSTANCES instances in a simulated cloud takes over 1.2 times the floor, or half the time of 0.6.0
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
+		git archive '$(or $(PREVIOUS),2084af5c)' | tar -x -C "$$source"; mkdir "$$source/measure"; \
+		cp scripts/bench/instances/{nova,site,measure}_test.go "$$source/measure"; \
+		go test -C "$$source" -vet=off -c -o $(CURDIR)/bin/instances-previous.test ./measure
+	go test -vet=off -count=1 -v -timeout=1h -run=Floor ./scripts/bench/instances -instances=$(INSTANCES) -previous=$(CURDIR)/bin/instances-previous.test
 
 .PHONY: bench-follow
 bench-follow: build ## Time until the last of 100 servers works after a failover, beside that of BASELINE

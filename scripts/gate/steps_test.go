@@ -99,7 +99,7 @@ func TestCheckAllRunsEverySuite(t *testing.T) {
 	t.Parallel()
 	const (
 		chores       = "check check-all clean container-image driver-rbd fmt generate help help-all install needs packages packages-rbd previous-ceph-programs "
-		measurements = "bench bench-backups bench-ceph-disks bench-ceph-idle bench-ceph-rollback bench-ceph-scale bench-ceph-verify bench-files bench-follow bench-idle bench-migration bench-move bench-peers bench-status bench-rules ceph-bench ceph-drills ceph-points cover "
+		measurements = "bench bench-backups bench-ceph-disks bench-ceph-idle bench-ceph-rollback bench-ceph-scale bench-ceph-verify bench-files bench-follow bench-idle bench-instances bench-migration bench-move bench-peers bench-status bench-rules ceph-bench ceph-drills ceph-points cover "
 		online       = "vuln" // its result changes without a commit
 	)
 	used := checked(t)
