@@ -32,7 +32,7 @@ func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) e
 		began := time.Now()
 		h.err = probe(ctx)
 		h.checkedAt = time.Now()
-		if h.answers.isSlow(time.Since(began), slowAnswer) {
+		if h.answers.isSlow(time.Since(began), slowResponse) {
 			h.slowAt = began
 		}
 		if h.err == nil {

@@ -26,9 +26,9 @@ const (
 
 	// An answer of Nova or Placement, or the wait for a host, is slow if it exceeds both its constant, and
 	// slowFactor times the quickest one so far.
-	slowAnswer = 2 * time.Second
-	slowWait   = 15 * time.Second
-	slowFactor = 3
+	slowResponse = 2 * time.Second
+	slowWait     = 15 * time.Second
+	slowFactor   = 3
 
 	// serversPerCall is how many servers of the limit allow one request at a time, up to maxMoverCalls.
 	serversPerCall = 8
@@ -191,7 +191,7 @@ func (th *throttle) judgeAnswer(t *trackedServer) {
 	case t.responseErr == nil:
 		r.stage = requestQueued
 		th.noteFailure(r, false)
-		th.noteDelay(r, th.answers.isSlow(r.took, slowAnswer))
+		th.noteDelay(r, th.answers.isSlow(r.took, slowResponse))
 		if r.action.choosesHost() || th.answers == 0 { // the others are much cheaper
 			th.answers.add(r.took)
 		}
