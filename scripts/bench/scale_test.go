@@ -99,9 +99,18 @@ func (d *deployment) restoreBackup(b *testing.B, backup []byte) {
 	d.Lose(d.Nodes...)
 	d.Run(d.Nodes[0], "snapshot", "restore", path, d.Nodes[0].Config, "--yes", "--reason", "benchmark")
 	d.Start(d.Nodes...)
-	d.settle()
 	for _, n := range d.Nodes {
-		d.awaitStatus(n, func(s client.Status) bool { return s.Ready && s.FailureTolerance > 0 }) // all three vote
+		d.awaitStatus(n, func(s client.Status) bool { return s.FailureTolerance > 0 }) // all three vote
+	}
+
+	// The driver that answers at once can confirm neither the active site nor a volume.
+	for _, name := range d.clusterNames() {
+		d.Run(d.Nodes[0], "cluster", "adopt", name, "--site", "default", "--yes")
+	}
+	d.settle()
+	d.Run(d.Nodes[0], "state", "confirm", "--all", "--yes")
+	for _, n := range d.Nodes {
+		d.awaitStatus(n, func(s client.Status) bool { return s.Ready })
 	}
 }
 
