@@ -44,6 +44,7 @@ func (h *history) check(cmd fsm.Command) {
 	h.checkAttached()
 	h.checkCopies()
 	h.checkRetained()
+	h.checkIndexes()
 }
 
 // checkCopies checks that no half-copied volume looks usable, that lists lose no record, and that

@@ -47,12 +47,15 @@ type attachmentTable struct {
 	attachments     tree[string, *Attachment]
 	attachmentOrder tree[uint64, string]
 	attachmentsOf   tree[string, string] // volume id/attachment id -> attachment id
+
+	attachmentsByProject projectIndex
 }
 
 func (t *attachmentTable) copyFrom(s *State) {
 	t.attachments = copyOf(s.attachments)
 	t.attachmentOrder = copyOf(s.attachmentOrder)
 	t.attachmentsOf = copyOf(s.attachmentsOf)
+	t.attachmentsByProject = copyOfListed(s.attachmentsByProject)
 }
 
 func (t *attachmentTable) sections(s *State) []section {
@@ -134,13 +137,18 @@ func (s *State) attached(volumeID string) bool {
 }
 
 func (s *State) putAttachment(a *Attachment) {
-	s.attachments.Set(a.ID, a)
+	if old, replaced := s.attachments.Set(a.ID, a); replaced {
+		s.attachmentsByProject.Delete(listed{old.ProjectID, old.Index})
+	}
+	s.attachmentsByProject.Set(listed{a.ProjectID, a.Index})
 	s.attachmentOrder.Set(a.Index, a.ID)
 	s.attachmentsOf.Set(childKey(a.VolumeID, a.ID), a.ID)
 }
 
 func (s *State) dropAttachment(a *Attachment) {
-	s.attachments.Delete(a.ID)
+	if old, existed := s.attachments.Delete(a.ID); existed {
+		s.attachmentsByProject.Delete(listed{old.ProjectID, old.Index})
+	}
 	s.attachmentOrder.Delete(a.Index)
 	s.attachmentsOf.Delete(childKey(a.VolumeID, a.ID))
 	s.noteDetached(a)

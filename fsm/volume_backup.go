@@ -74,19 +74,23 @@ type BackupUsage struct{ Backups, Gigabytes int64 }
 type backupTable struct {
 	backups     tree[string, *VolumeBackup]
 	backupOrder tree[uint64, string]
-	backupsOf   tree[string, string] // volume id/backup id -> backup id
-	inheritedBy tree[string, string] // successor id/backup id -> backup id
-	increments  tree[string, uint64] // backup id -> number of its children
+	backupsOf   tree[string, volumeBackups] // by volume
+	inheritedBy tree[string, string]        // successor id/backup id -> backup id
+	increments  tree[string, uint64]        // backup id -> number of its children
 	backupUsage tree[string, BackupUsage]
 	restores    tree[string, *VolumeRestore] // by volume
 
 	retainedIncrements tree[string, uint64] // backup id -> number of its retained children
+	sparedKeys         tree[uint64, string] // Index -> KeyID of each backup with a spare key
+	backupsByProject   projectIndex
 }
 
 func (t *backupTable) copyFrom(s *State) {
 	t.backups = copyOf(s.backups)
 	t.backupOrder = copyOf(s.backupOrder)
 	t.backupsOf = copyOf(s.backupsOf)
+	t.sparedKeys = copyOf(s.sparedKeys)
+	t.backupsByProject = copyOfListed(s.backupsByProject)
 	t.inheritedBy = copyOf(s.inheritedBy)
 	t.increments = copyOf(s.increments)
 	t.retainedIncrements = copyOf(s.retainedIncrements)
@@ -104,10 +108,14 @@ func (t *backupTable) sections(s *State) []section {
 // VolumeBackup returns a backup of a volume.
 func (s *State) VolumeBackup(id string) (VolumeBackup, bool) {
 	b, ok := deref(s.backups.Get(id))
-	if b.Status == StatusAvailable && len(s.JobsOf(id)) > 0 {
+	return s.deriveBackup(b), ok
+}
+
+func (s *State) deriveBackup(b VolumeBackup) VolumeBackup {
+	if b.Status == StatusAvailable && len(s.JobsOf(b.ID)) > 0 {
 		b.Status = StatusRestoring
 	}
-	return b, ok
+	return b
 }
 
 // VolumeBackups yields the backups created before a log index, newest first. A before of zero starts
@@ -118,11 +126,10 @@ func (s *State) VolumeBackups(before uint64) iter.Seq[VolumeBackup] {
 
 // BackupsOf returns the backups that any project has of a volume, those with the newest data first.
 func (s *State) BackupsOf(volume string) (all []VolumeBackup) {
-	eachChild(s.backupsOf, volume, func(_, id string) bool {
-		b, _ := s.VolumeBackup(id)
-		all = append(all, b)
-		return true
-	})
+	of, _ := s.backupsOf.Get(volume)
+	for _, stored := range of.all {
+		all = append(all, s.deriveBackup(*stored))
+	}
 	slices.SortFunc(all, func(x, y VolumeBackup) int { return cmp.Compare(y.Index, x.Index) })
 	SortNewestFirst(all, func(b *VolumeBackup) (LogPosition, Time) { return s.BackupPosition(b), b.DataAt })
 	return all
@@ -167,25 +174,19 @@ func (b *VolumeBackup) Usable() bool {
 }
 
 func (s *State) addBackup(b *VolumeBackup) {
-	s.backups.Set(b.ID, b)
-	s.backupOrder.Set(b.Index, b.ID)
-	s.backupsOf.Set(childKey(b.VolumeID, b.ID), b.ID)
-	if b.SuccessorID != "" {
-		s.inheritedBy.Set(childKey(b.SuccessorID, b.ID), b.ID)
-	}
+	s.setBackup(b)
 	s.countBackup(b, 1)
 }
 
 func (s *State) putBackup(b *VolumeBackup, m Meta) {
 	b.UpdatedAt = max(b.UpdatedAt, m.At)
-	s.backups.Set(b.ID, b)
+	s.setBackup(b)
 }
 
 func (s *State) removeBackup(b *VolumeBackup) {
-	s.backups.Delete(b.ID)
-	s.backupOrder.Delete(b.Index)
-	s.backupsOf.Delete(childKey(b.VolumeID, b.ID))
-	s.inheritedBy.Delete(childKey(b.SuccessorID, b.ID))
+	if old, existed := s.backups.Delete(b.ID); existed {
+		s.unlistBackup(old)
+	}
 	s.countBackup(b, -1)
 }
 

@@ -30,7 +30,7 @@ func (c ReportBackup) apply(s *State, m Meta) error { //nolint:unparam // as eve
 	}
 	if b, exists := deref(s.backups.Get(c.ID)); exists && c.Error == "" && s.isProtected(&b) {
 		b.CheckedAt = m.At
-		s.backups.Set(b.ID, &b)
+		s.setBackup(&b)
 	}
 	return nil
 }
@@ -85,14 +85,13 @@ func (s *State) BackupInDoubt(id string) bool { return s.BackupFault(id) != nil 
 func (s *State) Restorable(b *VolumeBackup) bool { return b.Usable() && !s.BackupInDoubt(b.ID) }
 
 // UncheckedBackups returns the ids of the backups that await a check, because their store may have lost them.
-// An increment waits until its parent has passed. It looks at all backups.
+// An increment waits until its parent has passed.
 func (s *State) UncheckedBackups() (ids []string) {
-	s.backups.Scan(func(id string, b *VolumeBackup) bool {
+	for b := range s.BackupsWithProblem() {
 		if b.Usable() && b.hasProblem(BackupUnchecked) && (b.ParentID == "" || !s.BackupInDoubt(b.ParentID)) {
-			ids = append(ids, id)
+			ids = append(ids, b.ID)
 		}
-		return true
-	})
+	}
 	return ids
 }
 

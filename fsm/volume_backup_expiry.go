@@ -51,7 +51,7 @@ func (r BackupSeries) surplus(now Time) (all []surplusBackup) {
 		return nil
 	}
 	restorable := slices.DeleteFunc(slices.Clone(r.backups), func(b *VolumeBackup) bool {
-		return !r.state.Restorable(b) //mutant:retention-deletes-the-last-backup
+		return !r.isRestorable(b) //mutant:retention-deletes-the-last-backup
 	})
 	offSite := slices.DeleteFunc(slices.Clone(restorable), func(b *VolumeBackup) bool { return !r.isOffSite(b) })
 	finished := slices.DeleteFunc(slices.Clone(r.backups), func(b *VolumeBackup) bool { return !b.Whole })

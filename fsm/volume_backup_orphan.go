@@ -40,17 +40,16 @@ func (s *State) markOrphansOfSchedule(name string) {
 func (s *State) setOrphaned(b VolumeBackup, isOrphaned bool) {
 	b.Orphaned = isOrphaned
 	b.OrphanedOnClock = s.RetentionClock()
-	s.backups.Set(b.ID, &b)
+	s.setBackup(&b)
 }
 
 // ExpiredOrphans returns the ids of the orphaned backups that can be deleted now. It looks at all backups.
 func (s *State) ExpiredOrphans(now Time) (ids []string) {
-	s.backups.Scan(func(id string, b *VolumeBackup) bool {
+	for b := range s.StoredBackups() {
 		if s.isExpiredOrphan(b, now) {
-			ids = append(ids, id)
+			ids = append(ids, b.ID)
 		}
-		return true
-	})
+	}
 	return ids
 }
 

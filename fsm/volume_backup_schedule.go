@@ -111,15 +111,18 @@ func (s *State) ScheduledVolumes() iter.Seq2[*BackupSchedule, *Volume] {
 
 func (s *State) matchVolumes(byProject map[string][]*BackupSchedule, yield func(*BackupSchedule, *Volume) bool) {
 	var v Volume // allocated once
-	for v = range s.Volumes(0) {
+	s.volumes.Scan(func(_ string, r *record) bool {
+		v = r.unpack()
+		v, _ = s.derive(&v)
 		for _, project := range slices.Compact([]string{"", v.ProjectID}) {
 			for _, schedule := range byProject[project] {
 				if v.canBeScheduled() && schedule.matches(s, &v) && !yield(schedule, &v) {
-					return
+					return false
 				}
 			}
 		}
-	}
+		return true
+	})
 }
 
 // IsScheduled reports whether any schedule selects a volume.

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"time"
 )
@@ -20,7 +21,8 @@ type BackupSeries struct {
 	schedule *BackupSchedule
 	volume   *Volume
 	stores   []BackupStore
-	backups  []*VolumeBackup // the newest first, by log order, which no wrong clock can change
+	backups  []*VolumeBackup // the newest first, by log order, which no wrong clock can change; shared with the index
+	flawless bool            // see [volumeBackups]
 
 	// imported are the schedule's backups from a store's catalog. Another deployment may delete them. So they
 	// expire, but never count as kept or become a parent.
@@ -29,33 +31,87 @@ type BackupSeries struct {
 
 // BackupSeries returns the series of a schedule and a volume. It is valid until the state or the volume changes.
 func (s *State) BackupSeries(schedule *BackupSchedule, v *Volume) BackupSeries {
-	series := BackupSeries{state: s, schedule: schedule, volume: v, stores: s.BackupStores()}
-	for _, b := range s.scheduledBackupsOf(v.ID) {
-		switch {
-		case b.Schedule != schedule.Name || b.ProjectID != v.ProjectID: //mutant:retention-deletes-another-series
-		case b.Imported:
-			series.imported = append(series.imported, b)
-		default:
-			series.backups = append(series.backups, b)
+	return s.backupSeriesIn(s.BackupStores(), schedule, v)
+}
+
+// ScheduledSeries yields the series of each pair of [State.ScheduledVolumes]. Each is valid until the next one.
+func (s *State) ScheduledSeries() iter.Seq[BackupSeries] {
+	return func(yield func(BackupSeries) bool) {
+		stores := s.BackupStores()
+		for schedule, v := range s.ScheduledVolumes() {
+			if !yield(s.backupSeriesIn(stores, schedule, v)) {
+				return
+			}
 		}
 	}
-	slices.SortFunc(series.backups, func(a, b *VolumeBackup) int {
-		return cmp.Or(b.Position.Compare(a.Position), cmp.Compare(b.Index, a.Index))
-	})
+}
+
+func (s *State) backupSeriesIn(stores []BackupStore, schedule *BackupSchedule, v *Volume) BackupSeries {
+	own, _ := s.backupsOf.Get(v.ID)
+	series := BackupSeries{state: s, schedule: schedule, volume: v, stores: stores, flawless: own.flawless}
+	add := func(alike []*VolumeBackup) {
+		switch b := alike[0]; {
+		case b.SuccessorID != "" && b.SuccessorID != v.ID:
+		case b.Schedule != schedule.Name || b.ProjectID != v.ProjectID: //mutant:retention-deletes-another-series
+		case b.Imported:
+			series.imported = append(series.imported, alike...)
+		default:
+			series.backups = alike
+		}
+	}
+	for _, alike := range own.scheduled {
+		add(alike)
+	}
+	for _, b := range s.backupsInheritedBy(v.ID) { // each is imported
+		add([]*VolumeBackup{b})
+	}
 	return series
 }
 
 // scheduledBackupsOf returns the backups of all schedules and projects that expire with those of a volume.
-func (s *State) scheduledBackupsOf(volume string) (all []*VolumeBackup) {
-	collect := func(_, id string) bool {
-		if b, _ := s.backups.Get(id); b.Schedule != "" && b.retentionVolumeID() == volume {
-			all = append(all, b)
-		}
-		return true
+func (s *State) scheduledBackupsOf(volume string) []*VolumeBackup {
+	own, _ := s.backupsOf.Get(volume)
+	all := slices.Concat(own.all, s.backupsInheritedBy(volume))
+	return slices.DeleteFunc(all, func(b *VolumeBackup) bool { return b.Schedule == "" || b.retentionVolumeID() != volume })
+}
+
+func (s *State) backupsInheritedBy(volume string) (all []*VolumeBackup) {
+	if s.inheritedBy.Len() == 0 {
+		return nil
 	}
-	eachChild(s.backupsOf, volume, collect)
-	eachChild(s.inheritedBy, volume, collect)
+	eachChild(s.inheritedBy, volume, func(_, id string) bool {
+		b, _ := s.backups.Get(id)
+		all = append(all, b)
+		return true
+	})
 	return all
+}
+
+// Schedule returns the schedule of the series.
+func (r BackupSeries) Schedule() *BackupSchedule { return r.schedule }
+
+// Volume returns the volume of the series.
+func (r BackupSeries) Volume() *Volume { return r.volume }
+
+// Backups returns the backups that the schedule has made, the newest first. The caller must not change them.
+func (r BackupSeries) Backups() []*VolumeBackup { return r.backups }
+
+// LastFault returns [State.BackupFault] of the last attempt, or nil without one.
+func (r BackupSeries) LastFault() *Refusal {
+	if len(r.backups) == 0 || r.isFlawless(r.backups[0]) {
+		return nil
+	}
+	return r.state.BackupFault(r.backups[0].ID)
+}
+
+func (r BackupSeries) isFlawless(b *VolumeBackup) bool { return r.flawless && b.SuccessorID == "" }
+
+// isRestorable is [State.Restorable] for a backup of the series.
+func (r BackupSeries) isRestorable(b *VolumeBackup) bool {
+	if r.isFlawless(b) {
+		return b.Usable()
+	}
+	return r.state.Restorable(b)
 }
 
 // LastAttempt returns the newest backup in any status, or the zero value.
@@ -67,11 +123,11 @@ func (r BackupSeries) LastAttempt() VolumeBackup {
 }
 
 // LastRestorable returns the newest restorable backup, or the zero value.
-func (r BackupSeries) LastRestorable() VolumeBackup { return r.newest(r.state.Restorable) }
+func (r BackupSeries) LastRestorable() VolumeBackup { return r.newest(r.isRestorable) }
 
 // LastOffSite returns the newest restorable backup that would outlive the volume's site, or the zero value.
 func (r BackupSeries) LastOffSite() VolumeBackup {
-	return r.newest(func(b *VolumeBackup) bool { return r.isOffSite(b) && r.state.Restorable(b) })
+	return r.newest(func(b *VolumeBackup) bool { return r.isOffSite(b) && r.isRestorable(b) })
 }
 
 func (r BackupSeries) newest(matches func(*VolumeBackup) bool) VolumeBackup {
@@ -98,7 +154,7 @@ func (r BackupSeries) IsDue(now Time) bool {
 		if r.schedule.periodOf(b.CreatedAt) != r.schedule.periodOf(now) {
 			break // an earlier backup is not of this period, whatever its timestamp says
 		}
-		isEnough := r.state.Restorable(b) && (r.isOffSite(b) || !r.isNextOffSite())
+		isEnough := r.isRestorable(b) && (r.isOffSite(b) || !r.isNextOffSite())
 		hasJustFailed := !b.Whole && now.Sub(b.CreatedAt) < retryBackupAfter
 		if isEnough || hasJustFailed {
 			return false

@@ -156,7 +156,7 @@ func (c ResetBackupStore) apply(s *State, _ Meta) error {
 	for b := range values(copyOf(s.backups)) {
 		if store, _ := b.StoreAmong(stores); store.Name == c.Store && b.Usable() && b.Problem == nil {
 			b.Problem = refuse(ErrConflict, BackupUnchecked) //mutant:replaced-store-trusted
-			s.backups.Set(b.ID, &b)
+			s.setBackup(&b)
 		}
 	}
 	return nil

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/tidwall/btree"
 )
 
 // VolumeField is a field by which the state finds volumes without looking at the others.
@@ -24,8 +22,7 @@ const (
 	indexedFields = iota
 )
 
-// listed is a volume in an index. It does not point to the record, so that most changes of a volume
-// need not touch the indexes.
+// listed is a record in an index. It does not point to the record, so that most changes need not touch the indexes.
 type listed struct {
 	text  string
 	index uint64 // see [Volume.Index]
@@ -64,11 +61,7 @@ type volumeIndexes [indexedFields]ordered[listed]
 
 func (all *volumeIndexes) copy() (copies volumeIndexes) {
 	for field, l := range all {
-		if tree, ok := l.(*btree.BTreeG[listed]); ok {
-			copies[field] = tree.Copy()
-		} else {
-			copies[field] = btree.NewBTreeGOptions(func(a, b listed) bool { return a.compare(b) < 0 }, btree.Options{NoLocks: true})
-		}
+		copies[field] = copyOfListed(l)
 	}
 	return copies
 }

@@ -9,16 +9,16 @@ import "slices"
 // HasSpareKey reports whether the leader keeps a spare of the backup's key.
 func (b *VolumeBackup) HasSpareKey() bool { return b.Schedule != "" && b.KeyID != "" }
 
-// KeysToSpare returns the keys of scheduled backups, those of the newest backups first. It looks at all backups.
+// KeysToSpare returns the keys of scheduled backups, those of the newest backups first.
 func (s *State) KeysToSpare() (keys []string) {
 	if !s.has(sparesKeys) {
 		return nil
 	}
 	seen := map[string]bool{}
-	s.backupOrder.Reverse(func(_ uint64, id string) bool {
-		if b, _ := s.backups.Get(id); b.HasSpareKey() && !seen[b.KeyID] {
-			seen[b.KeyID] = true
-			keys = append(keys, b.KeyID)
+	s.sparedKeys.Reverse(func(_ uint64, key string) bool {
+		if !seen[key] {
+			seen[key] = true
+			keys = append(keys, key)
 		}
 		return true
 	})

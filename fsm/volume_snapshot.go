@@ -46,12 +46,15 @@ type snapshotTable struct {
 	snapshots     tree[string, *Snapshot]
 	snapshotOrder tree[uint64, string]
 	snapshotsOf   tree[string, struct{}] // volume id/snapshot id
+
+	snapshotsByProject projectIndex
 }
 
 func (t *snapshotTable) copyFrom(s *State) {
 	t.snapshots = copyOf(s.snapshots)
 	t.snapshotOrder = copyOf(s.snapshotOrder)
 	t.snapshotsOf = copyOf(s.snapshotsOf)
+	t.snapshotsByProject = copyOfListed(s.snapshotsByProject)
 }
 
 func (t *snapshotTable) sections(s *State) []section {
@@ -222,7 +225,7 @@ func (s *State) announce(snapshot string, status VolumeStatus, m Meta) {
 
 // addSnapshot stores a record that is new to the state.
 func (s *State) addSnapshot(sn *Snapshot) {
-	s.snapshots.Set(sn.ID, sn)
+	s.setSnapshot(sn)
 	s.snapshotOrder.Set(sn.Index, sn.ID)
 	s.snapshotsOf.Set(childKey(sn.VolumeID, sn.ID), struct{}{})
 	s.chargeSnapshot(sn, Usage{Snapshots: 1, Gigabytes: sn.Size})
@@ -230,7 +233,14 @@ func (s *State) addSnapshot(sn *Snapshot) {
 
 func (s *State) putSnapshot(sn *Snapshot, m Meta) {
 	sn.UpdatedAt = max(sn.UpdatedAt, m.At)
-	s.snapshots.Set(sn.ID, sn)
+	s.setSnapshot(sn)
+}
+
+func (s *State) setSnapshot(sn *Snapshot) {
+	if old, replaced := s.snapshots.Set(sn.ID, sn); replaced {
+		s.snapshotsByProject.Delete(listed{old.ProjectID, old.Index})
+	}
+	s.snapshotsByProject.Set(listed{sn.ProjectID, sn.Index})
 }
 
 func (s *State) dropSnapshot(sn *Snapshot) {
@@ -245,7 +255,9 @@ func (s *State) dropSnapshot(sn *Snapshot) {
 func (s *State) removeSnapshot(sn *Snapshot) {
 	s.chargeSnapshot(sn, Usage{Snapshots: -1, Gigabytes: -sn.Size})
 	s.forgetFailure(sn.VolumeID, sn.ID)
-	s.snapshots.Delete(sn.ID)
+	if old, existed := s.snapshots.Delete(sn.ID); existed {
+		s.snapshotsByProject.Delete(listed{old.ProjectID, old.Index})
+	}
 	s.snapshotOrder.Delete(sn.Index)
 	s.snapshotsOf.Delete(childKey(sn.VolumeID, sn.ID))
 }

@@ -43,28 +43,40 @@ func CheckSchedules(state *fsm.State, now fsm.Time, include func(*fsm.Volume) bo
 	if len(all) == 0 {
 		return nil
 	}
-	scheduled := map[string]bool{}
-	for schedule, v := range state.ScheduledVolumes() {
-		scheduled[v.ID] = true
-		if include(v) {
-			all[position[schedule.Name]].addVolume(state, v, now)
+	inSeries := make(map[*fsm.VolumeBackup]bool, state.VolumeCount()) // the newest backup of each series
+	for series := range state.ScheduledSeries() {
+		if backups := series.Backups(); len(backups) > 0 {
+			inSeries[backups[0]] = true
+		}
+		if include(series.Volume()) {
+			all[position[series.Schedule().Name]].addVolume(state, series, now)
 		}
 	}
 
-	// Only the backups tell of the volumes that no schedule selects.
+	// Only the other backups tell of orphans, and of the volumes that no schedule selects.
 	counted := map[[2]string]bool{} // by schedule and volume
-	for b := range state.VolumeBackups(0) {
+	for alike := range state.ScheduledBackups() {
+		b := alike[0]
+		if inSeries[b] {
+			continue
+		}
 		i, hasSchedule := position[b.Schedule]
 		if !hasSchedule {
 			continue
 		}
-		all[i].addBackup(state, &b)
-		if series := [2]string{b.Schedule, b.VolumeID}; !scheduled[b.VolumeID] && !counted[series] {
-			if v, _ := state.Volume(b.VolumeID); wasScheduled(state, &v, &b) && include(&v) {
-				counted[series] = true
-				all[i].Unscheduled++
-				all[i].UnscheduledExample = v.ID
-			}
+		if state.IsOrphaned(b) {
+			all[i].Orphaned += len(alike)
+		}
+		v, _ := state.Volume(b.VolumeID)
+		if series := [2]string{b.Schedule, b.VolumeID}; !counted[series] && wasScheduled(state, &v, b) && include(&v) && !state.IsScheduled(&v) {
+			counted[series] = true
+			all[i].Unscheduled++
+			all[i].UnscheduledExample = v.ID
+		}
+	}
+	for b := range state.BackupsWithProblem() {
+		if i, hasSchedule := position[b.Schedule]; hasSchedule && b.Problem.Reason == fsm.DeletionFailed {
+			all[i].Undeletable++
 		}
 	}
 	return all
@@ -77,17 +89,8 @@ func wasScheduled(state *fsm.State, v *fsm.Volume, b *fsm.VolumeBackup) bool {
 	return hasSchedule && isLive && v.ProjectID == b.ProjectID
 }
 
-func (h *ScheduleHealth) addBackup(state *fsm.State, b *fsm.VolumeBackup) {
-	if state.IsOrphaned(b) {
-		h.Orphaned++
-	}
-	if b.Problem != nil && b.Problem.Reason == fsm.DeletionFailed {
-		h.Undeletable++
-	}
-}
-
-func (h *ScheduleHealth) addVolume(state *fsm.State, v *fsm.Volume, now fsm.Time) {
-	series := state.BackupSeries(&h.Schedule, v)
+func (h *ScheduleHealth) addVolume(state *fsm.State, series fsm.BackupSeries, now fsm.Time) {
+	v := series.Volume()
 	isRecent := func(b *fsm.VolumeBackup) bool { return b.ID != "" && state.BackupAge(b, now) <= 2*h.Schedule.Every }
 	newest := series.LastRestorable()
 	age := now.Sub(max(v.CreatedAt, h.Schedule.CreatedAt))
@@ -109,9 +112,9 @@ func (h *ScheduleHealth) addVolume(state *fsm.State, v *fsm.Volume, now fsm.Time
 		h.Overdue++
 		cause = state.CheckScheduledBackup(v)
 	}
-	if last := series.LastAttempt(); last.ID != "" && state.BackupInDoubt(last.ID) {
+	if fault := series.LastFault(); fault != nil {
 		h.Failed++
-		cause = state.BackupFault(last.ID)
+		cause = fault
 	}
 	if h.Cause == nil && cause != nil {
 		h.Example = v.ID
@@ -159,8 +162,8 @@ func BackupStatusOf(state *fsm.State, v *fsm.Volume) (status BackupStatus) {
 // CountFailingBackups counts the volumes with [BackupStatus].LastFailed that pass a filter.
 func CountFailingBackups(state *fsm.State, include func(*fsm.Volume) bool) (count int) {
 	seen := map[string]bool{}
-	for b := range state.VolumeBackups(0) {
-		if b.Problem == nil || seen[b.VolumeID] {
+	for b := range state.BackupsWithProblem() {
+		if seen[b.VolumeID] {
 			continue
 		}
 		seen[b.VolumeID] = true

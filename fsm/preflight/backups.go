@@ -26,7 +26,7 @@ func (b Backups) warns() bool { return b.Lost+b.Without+b.Doubted+b.Jobs+len(b.R
 func (Backups) fingerprint() string { return "" } // a failover destroys no backup
 
 func hasBackups(s *fsm.State) bool {
-	for range s.VolumeBackups(0) {
+	for range s.StoredBackups() {
 		return true
 	}
 	return false
@@ -38,12 +38,12 @@ func (s subject) checkBackups() Finding {
 	}
 	found := Backups{Cluster: s.Cluster, Site: s.From}
 	finder := backupFinder{s.state, s.state.BackupStores()}
-	for b := range s.state.VolumeBackups(0) {
+	for b := range s.state.StoredBackups() {
 		if !b.Usable() {
 			continue
 		}
 		found.All++
-		if !finder.outlives(&b, s.From) {
+		if !finder.outlives(b, s.From) {
 			found.Lost++
 		}
 	}

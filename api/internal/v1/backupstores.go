@@ -47,7 +47,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 			Outages: cover.CurrentOutages(x.State, store.Name),
 		})
 	}
-	for b := range x.State.VolumeBackups(0) {
+	for b := range x.State.StoredBackups() {
 		store, isConfigured := b.StoreAmong(stores)
 		if !isConfigured || !b.Usable() {
 			continue
@@ -60,7 +60,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 			continue
 		}
 		view.Backups++
-		if isAtVolumeSite(x.State, &b, store) {
+		if isAtVolumeSite(x.State, b, store) {
 			view.SameSiteBackups++
 		}
 	}

@@ -25,7 +25,7 @@ func attachmentList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Attachment) ma
 		return func(a fsm.Attachment) any { return get(&a) }
 	}
 	return kit.List(x, p, kit.Lister[fsm.Attachment]{
-		Noun: "attachments", Alone: true, Rows: x.State.EveryAttachment, Get: x.State.Attachment, Missing: noAttachment,
+		Noun: "attachments", Alone: true, Rows: x.State.EveryAttachment, OfProject: x.State.ProjectAttachments, Get: x.State.Attachment, Missing: noAttachment,
 		ID:    func(a fsm.Attachment) string { return a.ID },
 		Index: func(a fsm.Attachment) uint64 { return a.Index },
 		Row:   func(a *fsm.Attachment) any { return row(x, a) },

@@ -21,7 +21,7 @@ func list(x *kit.Exchange, row func(*kit.Exchange, *fsm.VolumeBackup) map[string
 		return err
 	}
 	return kit.List(x, p, kit.Lister[fsm.VolumeBackup]{
-		Noun: "backups", Rows: x.State.VisibleBackups, Get: x.State.VisibleBackup, Missing: kit.NoBackup,
+		Noun: "backups", Rows: x.State.VisibleBackups, OfProject: x.State.ProjectBackups, Get: x.State.VisibleBackup, Missing: kit.NoBackup,
 		Open: kit.OpenFilters("backup"), Filters: filters(), Sorts: sorts(x.Version),
 		ID:    func(b fsm.VolumeBackup) string { return b.ID },
 		Index: func(b fsm.VolumeBackup) uint64 { return b.Index },

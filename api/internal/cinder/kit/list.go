@@ -29,6 +29,9 @@ type Lister[V any] struct {
 	Sorts   map[string]func(a, b V) int // "id" and "created_at" default to the orders of ID and Index
 	Row     func(*V) any
 
+	// OfProject yields at least the Rows of one project. It may be nil.
+	OfProject func(project string, before uint64) iter.Seq[V]
+
 	// InOrder has the sort keys for which an index yields the records after one, or after nil all.
 	InOrder map[string]func(after *V, reverse bool) iter.Seq[V]
 
@@ -54,7 +57,11 @@ func List[V any](x *Exchange, p Page, l Lister[V]) error {
 		}
 		from = &v
 	}
-	l.Rows, l.wanted = During(x, l.Rows), l.Matching(p.Filters)
+	if project, ok := p.Filters["project_id"]; ok && l.OfProject != nil {
+		l.Rows = func(before uint64) iter.Seq[V] { return l.OfProject(project, before) }
+	}
+	l.Rows = During(x, l.Rows)
+	l.wanted = l.Matching(p.Filters)
 	found := l.page(x, p, from)
 	rows := make([]any, 0, len(found))
 	for i := range found {

@@ -33,7 +33,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 	}
 	ofVolume := volume.Filters(x.State)
 	return kit.List(x, p, kit.Lister[fsm.Snapshot]{
-		Noun: "snapshots", Rows: x.State.Snapshots, Get: x.State.VisibleSnapshot, Missing: kit.NoSnapshot,
+		Noun: "snapshots", Rows: x.State.Snapshots, OfProject: x.State.ProjectSnapshots, Get: x.State.VisibleSnapshot, Missing: kit.NoSnapshot,
 		ID:    func(sn fsm.Snapshot) string { return sn.ID },
 		Index: func(sn fsm.Snapshot) uint64 { return sn.Index },
 		Row:   func(sn *fsm.Snapshot) any { return row(x, sn) },

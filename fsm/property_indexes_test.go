@@ -1,0 +1,49 @@
+package fsm_test
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// checkIndexes compares the indexes of records with a scan of their tables.
+func (h *history) checkIndexes() {
+	h.Helper()
+	checkProjectIndex(h, h.s.Snapshots(0), h.s.ProjectSnapshots, func(v fsm.Snapshot) (string, string) { return v.ProjectID, v.ID })
+	checkProjectIndex(h, h.s.EveryAttachment(0), h.s.ProjectAttachments, func(v fsm.Attachment) (string, string) { return v.ProjectID, v.ID })
+	checkProjectIndex(h, h.s.VisibleBackups(0), h.s.ProjectBackups, func(v fsm.VolumeBackup) (string, string) { return v.ProjectID, v.ID })
+
+	all := slices.Collect(h.s.VolumeBackups(0))
+	equal(h, "stored backups", len(slices.Collect(h.s.StoredBackups())), len(all))
+	troubled := slices.DeleteFunc(all, func(b fsm.VolumeBackup) bool { return b.Problem == nil })
+	equal(h, "backups with a problem", len(slices.Collect(h.s.BackupsWithProblem())), len(troubled))
+
+	for series := range h.s.ScheduledSeries() {
+		if last := series.LastAttempt(); last.ID != "" {
+			equal(h, "fault of "+last.ID, series.LastFault() != nil, h.s.BackupInDoubt(last.ID))
+		}
+		if newest := series.LastRestorable(); newest.ID != "" {
+			equal(h, newest.ID+" is restorable", h.s.Restorable(&newest), true)
+		}
+	}
+}
+
+func checkProjectIndex[V any](h *history, all iter.Seq[V], ofProject func(string, uint64) iter.Seq[V], keys func(V) (project, id string)) {
+	h.Helper()
+	want := map[string][]string{}
+	for v := range all {
+		project, id := keys(v)
+		want[project] = append(want[project], id)
+	}
+	for project, ids := range want {
+		var got []string
+		for v := range ofProject(project, 0) {
+			_, id := keys(v)
+			got = append(got, id)
+		}
+		if !slices.Equal(got, ids) {
+			h.Errorf("the index of project %q has %q, want %q", project, got, ids)
+		}
+	}
+}
