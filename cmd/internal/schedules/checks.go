@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -16,18 +15,15 @@ const checkTimeout = 10 * time.Minute
 // runChecks has the backups checked that the state waits for, until ctx ends. It is a loop of its own, so
 // that a slow store delays no backup.
 func (r *Runner) runChecks(ctx context.Context) {
-	for range ticks.Every(ctx, roundInterval) {
-		if r.Log.Leads() {
-			r.checkAwaited(ctx)
-		}
+	for ids := range rounds(ctx, r, awaitedChecks) {
+		r.checkAll(ctx, ids)
 	}
 }
 
-func (r *Runner) checkAwaited(ctx context.Context) {
+func (r *Runner) checkAll(ctx context.Context, ids []string) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	state := r.Log.Applied()
-	ids := awaitedChecks(state, fsm.TimeOf(r.Now()))
 
 	// A check without a result ends the round. In a fixed order, it would keep all later ones waiting.
 	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
@@ -53,8 +49,8 @@ func awaitedChecks(state *fsm.State, now fsm.Time) []string {
 		return nil
 	}
 	ids := state.UncheckedBackups()
-	for schedule, v := range state.ScheduledVolumes() {
-		ids = append(ids, state.BackupSeries(schedule, v).AwaitedChecks(now)...)
+	for series := range state.ScheduledSeries() {
+		ids = append(ids, series.AwaitedChecks(now)...)
 	}
 	return ids
 }

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -24,6 +25,10 @@ import (
 const (
 	// roundInterval is how often the leader looks at the schedules.
 	roundInterval = 10 * time.Second
+	// A search that finds nothing is followed by restPerSearch times its duration. longestRest is less than the
+	// shortest period of a schedule.
+	restPerSearch = 1000
+	longestRest   = 45 * time.Second
 	// roundTimeout bounds the commits of one round. The next round proposes the rest.
 	roundTimeout = time.Minute
 	// jobsPerMember bounds the unfinished backups of a cluster, and again its deletions. A queued backup
@@ -57,18 +62,47 @@ func (r *Runner) Run(ctx context.Context) error {
 	loops.Go(func() { r.runRetentionClock(ctx) })
 	loops.Go(func() { r.runChecks(ctx) })
 
-	for range ticks.Every(ctx, roundInterval) {
-		if r.Log.Leads() {
-			r.runRound(ctx)
-		}
+	for cmds := range rounds(ctx, r, planRound) {
+		r.proposeAll(ctx, cmds)
 	}
 	return nil
 }
 
-func (r *Runner) runRound(ctx context.Context) {
+// rounds yields the work that find sees in each round, while the node leads. A search reads all backups, so a
+// large deployment in which no job runs searches less often.
+func rounds[T any](ctx context.Context, r *Runner, find func(*fsm.State, fsm.Time) []T) iter.Seq[[]T] {
+	return func(yield func([]T) bool) {
+		var restUntil time.Time
+		for range ticks.Every(ctx, roundInterval) {
+			began := time.Now()
+			if !r.Log.Leads() || began.Before(restUntil) {
+				continue
+			}
+
+			state := r.Log.Applied()
+			work := find(state, fsm.TimeOf(r.Now()))
+			restUntil = time.Time{}
+			if len(work) == 0 && !hasJobs(state) {
+				restUntil = began.Add(min(restPerSearch*time.Since(began), longestRest))
+			}
+			if len(work) > 0 && !yield(work) {
+				return
+			}
+		}
+	}
+}
+
+func hasJobs(state *fsm.State) bool {
+	for range state.Jobs() {
+		return true
+	}
+	return false
+}
+
+func (r *Runner) proposeAll(ctx context.Context, cmds []fsm.Command) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	for _, cmd := range planRound(r.Log.Applied(), fsm.TimeOf(r.Now())) {
+	for _, cmd := range cmds {
 		_, err := r.Log.Propose(ctx, "", cmd)
 		if ctx.Err() != nil || !r.Log.Leads() {
 			return
@@ -98,11 +132,11 @@ func planRound(state *fsm.State, now fsm.Time) (cmds []fsm.Command) {
 			cmds = append(cmds, fsm.ExpireBackup{ID: id})
 		}
 	}
-	for schedule, v := range state.ScheduledVolumes() {
+	for series := range state.ScheduledSeries() {
+		v := series.Volume()
 		cluster := cmp.Or(v.Cluster, v.Host)
-		series := state.BackupSeries(schedule, v)
 		if series.IsDue(now) {
-			due = append(due, dueBackup{schedule.Name, v.ID, cluster, series.LastAttempt().Index})
+			due = append(due, dueBackup{series.Schedule().Name, v.ID, cluster, series.LastAttempt().Index})
 		}
 		for _, id := range series.Expired(now) {
 			expire(cluster, id)
