@@ -59,7 +59,7 @@ func TestInstancesBeyondTheLimitOfARunAreForecastAndHoldUpNoOther(t *testing.T) 
 	cloud.format = 6
 	inSite(t, cloud, func(s *site) {
 		q := servers.Question{Cluster: cluster, Target: "site-b", Forced: true}
-		plan, err := servers.Look(t.Context(), s.mover.Compute, s.Applied(), q)
+		plan, err := servers.Look(s.t.Context(), s.mover.Compute, s.Applied(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
