@@ -125,7 +125,8 @@ func (f Fence) awaitLeases(
 	return revoked, confirmed, nil
 }
 
-// awaitHosts waits until the leases of some revoked hosts have run out, or an operator has declared them all off.
+// awaitHosts waits until the leases of some revoked hosts have run out, or the hooks have ended and an
+// operator has declared all those hosts off.
 // The timer stands still while this machine is suspended, which only lengthens the wait.
 func (f Fence) awaitHosts(ctx context.Context, runID string, hosts []string, hooksEnded <-chan struct{}) (confirmed bool, _ error) {
 	waiting, end := context.WithCancel(ctx)
@@ -133,8 +134,11 @@ func (f Fence) awaitHosts(ctx context.Context, runID string, hosts []string, hoo
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		defer end()
-		awaitHooks(waiting, hooksEnded)
-		confirmed = f.awaitConfirmation(waiting, runID, hosts)
+		select {
+		case <-waiting.Done():
+		case <-hooksEnded:
+			confirmed = f.awaitConfirmation(waiting, runID, hosts)
+		}
 	})
 	err := ticks.Sleep(waiting, lease.FenceWait) //mutant:guard-fence-does-not-wait
 	end()

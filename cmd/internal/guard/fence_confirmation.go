@@ -9,24 +9,14 @@ import (
 )
 
 // An operator's word that a host is off lets a run evacuate that host (G18), so the fence need not wait for its lease.
+// It still waits for its hooks: the word may be wrong, and a hook that powers the host off makes that harmless.
 
 const (
 	// confirmationInterval is the pause between two looks at the run's options.
 	confirmationInterval = 250 * time.Millisecond
 	// siteHostsBackoff is the pause after Nova has failed to name the hosts of the site.
 	siteHostsBackoff = 2 * time.Second
-	// hookHeadStart is how long fence hooks may work before an operator's word ends them. It may be wrong.
-	hookHeadStart = 10 * time.Second
 )
-
-// awaitHooks returns when the hooks have ended, or have had their head start.
-func awaitHooks(ctx context.Context, ended <-chan struct{}) {
-	select {
-	case <-ctx.Done():
-	case <-ended:
-	case <-time.After(hookHeadStart):
-	}
-}
 
 // awaitConfirmation returns true once an operator has declared all these hosts off, or false when ctx ends.
 func (f Fence) awaitConfirmation(ctx context.Context, runID string, hosts []string) bool {
