@@ -214,6 +214,13 @@ func (s *State) switchOf(cluster string, epoch uint64) (found *Failover, ok bool
 	return found, found != nil
 }
 
+// LastSwitchWasForced reports whether a forced failover on record has brought a cluster to its active site.
+func (s *State) LastSwitchWasForced(cluster string) bool {
+	cl, _ := s.Cluster(cluster)
+	f, ok := s.switchOf(cluster, cl.SiteEpoch)
+	return ok && f.Mode == Forced
+}
+
 // Unfinished returns the failover of a cluster that is still under way.
 func (s *State) Unfinished(cluster string) (Failover, bool) { return deref(s.unfinished(cluster)) }
 

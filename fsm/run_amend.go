@@ -71,10 +71,7 @@ func (c AmendRun) amend(old *Run) *Run {
 	if isRepetition || r.State == RunStopped { // a stopped run must keep showing why
 		return r
 	}
-	r.Servers = slices.Clone(r.Servers)
-	for i, v := range r.Servers {
-		r.Servers[i] = v.resetForRetry()
-	}
+	r.resetServersForRetry()
 	return r
 }
 

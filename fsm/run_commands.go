@@ -43,12 +43,21 @@ func (r *Run) unsuccessfulSteps() (positions []int) {
 
 // RetryRun repeats all failed steps of a stopped run, in their order. Servers that have failed or
 // were blocked get another try with their step. It also ends the backoff of an automatic retry.
+// A move that only waits for boot tiers keeps its attempt, which takes up those servers again.
 type RetryRun struct {
 	ID string `cbor:"1,keyasint,omitempty"`
 	By string `cbor:"2,keyasint,omitempty"`
 }
 
 func (c RetryRun) apply(s *State, m Meta) error {
+	if running, _ := s.Run(c.ID); s.mayRetryDuringMove(&running) {
+		r := running.edit()
+		r.firstStep(StepMove).RetriedBy = c.By
+		r.resetServersForRetry()
+		c.retry(s, r, m)
+		return nil
+	}
+
 	r, err := s.editStoppedRun(c.ID)
 	if err != nil {
 		return err
@@ -75,10 +84,7 @@ func (c RetryRun) retry(s *State, r *Run, m Meta) {
 		}
 		st.RetriedBy = c.By
 		if st.Kind.needsNova() {
-			r.Servers = slices.Clone(r.Servers)
-			for j, v := range r.Servers {
-				r.Servers[j] = v.resetForRetry()
-			}
+			r.resetServersForRetry()
 		}
 	}
 	s.renewRequest(r, m)

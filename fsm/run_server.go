@@ -90,7 +90,7 @@ type RunServer struct {
 	// They are recorded with the action that makes Nova forget them.
 	Tasks string `cbor:"25,keyasint,omitempty" json:"tasks,omitempty" since:"7"`
 
-	// MovingAt is when its state last became moving. The log sets it.
+	// MovingAt is when its state last became moving, or its wait for a tier ended. The log sets it.
 	MovingAt Time `cbor:"30,keyasint,omitempty" json:"moving_at,omitempty" since:"7"`
 	// AwaitsTier says that its owner lets it wait for the project's servers of a higher priority.
 	AwaitsTier bool `cbor:"31,keyasint,omitempty" json:"awaits_tier,omitempty" since:"7"`
@@ -134,6 +134,14 @@ func (v RunServer) resetForRetry() RunServer {
 		v.EndedAt = 0
 	}
 	return v
+}
+
+// resetServersForRetry gives the failed and blocked servers another try.
+func (r *Run) resetServersForRetry() {
+	r.Servers = slices.Clone(r.Servers)
+	for i, v := range r.Servers {
+		r.Servers[i] = v.resetForRetry()
+	}
 }
 
 // ReportServers adds servers to a run, or replaces their records. It is [ErrStale]

@@ -3,11 +3,22 @@ package fsm
 import "slices"
 
 // An owner can let a server wait for others of the project, see [RunServer.AwaitsTier]. That keeps the move
-// step open, but it must not keep the other projects from their cluster.
+// step open, but it must not keep the other projects from their cluster, or from a retry.
 
-// mayEnableDuringMove reports whether only such waits delay the end of a run's move. The move of another
-// run counts if that run moves the servers of this one.
+// mayEnableDuringMove reports whether the run has done all that it can for its servers, except for such waits.
 func (s *State) mayEnableDuringMove(r *Run) bool {
+	isDue := func(v RunServer) bool { return !v.State.Terminal() && !v.AwaitsTier }
+	return s.onlyTiersDelayMove(r) && !slices.ContainsFunc(r.Servers, isDue)
+}
+
+// mayRetryDuringMove reports whether the run has servers to retry, and only such waits keep it from stopping.
+func (s *State) mayRetryDuringMove(r *Run) bool {
+	return r.State == RunRunning && r.Outcome == "" && r.Count(ServerBlocked, ServerFailed) > 0 && s.onlyTiersDelayMove(r)
+}
+
+// onlyTiersDelayMove reports whether only such waits delay the end of a run's move. The move of another
+// run counts if that run moves the servers of this one.
+func (s *State) onlyTiersDelayMove(r *Run) bool {
 	if r.firstStep(StepMove) == nil || !r.Reached(StepMove) {
 		return false
 	}
@@ -37,7 +48,8 @@ func (r *Run) onlyAwaitsTiers() (waits bool) {
 // noteMoveStart sets [RunServer.MovingAt] of a reported record.
 func (s *State) noteMoveStart(v, old *RunServer, m Meta) {
 	v.MovingAt = old.MovingAt
-	if v.State == ServerMoving && old.State != ServerMoving && s.has(timesMoves) {
+	endsWait := old.AwaitsTier && !v.AwaitsTier
+	if v.State == ServerMoving && (old.State != ServerMoving || endsWait) && s.has(timesMoves) {
 		v.MovingAt = m.At
 	}
 }
