@@ -12,6 +12,9 @@ type Coverage struct {
 	Unsynced int             `json:"unsynced"` // the unknown volumes that are new or changed, and await their next sync
 	Servers  ProtectionCount `json:"servers"`  // only those with a volume or a selected disk of the cluster
 
+	// ServersAge is the age of the periodic check on which Servers rests. It is empty below 5 minutes.
+	ServersAge string `json:"servers_age,omitempty"`
+
 	// UnselectedServers have only disks of Nova that no cluster replicates. They belong to no cluster, so each
 	// one shows the same number. It is 0 until the node's periodic check has listed them.
 	UnselectedServers int `json:"unselected_servers,omitempty"`

@@ -76,6 +76,9 @@ type ServerPlan struct {
 
 	// RecoveryTime is nil if no server would move, or if no run or drill of the cluster has started one.
 	RecoveryTime *Estimate `json:"recovery_time,omitempty"`
+
+	// Age is that of the oldest data from the node's inventory that the plan may use. It is empty below 5 minutes.
+	Age string `json:"age,omitempty"`
 }
 
 // PlannedServer is what would happen to one server.

@@ -33,6 +33,7 @@ components:
         volumes: protection_count
         unsynced: {type: integer, description: "The unknown volumes that are new or changed, and await their next sync."}
         servers: {is: protection_count, description: Only those with a volume or a selected disk of the cluster.}
+        servers_age?: {is: duration, description: "The age of the periodic check on which `servers` rests. Absent below 5 minutes."}
         unselected_servers?: {type: integer, description: "Instances that have only unreplicated disks of Nova, by the node's periodic check. All clusters show the same number."}
         stale_attachments: {type: integer, description: They lead to a former primary.}
         drills?: {is: [drill_coverage], description: For the drill that has passed at each site.}

@@ -163,6 +163,7 @@ components:
         assumed_lost?: {is: [text], description: "The hosts of that site, if none was named as lost."}
         warnings?: [server_note]
         recovery_time?: {is: estimate, description: "Absent if no server would move, or if no run or drill of the cluster has started one."}
+        age?: {is: duration, description: "The age of the oldest data from the node's inventory that the plan may use. Absent below 5 minutes."}
     planned_server:
       record:
         id: text

@@ -15,6 +15,9 @@ import (
 // ErrInventoryCold means that the caller's time has ended before the first pass of an [Inventory].
 var ErrInventoryCold = errors.New("this node is still reading its first list of all instances")
 
+// ErrInventoryDistrusted means that an [Inventory] may have changes that Nova has lost, and no pass has corrected it.
+var ErrInventoryDistrusted = errors.New("this node must read all instances again, because Nova may run on an older copy of its database")
+
 // InventoryKeeper is a [Compute] with an inventory. For any other, each reader lists all servers.
 type InventoryKeeper interface {
 	// Inventory returns one whose [Inventory.Run] is, or will be, running.
@@ -28,27 +31,31 @@ type Inventory struct {
 	state func() *fsm.State
 
 	wakeUpdate, wakePass chan struct{}
-	answers              answers
 
 	mu      sync.Mutex
 	changed chan struct{} // closed when an update or a pass has ended
 	entries map[string]*inventoryEntry
 	tickets ticket
 
-	cursor    time.Time // by Nova's clock: the entries have all changes up to then
-	updatedAt time.Time // likewise, by this node's clock
-	newest    string    // the id of the server that Nova has changed last
-	update    attempt
-	pass      attempt
+	cursor     time.Time // by Nova's clock: the entries have all changes up to then
+	updatedAt  time.Time // likewise, by this node's clock
+	newest     string    // the id of the server that Nova has changed last
+	lateCursor time.Time // like cursor, for the changes that a slow clock has stamped
+	update     attempt
+	pass       attempt
 
 	passedAt     time.Time     // when the last pass has ended; zero while the inventory is cold
 	passTook     time.Duration // of that pass
 	distrustedAt ticket        // zero unless Nova may have lost changes that the entries have
+	distrusts    uint64        // how often that was suspected
 	passWanted   ticket        // a reader waits for a pass that begins after this one
 	failingSince time.Time     // zero while updates succeed
 
 	attached map[string]string    // by server: its volumes according to the log, at the last update
 	doubts   map[string]time.Time // by server: until when Nova may still be changing its volumes
+
+	answers      *answers
+	answersScope string // see [answersScopeOf]
 }
 
 // ticket orders the requests of an inventory. A clock could give two the same time.
@@ -92,13 +99,15 @@ type InventoryStatus struct {
 	Servers   int
 	UpdatedAt time.Time // it has the changes that Nova listed then
 	PassedAt  time.Time // when it last read all servers
+
+	Distrusted bool // see [ErrInventoryDistrusted]
 }
 
 // Status asks Nova nothing.
 func (inv *Inventory) Status() InventoryStatus {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	status := InventoryStatus{UpdatedAt: inv.updatedAt, PassedAt: inv.passedAt}
+	status := InventoryStatus{UpdatedAt: inv.updatedAt, PassedAt: inv.passedAt, Distrusted: inv.distrustedAt != 0}
 	for _, e := range inv.entries {
 		if e.isListed() {
 			status.Servers++
@@ -170,6 +179,24 @@ func (inv *Inventory) awaitUpdate(ctx context.Context) error {
 		}
 		return inv.update.began > asked, inv.update.err
 	})
+}
+
+// awaitTrust waits for the pass that a distrusted inventory needs.
+func (inv *Inventory) awaitTrust(ctx context.Context) error {
+	asked := inv.takeTicket()
+	err := inv.await(ctx, func() (bool, error) {
+		if inv.distrustedAt == 0 {
+			return true, nil
+		}
+		return inv.pass.began > asked && inv.pass.err != nil, inv.pass.err
+	})
+	if errors.Is(err, ErrCellDown) { // a caller would settle for the entries
+		return fmt.Errorf("%w: %s", ErrInventoryDistrusted, err.Error())
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInventoryDistrusted, err)
+	}
+	return nil
 }
 
 // await returns the error of a condition once that holds. It checks the condition under the lock.
@@ -323,10 +350,22 @@ func (s *Server) precedes(earlier *Server) bool {
 	return s.UpdatedAt < earlier.UpdatedAt
 }
 
-// distrust keeps runs from using the inventory until a further pass has ended.
+// distrust keeps runs and reports from using the inventory until a further pass has ended.
 func (inv *Inventory) distrust() {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	inv.distrustedAt = inv.nextTicket()
+	inv.distrusts++
 	wake(inv.wakePass)
+}
+
+// Distrusts returns a number that changes whenever what was read from Nova's inventory must be discarded.
+func Distrusts(nova Compute) uint64 {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return 0
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return inv.distrusts
 }

@@ -2,12 +2,15 @@ package servers
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // A forecast also needs answers whose cost grows with the cloud, and for which no service lists changes. In a large
@@ -41,6 +44,28 @@ type answers struct {
 	routerHosts memo[[]string]   // by router
 }
 
+// currentAnswers discards the answers from before a failover or a run. A survey that is under way keeps the old ones.
+func (inv *Inventory) currentAnswers() *answers {
+	scope := answersScopeOf(inv.state())
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	if inv.answers == nil || scope != inv.answersScope {
+		inv.answers = &answers{}
+		inv.answersScope = scope
+	}
+	return inv.answers
+}
+
+// answersScopeOf returns a text that changes with the epoch of a cluster, and when a run begins, stops or ends.
+func answersScopeOf(state *fsm.State) string {
+	var scope strings.Builder
+	for cl := range state.Clusters() {
+		run, _ := state.LastRun(cl.Name)
+		fmt.Fprintln(&scope, cl.Name, cl.Epoch, run.ID, run.State)
+	}
+	return scope.String()
+}
+
 // memo has recent answers of one kind.
 type memo[V any] struct {
 	mu       sync.Mutex
@@ -58,6 +83,18 @@ func (m *memo[V]) load(key string, maxAge time.Duration) (V, bool) {
 	defer m.mu.Unlock()
 	e, ok := m.entries[key]
 	return e.value, ok && time.Since(e.at) < maxAge
+}
+
+// oldestAge returns the age of the oldest answer that may be reused, or 0.
+func (m *memo[V]) oldestAge(maxAge time.Duration) (oldest time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range m.entries {
+		if age := time.Since(e.at); age < maxAge {
+			oldest = max(oldest, age)
+		}
+	}
+	return oldest
 }
 
 func (m *memo[V]) store(key string, value V) {
@@ -148,7 +185,7 @@ func reuseForReport(nova Compute) reuse {
 	if inv == nil || inv.Status().Servers <= smallCloud {
 		return noReuse()
 	}
-	return reuse{answers: &inv.answers, maxAge: maxAnswerAge, maxShareAge: maxShareAge, isShared: true}
+	return reuse{answers: inv.currentAnswers(), maxAge: maxAnswerAge, maxShareAge: maxShareAge, isShared: true}
 }
 
 // reuseForRenewal is for the periodic check, which renews each answer before a report would have to.
@@ -158,6 +195,11 @@ func reuseForRenewal(nova Compute) reuse {
 	r.maxShareAge = max(r.maxShareAge-maxAnswerAge, 0)
 	r.isPatient = r.isShared
 	return r
+}
+
+// oldestAnswer returns when the oldest capacity, groups or ports were read that a survey may take, or else now.
+func (r reuse) oldestAnswer() time.Time {
+	return time.Now().Add(-max(r.capacity.oldestAge(r.maxAge), r.groups.oldestAge(r.maxAge), r.ports.oldestAge(r.maxAge)))
 }
 
 // timeout returns the time for a check with a request for each server or image.

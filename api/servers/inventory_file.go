@@ -94,6 +94,7 @@ func (inv *Inventory) Load(r io.Reader) error {
 		inv.store(s, 0)
 	}
 	inv.cursor = file.Cursor
+	inv.lateCursor = file.Cursor.Add(-lateInterval)
 	inv.updatedAt = file.UpdatedAt
 	inv.passedAt = file.PassedAt
 	inv.passTook = file.PassTook

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/servers/room"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -280,5 +282,109 @@ func TestG18_NoActionRestsOnAnInventoryThatIsNewerThanNova(t *testing.T) {
 		if len(s.log.Applied().Attachments(attachment.VolumeID)) == 0 {
 			t.Error("the volume of an instance that Nova has forgotten was released")
 		}
+	})
+}
+
+// stopBySlowClock stops the server a, with a time that the next list of changes does not reach.
+func (n *changingNova) stopBySlowClock() {
+	n.locked(func() {
+		n.rows["a"] = servers.Server{ID: "a", State: servers.Stopped, UpdatedAt: stamp(time.Now().Add(-2 * time.Minute))}
+	})
+}
+
+func TestTheListBeforeAFenceHasAStopThatASlowClockHasStamped(t *testing.T) {
+	for _, ago := range []time.Duration{0, 10 * time.Minute} {
+		t.Run(ago.String(), func(t *testing.T) {
+			withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
+				time.Sleep(time.Minute)
+				n.stopBySlowClock()
+				time.Sleep(ago)
+				if got, err := servers.ListRunning(t.Context(), n); err != nil || len(got) != 1 || got[0].ID != "b" {
+					t.Errorf("got %v and %v", got, err)
+				}
+			})
+		})
+	}
+}
+
+// slowClockNova lists changes only to a request that reaches back by more than a minute.
+type slowClockNova struct{ servers.Compute }
+
+func (n slowClockNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+	if time.Since(since) < time.Minute {
+		return nil, time.Now(), nil
+	}
+	all, _, err := n.Compute.Servers(ctx, time.Time{})
+	return all, time.Now(), err
+}
+
+func TestARecoveryBootsNoServerWhoseStopASlowClockHasStamped(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addMany()
+		s.add("zulu")
+		s.Edit("a0", func(g *novatest.Guest) { g.UpdatedAt = stamp(time.Now()) }) // so no update reads zulu by its id
+		inventory := servers.NewInventory(slowClockNova{s}, s.log.Applied)
+		s.compute = inventoriedSites{twoSites: s, inventory: inventory}
+		defer runInventory(t, inventory)()
+		s.Edit("zulu", func(g *novatest.Guest) {
+			g.State = servers.Stopped
+			g.PoweredOn = false
+		})
+		s.lose()
+		s.failOver("site-b", fsm.Forced)
+		s.begins("zulu", "followed stopped")
+	})
+}
+
+func TestNoReportRestsOnADistrustedInventory(t *testing.T) {
+	for passes, want := range map[int]error{1: servers.ErrInventoryDistrusted, 2: nil} {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			s.add("plain")
+			db := s.CopyDatabase()
+			s.add("young")
+			defer s.keepInventory(passes)()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			before, err := servers.Ask(ctx, s.compute)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			s.RestoreDatabase(db)
+			q := servers.Question{Cluster: cluster, Target: "site-b", Forced: true}
+			if _, err := before.Look(ctx, s.log.Applied(), q); !errors.Is(err, servers.ErrInventoryDistrusted) {
+				t.Errorf("an earlier survey: got %v", err)
+			}
+			after, err := servers.Ask(ctx, s.compute)
+			if !errors.Is(err, want) || (err == nil && len(after.Servers()) != 1) {
+				t.Errorf("with %d passes: got %d servers and %v", passes, len(after.Servers()), err)
+			}
+		})
+	}
+}
+
+// slowCapacitySites takes long enough for its capacity that reports reuse it.
+type slowCapacitySites struct{ inventoriedSites }
+
+func (s slowCapacitySites) Capacity(ctx context.Context) (*room.Capacity, error) {
+	time.Sleep(time.Second)
+	return s.inventoriedSites.Capacity(ctx)
+}
+
+func TestADryRunShowsTheAgeOfReusedAnswersUntilAFailoverDiscardsThem(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		for i := range 101 {
+			s.add(fmt.Sprint("server", i))
+		}
+		inventory := servers.NewInventory(s, s.log.Applied)
+		s.compute = slowCapacitySites{inventoriedSites{twoSites: s, inventory: inventory}}
+		defer runInventory(t, inventory)()
+		age := func() time.Duration { return s.look(servers.Question{Forced: true}).NotableAge() }
+		wantBetween(t, "the first dry run", age(), 0, 0)
+		time.Sleep(6 * time.Minute)
+		wantBetween(t, "a later one", age(), 6*time.Minute, 7*time.Minute)
+		s.log.do(fsm.RequestFailover{ID: "f", Cluster: second, Target: "site-b", Mode: fsm.Forced})
+		s.lead()
+		wantBetween(t, "after a failover", age(), 0, 0)
 	})
 }

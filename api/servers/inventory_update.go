@@ -18,14 +18,19 @@ import (
 //
 //	a volume is attached or detached          the log has that, so the server is read by its id
 //	Nova's database is replaced by a copy     the server that has changed last is read by its id
+//	a slow clock stamps a change              a further list reaches back by maxClockError
 //	a property is removed, a port attached    only a pass over all servers shows it
-//	a wrong clock, or a cell that is down     likewise
+//	a worse clock, or a cell that is down     likewise
 
 const (
 	// updateInterval is the longest pause between two lists of changes.
 	updateInterval = 10 * time.Second
 	// updateOverlap is how far a list of changes reaches back. Another host than the API's stamps a change.
 	updateOverlap = 5 * time.Second
+	// maxClockError is how far the list of late changes reaches back. Each run reads one before it plans.
+	maxClockError = 3 * time.Minute
+	// lateInterval is the pause between two regular lists of late changes, which keeps that of a run short.
+	lateInterval = 2 * time.Minute
 	// minPassPause is the least pause between two regular passes.
 	minPassPause = 15 * time.Minute
 	// passPauseFactor times the duration of a pass is the pause after it in a large cloud.
@@ -46,6 +51,8 @@ func (inv *Inventory) Run(ctx context.Context) {
 		for ctx.Err() == nil {
 			if inv.isPassDue() {
 				inv.readAll(ctx)
+			} else if inv.areLateChangesDue() {
+				_ = inv.readLateChanges(ctx, lateInterval) // the next list covers the same time
 			}
 			sleepUnlessWoken(ctx, inv.wakePass)
 		}
@@ -87,6 +94,37 @@ func (inv *Inventory) isPassDue() bool {
 	return !isNovaBusy && time.Since(inv.passedAt) >= max(minPassPause, passPauseFactor*inv.passTook)
 }
 
+func (inv *Inventory) areLateChangesDue() bool {
+	isNovaBusy := isAnyRunRunning(inv.state())
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return !isNovaBusy && inv.failingSince.IsZero() && inv.cursor.Sub(inv.lateCursor) >= lateInterval
+}
+
+// readLateChanges finds the changes that the updates have missed, because a host with a slow clock has stamped them.
+// Otherwise a recovery could boot a server that its owner has stopped.
+func (inv *Inventory) readLateChanges(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	inv.mu.Lock()
+	asked := inv.nextTicket()
+	cursor := inv.lateCursor
+	inv.mu.Unlock()
+	if cursor.IsZero() { // the first pass reads all servers anyway
+		return nil
+	}
+
+	changed, at, err := inv.nova.Servers(ctx, cursor.Add(-maxClockError))
+	inv.storeAll(changed, asked)
+	if err != nil {
+		return err
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	inv.lateCursor = at
+	return nil
+}
+
 func isAnyRunRunning(state *fsm.State) bool {
 	for cl := range state.Clusters() {
 		if run, _ := state.OpenRun(cl.Name); run.State == fsm.RunRunning && run.Options.Servers {
@@ -123,6 +161,7 @@ func (inv *Inventory) readAll(ctx context.Context) {
 		inv.updatedAt = began
 		inv.attached = attached
 	}
+	inv.lateCursor = at
 	inv.passedAt = time.Now()
 	inv.passTook = time.Since(began)
 	if inv.distrustedAt < asked {

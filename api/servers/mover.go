@@ -132,7 +132,8 @@ type stepWorker struct {
 	tracked []*trackedServer          // the servers that the step works on, in order
 	byID    map[string]*trackedServer // every listed server
 
-	tiers bootTiers
+	tiers   bootTiers
+	retries tierRetries
 
 	busyServers []string // of all clusters of the site; see checkServersIdle
 
@@ -178,7 +179,7 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 		Mover: m,
 		planner: planner{
 			Question:     q,
-			Survey:       &Survey{nova: m.Compute, isForOnePlan: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
+			Survey:       &Survey{nova: m.Compute, isForOnePlan: true, isForRun: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
 			peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
 		},
 		task:     task,
@@ -274,7 +275,7 @@ func (w *stepWorker) recordedServers(cluster string) []fsm.RunServer {
 
 func (w *stepWorker) trackServer(s *Server) *trackedServer {
 	record, _ := w.run.Server(s.ID)
-	t := &trackedServer{RunServer: record, committed: record, tries: map[Action]int{}}
+	t := &trackedServer{RunServer: record, committed: record, tries: map[Action]int{}, mayStayOff: w.mayStayOff}
 	t.observe(*s)
 	w.tracked = append(w.tracked, t)
 	w.byID[s.ID] = t

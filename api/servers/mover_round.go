@@ -67,6 +67,9 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		if err := w.commitRecords(ctx); err != nil {
 			return err
 		}
+		if err := w.checkRetries(ctx); err != nil {
+			return err
+		}
 		watching := w.watchResetServers()
 		if !watching && !slices.ContainsFunc(w.tracked, (*trackedServer).keepsStepOpen) {
 			return nil

@@ -49,6 +49,7 @@ type trackedServer struct {
 
 	destination Destination // as last planned; zero if Nova's scheduler chooses
 	changesZone bool        // the destination is in another availability zone
+	mayStayOff  bool        // see [topology.mayStayOff]
 	localDisk   bool        // Nova may have to copy or download it
 
 	// As last planned, for the [DiskGate]:
@@ -117,7 +118,7 @@ func (t *trackedServer) observe(s Server) {
 	t.observedAt = time.Now()
 }
 
-func (t *trackedServer) runsAfterMove() bool { return t.server.runsAfterMove(t.Running) }
+func (t *trackedServer) runsAfterMove() bool { return t.server.runsAfterMove(t.Running, t.mayStayOff) }
 
 // lastAction returns the last action that any run may have sent for the server.
 func (t *trackedServer) lastAction() Action { return Action(t.Sent) }

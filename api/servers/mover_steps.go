@@ -90,7 +90,7 @@ func (w *stepWorker) moveAll(ctx context.Context) error {
 	if err := w.retryNova(ctx, w.forceDownLostHosts); err != nil {
 		return err
 	}
-	if err := w.runRounds(ctx, fsm.ServerMoving, w.nextMoveAction); err != nil {
+	if err := w.runMoveRounds(ctx); err != nil {
 		return err
 	}
 	if err := w.retryAfterDrillCleanup(ctx); err != nil {
@@ -207,21 +207,28 @@ func (w *stepWorker) retryAfterDrillCleanup(ctx context.Context) error {
 	if len(w.testInstances) == 0 {
 		return nil
 	}
-	exists := func(id string) bool {
-		s, err := w.Compute.Server(ctx, id)
-		return err != nil || s.State != Deleted
-	}
-	for began := time.Now(); time.Since(began) < drillCleanupTimeout && slices.ContainsFunc(w.testInstances, exists); {
+	for began := time.Now(); time.Since(began) < drillCleanupTimeout && w.hasTestInstances(ctx); {
 		if err := pause(ctx, time.Second); err != nil {
 			return err
 		}
 	}
-
-	// Plan again, from the current records and capacity.
-	w.run, _ = w.state.Run(w.run.ID)
-	if err := w.retryNova(ctx, w.listServers); err != nil {
+	if err := w.planAgain(ctx); err != nil {
 		return err
 	}
 	w.keepOnly(func(t *trackedServer) bool { return t.peerOnly || t.State == fsm.ServerBlocked })
-	return w.runRounds(ctx, fsm.ServerMoving, w.nextMoveAction)
+	return w.runMoveRounds(ctx)
+}
+
+// hasTestInstances reports whether one that competes for capacity may still exist.
+func (w *stepWorker) hasTestInstances(ctx context.Context) bool {
+	return slices.ContainsFunc(w.testInstances, func(id string) bool {
+		s, err := w.Compute.Server(ctx, id)
+		return err != nil || s.State != Deleted
+	})
+}
+
+// planAgain replaces the tracked servers, from the current records and capacity.
+func (w *stepWorker) planAgain(ctx context.Context) error {
+	w.run, _ = w.state.Run(w.run.ID)
+	return w.retryNova(ctx, w.listServers)
 }

@@ -14,8 +14,12 @@ import (
 // boot until the project's higher tiers are up. Only the action that boots it waits, so it leaves its old host with
 // the others. While it waits, it takes no place in the rounds.
 //
-// The timeout counts from the first action for a higher tier, or from the start of the step until there is one. Both
-// are in the log, so a successor continues the wait.
+// The timeout counts from the first action for a higher tier. It does not apply while a higher tier still awaits its
+// turn, which maxTurnWait bounds from the start of the step. Both times are in the log, so a successor continues the wait.
+
+// maxTurnWait is how long a server waits for a higher tier that has had no action. Together with maxTierWait it must
+// stay below maxDelay.
+const maxTurnWait = 30 * time.Minute
 
 // tiersFormat is the first log format that has [fsm.RunServer.AwaitsTier].
 const tiersFormat = 7
@@ -26,8 +30,9 @@ type tier struct {
 	reason  string // it stays the same during an attempt, because each change would rewrite all waiting records
 
 	// As of this round:
-	higherIsDown bool
-	waitsSince   time.Time
+	higherIsDown   bool
+	higherIsQueued bool // a higher tier is down and has had no action, within maxTurnWait
+	waitsSince     time.Time
 }
 
 // tierMember is a server with its times, by this node's clock.
@@ -125,9 +130,11 @@ func newTierMember(t *trackedServer, runs []fsm.Run) *tierMember {
 func (w *stepWorker) refreshTiers(ctx context.Context) error {
 	for _, tiers := range w.tiers.projects {
 		higherIsDown := false
+		higherIsQueued := false
 		var firstAction time.Time
 		for _, current := range tiers {
 			current.higherIsDown = higherIsDown
+			current.higherIsQueued = higherIsQueued && time.Since(w.tiers.stepBegan) < maxTurnWait
 			current.waitsSince = later(w.tiers.stepBegan, firstAction)
 			for _, m := range current.members {
 				m.noteTimes()
@@ -140,6 +147,7 @@ func (w *stepWorker) refreshTiers(ctx context.Context) error {
 					firstAction = m.movingAt
 				}
 			}
+			higherIsQueued = higherIsQueued || current.awaitsTurn()
 		}
 	}
 	return w.tellPeersOfWaits(ctx)
@@ -165,9 +173,21 @@ func (m *tierMember) isAwaited() bool {
 	return !m.done && (!m.endedInPeerRun || m.State == fsm.ServerMoving)
 }
 
+// awaitsTurn reports whether the tier is down and has had no action, for another reason than its own wait.
+func (tr *tier) awaitsTurn() (isQueued bool) {
+	for _, m := range tr.members {
+		if !m.movingAt.IsZero() {
+			return false
+		}
+		isQueued = isQueued || (m.isAwaited() && !m.AwaitsTier)
+	}
+	return isQueued
+}
+
 // holds reports whether a member must not boot now.
 func (tr *tier) holds(t *trackedServer) bool {
-	return tr.higherIsDown && time.Since(tr.waitsSince) < t.maxWait()
+	wait := t.maxWait()
+	return wait > 0 && tr.higherIsDown && (tr.higherIsQueued || time.Since(tr.waitsSince) < wait)
 }
 
 func (t *trackedServer) maxWait() time.Duration {

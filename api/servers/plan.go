@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // Question describes the failover for which servers are recovered. If a forced one names no lost host,
@@ -36,6 +37,20 @@ type Plan struct {
 	AssumedLost []string `json:"assumed_lost,omitempty"` // the hosts of the site, if the question names no lost host
 	NoSite      bool     `json:"no_site,omitempty"`      // HostsOff names no host
 	Warnings    []Note   `json:"warnings,omitempty"`     // about the whole plan
+
+	// AsOf is when the inventory was updated, or the oldest reused answer was read.
+	AsOf time.Time `json:"-"`
+}
+
+// notableAge is the age from which a report says how old its plan is.
+const notableAge = 5 * time.Minute
+
+// NotableAge returns the age of the plan's data, or 0 if that is too little to matter.
+func (p Plan) NotableAge() time.Duration {
+	if age := time.Since(p.AsOf); !p.AsOf.IsZero() && age >= notableAge {
+		return age.Round(time.Second)
+	}
+	return 0
 }
 
 // The outlooks of a server.

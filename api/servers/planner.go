@@ -220,6 +220,7 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 	clusters := slices.Sorted(maps.Keys(p.routes))
 	plan := Plan{
 		Servers:      []Verdict{},
+		AsOf:         p.asOf,
 		From:         p.routes[p.Cluster].from,
 		With:         slices.DeleteFunc(clusters, func(name string) bool { return name == p.Cluster }),
 		UnknownHosts: p.hosts.unknownNames(p.LostHosts),

@@ -57,6 +57,7 @@ type topology struct {
 	isolatedHosts    hostSet           // see findIsolatedHosts
 	siteHostsUnknown bool              // a dry run cannot tell which hosts would be lost with the site
 	multiZone        bool              // Nova has several zones
+	mayStayOff       bool              // the switch is forced, so stayOffKey applies
 	warnings         []Note
 }
 
@@ -71,6 +72,7 @@ func (p *planner) buildTopology() {
 		from = FormerPrimary(p.state, p.Cluster)
 	}
 	own := p.addRoute(p.Cluster, from, to)
+	p.mayStayOff = p.Forced && (p.Target != "" || p.state.LastSwitchWasForced(p.Cluster))
 
 	// Add the other clusters that leave the same site.
 	peersDecided := !p.peersPending && p.Target == ""

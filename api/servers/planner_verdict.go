@@ -21,6 +21,7 @@ type candidate struct {
 	anyZone     bool   // its own zone has no suitable host; only if the sites share their hosts
 	changesZone bool   // it goes to another zone
 	changesPool bool   // see [planner.mayChangePool]
+	mayStayOff  bool   // see [topology.mayStayOff]
 	poolCluster string // see [planner.poolCluster]
 
 	position movePosition
@@ -29,7 +30,7 @@ type candidate struct {
 	exceedsRun   bool   // see [planner.applyRunLimit]
 }
 
-func (c *candidate) runsAfterMove() bool { return c.server.runsAfterMove(c.Running) }
+func (c *candidate) runsAfterMove() bool { return c.server.runsAfterMove(c.Running, c.mayStayOff) }
 
 // hostLost reports whether a host is declared to be powered off, see collectLostHosts.
 func (p *planner) hostLost(host string) bool { return p.lostHostSet[host] }
@@ -54,7 +55,7 @@ func (p *planner) lossUnconfirmed(host string) bool {
 // assessServer decides whether a server needs recovery, by which method, and what blocks it. It reserves
 // nothing: [planner.completeVerdict] chooses the destination.
 func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
-	c := &candidate{server: s, record: record, disks: p.inspectDisks(s, &record)}
+	c := &candidate{server: s, record: record, disks: p.inspectDisks(s, &record), mayStayOff: p.mayStayOff}
 
 	// Once a run has acted on a server, only the record tells whether the server was running.
 	touched := record.Sent != ""

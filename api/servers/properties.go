@@ -13,10 +13,10 @@ const (
 	priorityKey = "lockstep:priority"  // the project's highest moves first
 	waitKey     = "lockstep:wait"      // seconds for which it waits at most for the project's higher priorities
 	bootTimeKey = "lockstep:boot_time" // seconds from its recovery until it counts as up
-	stayOffKey  = "lockstep:stay_off"  // true: it is recovered, but not started
+	stayOffKey  = "lockstep:stay_off"  // true: after a forced switch it is recovered, but not started
 )
 
-// maxTierWait bounds the values of waitKey and bootTimeKey. Twice this must stay below maxDelay.
+// maxTierWait bounds the values of waitKey and bootTimeKey. See also maxTurnWait.
 const maxTierWait = 15 * time.Minute
 
 func (s *Server) property(key, unset string) string {
@@ -47,10 +47,10 @@ func (s *Server) staysOff() (staysOff, valid bool) {
 	return value == "true", value == "true" || value == "false"
 }
 
-// runsAfterMove reports whether a recovery starts the server, given whether it ran before.
-func (s *Server) runsAfterMove(ran bool) bool {
+// runsAfterMove reports whether a recovery starts the server, given whether it ran before, and [topology.mayStayOff].
+func (s *Server) runsAfterMove(ran, mayStayOff bool) bool {
 	staysOff, _ := s.staysOff()
-	return ran && !staysOff
+	return ran && (!staysOff || !mayStayOff)
 }
 
 // propertyNotes says which of the server's properties have a bad value, and what counts instead.

@@ -28,15 +28,19 @@ type Survey struct {
 	reuse        reuse
 	source       serverSource
 	isForOnePlan bool // so it needs only the servers that the plan concerns
+	isForRun     bool // the log keeps which servers run according to the plan
 	needsProof   bool // the plan decides whether guests are stopped, and can wait for Nova
 	isVerified   bool // see [planner.verifyNewest]
+
+	distrusts uint64    // see [Distrusts]; as of the copy of the inventory
+	asOf      time.Time // see [Plan.AsOf]
 
 	// Only with a Placer:
 	cloud                  *room.Cloud
 	capacityErr, groupsErr error // why cloud lacks them; one dead cell fails the list of groups
 }
 
-// Ask reads the hosts, all servers and the capacity of a cloud. It waits for a cold [Inventory].
+// Ask reads the hosts, all servers and the capacity of a cloud. It waits for a cold or distrusted [Inventory].
 func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 	v := &Survey{nova: nova, reuse: reuseForReport(nova)}
 	return v, v.read(ctx)
@@ -76,6 +80,7 @@ func (v *Survey) read(ctx context.Context) error {
 	if v.reuse.answers == nil {
 		v.reuse = noReuse()
 	}
+	v.asOf = v.reuse.oldestAnswer()
 	var calls sync.WaitGroup
 	var aggregatesErr error
 	if placer, ok := v.nova.(Placer); ok {

@@ -40,6 +40,7 @@ const (
 func (v *Survey) readServers(ctx context.Context) error {
 	inv := InventoryOf(v.nova)
 	_, listsHosts := v.nova.(HostLister)
+	v.distrusts = Distrusts(v.nova)
 	var err error
 	switch {
 	case inv == nil:
@@ -53,6 +54,10 @@ func (v *Survey) readServers(ctx context.Context) error {
 		v.useInventory(inv)
 	default:
 		err = inv.awaitRecentUpdate(ctx)
+		if err == nil || errors.Is(err, ErrCellDown) {
+			err = cmp.Or(inv.awaitTrust(ctx), err)
+			v.distrusts = Distrusts(v.nova)
+		}
 		v.useInventory(inv)
 	}
 	v.cellDown = errors.Is(err, ErrCellDown) || (inv != nil && v.hosts.slow)
@@ -71,6 +76,9 @@ func (v *Survey) updateInTime(ctx context.Context, inv *Inventory) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, planUpdateWait)
 	defer cancel()
+	if v.isForRun && inv.readLateChanges(ctx, planUpdateWait) != nil {
+		return false
+	}
 	return inv.awaitUpdate(ctx) == nil && inv.isTrusted()
 }
 
@@ -88,6 +96,9 @@ func (inv *Inventory) awaitRecentUpdate(ctx context.Context) error {
 }
 
 func (v *Survey) useInventory(inv *Inventory) {
+	if updatedAt := inv.Status().UpdatedAt; !updatedAt.IsZero() && updatedAt.Before(v.asOf) {
+		v.asOf = updatedAt
+	}
 	var listed []Server
 	listed, v.listedAt = inv.snapshot()
 	v.setServers(fromInventory, listed)
@@ -146,10 +157,13 @@ func (p *planner) readConcernedServers(ctx context.Context, logged map[string]bo
 	}
 	if p.source == fromInventory && !p.isVerified {
 		p.verifyNewest(ctx, logged)
-		_, listsHosts := p.nova.(HostLister)
-		if p.isForOnePlan && listsHosts && !InventoryOf(p.nova).isTrusted() {
-			p.dropInventory()
+	}
+	if p.source == fromInventory && Distrusts(p.nova) != p.distrusts {
+		// A report has no other source, and a preparation would lose what it has found out about its servers.
+		if _, listsHosts := p.nova.(HostLister); !p.isForOnePlan || !listsHosts || p.prepared != nil {
+			return ErrInventoryDistrusted
 		}
+		p.dropInventory()
 	}
 	if p.source == fromHosts {
 		return p.readConcernedHosts(ctx, logged)

@@ -166,13 +166,8 @@ func TestNoServerWaitsForOneThatWillNotComeUp(t *testing.T) {
 }
 
 func TestAServerThatStaysOffBootsOnlyWhereNovaMust(t *testing.T) {
-	atTwoSites(t, func(_ *testing.T, s *twoSites) {
-		s.addTo("shop", "batch", "stay_off=True")
-		s.failOver("site-b", fsm.Planned)
-		s.want("batch", "followed stopped az2/ [os-stop migrate confirmResize]")
-	})
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
-		s.addTo("shop", "batch", "stay_off=true")
+		s.addTo("shop", "batch", "stay_off=True")
 		s.addTo("shop", "pinned", "stay_off=true")
 		s.lose()
 		s.failOver("site-b", fsm.Forced)
@@ -192,17 +187,169 @@ func TestAServerThatStaysOffBootsOnlyWhereNovaMust(t *testing.T) {
 	})
 }
 
-func TestAServerThatStaysOffRunsAgainIfTheSwitchoverIsCancelled(t *testing.T) {
-	inCloud(t, func(_ *testing.T, c *cloud) {
-		c.add(servers.Server{ID: "batch", Metadata: map[string]string{"lockstep:stay_off": "true"}})
-		c.onAct = func(action servers.Action, deliver func() error) error {
-			if action == servers.Stop {
-				c.do(fsm.CancelRun{ID: "f"})
-			}
-			return deliver()
+func TestAPlannedMoveKeepsThePowerStateOfAServerThatStaysOff(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.addTo("shop", "batch", "stay_off=true")
+		for _, target := range []string{"site-b", "default"} {
+			s.failOver(target, fsm.Planned)
+			s.begins("batch", "followed active")
 		}
-		c.run(fsm.RunCancelled, failover(fsm.Planned, fsm.RunOptions{}))
-		c.want("batch", "restarted active [os-stop os-start]")
+
+		// A later run for the servers is forced, but its switch was not.
+		s.log.do(fsm.RequestFailover{ID: "bare", Cluster: cluster, Target: "site-b", Mode: fsm.Planned, Attached: true})
+		s.lead()
+		s.log.do(fsm.FollowServers{ID: "later", Cluster: cluster})
+		s.play(nil)
+		s.begins("batch", "followed active")
+	})
+}
+
+// addLongWait adds a project that keeps the move step open for 10 minutes.
+func (s *twoSites) addLongWait(db, app string) {
+	s.addTo("shop", db, "priority=1", "boot_time=900")
+	s.addTo("shop", app, "wait=600")
+}
+
+func TestAWaitDelaysNoRetryOfAnotherProject(t *testing.T) {
+	// The third value is the cluster whose run reaches its move last.
+	for _, ids := range [][3]string{{"db", "app", second}, {"second-db", "second-app", second}, {"second-db", "second-app", cluster}} {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			s.addLongWait(ids[0], ids[1])
+			s.addTo("blog", "stranger")
+			s.setTPM("stranger", true)
+			bootOf := s.watchBoots()
+			s.lose()
+			s.stalled = ids[2]
+			s.request(cluster, "site-b", fsm.Forced, second)
+			s.request(second, "site-b", fsm.Forced, cluster)
+			s.play(func(passed time.Duration) {
+				switch passed {
+				case time.Second:
+					s.stalled = ""
+				case 2 * time.Minute:
+					s.begins("stranger", "blocked")
+					s.setTPM("stranger", false)
+					s.log.do(fsm.RetryRun{ID: "1"})
+				case 3 * time.Minute:
+					s.begins("stranger", "followed active")
+				}
+			})
+			wantBetween(t, fmt.Sprint("the wait of ", ids), bootOf(ids[1]).Sub(bootOf(ids[0])), 590*time.Second, 610*time.Second)
+		})
+	}
+}
+
+// refusingSites refuses to place the server "stranger" before some time.
+type refusingSites struct {
+	*twoSites
+
+	until time.Time
+}
+
+func (s refusingSites) Place(ctx context.Context, id string, action servers.Action, to servers.Destination) error {
+	if id == "stranger" && time.Now().Before(s.until) {
+		return servers.ErrRefused
+	}
+	return s.twoSites.Place(ctx, id, action, to)
+}
+
+func TestAWaitDelaysNoAutomaticRetry(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.addLongWait("db", "app")
+		s.addTo("blog", "stranger")
+		s.compute = refusingSites{twoSites: s, until: time.Now().Add(2 * time.Minute)}
+		s.fenceByPolicy()
+		s.play(func(passed time.Duration) {
+			if passed == 4*time.Minute {
+				s.begins("stranger", "followed active")
+				s.begins("app", "waiting")
+			}
+		})
+		s.begins("app", "followed active")
+	})
+}
+
+func TestAWaitDelaysNoRetryAfterADrill(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		s.addLongWait("db", "app")
+		s.addTo("blog", "stranger", "priority=-1")
+		s.MemoryMB["b1"] = 3
+		s.MemoryMB["b2"] = 0
+		s.configure(fsm.Abilities{Zones: bySite("az1", "az2"), Drill: true})
+		s.log.do(fsm.RequestDrill{ID: "drill", Cluster: cluster, Boot: &fsm.Boot{Within: time.Minute, Twins: []fsm.Twin{{Server: "db", ID: "b1-twin"}}}})
+		if err := s.Add(described("b1-twin")); err != nil {
+			s.log.t.Fatal(err)
+		}
+		s.lose()
+		s.request(cluster, "site-b", fsm.Forced)
+		s.play(func(passed time.Duration) {
+			switch passed {
+			case time.Minute:
+				s.begins("stranger", "blocked")
+				s.Edit("b1-twin", func(g *novatest.Guest) { g.State = servers.Deleted })
+			case 2 * time.Minute:
+				s.begins("stranger", "followed active")
+			}
+		})
+		s.begins("app", "followed active")
+	})
+}
+
+func TestAWaitOutlastsTheLateTurnOfItsDatabase(t *testing.T) {
+	for stall, want := range map[time.Duration]time.Duration{5 * time.Minute: 6 * time.Minute, 40 * time.Minute: 30 * time.Minute} {
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			s.addTo("shop", "both-db", "priority=1", "boot_time=900")
+			s.addTo("shop", "app", "wait=60")
+			bootOf := s.watchBoots()
+			s.lose()
+			s.stalled = second
+			began := fsm.TimeOf(time.Now())
+			s.request(cluster, "site-b", fsm.Forced, second)
+			s.request(second, "site-b", fsm.Forced, cluster)
+			s.play(func(passed time.Duration) {
+				if passed == stall {
+					s.stalled = ""
+				}
+			})
+			wantBetween(t, "the boot of the application", bootOf("app").Sub(began), want, want+30*time.Second)
+		})
+	}
+}
+
+func TestAWaitIsNoPartOfTheTimeOfAMove(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addLongWait("db", "app")
+		s.failOver("site-b", fsm.Planned)
+		record := s.recordOf("app")
+		wantBetween(t, "the move", record.EndedAt.Sub(record.MovingAt), 0, time.Minute)
+	})
+}
+
+func TestAWaitEnablesNoClusterWhoseServersAreStillDue(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addLongWait("db", "app")
+		s.addTo("blog", "second-stranger")
+		s.add("second-left")
+		s.lose()
+		s.stalled = second
+		for i, name := range []string{cluster, second} {
+			// The first run moves no server for a peer with other options.
+			options := fsm.RunOptions{Servers: true, Enable: true, HostsOff: true, With: []string{[]string{second, cluster}[i]}}
+			if name == second {
+				options.Leave = []string{"second-left"}
+			}
+			s.log.do(fsm.RequestFailover{ID: name, Cluster: name, Target: "site-b", Mode: fsm.Forced, Run: &options})
+		}
+		s.play(func(passed time.Duration) {
+			if passed == time.Second {
+				s.stalled = ""
+			}
+			r, _ := s.log.Applied().LastRun(second)
+			if isEnabled := r.Steps[len(r.Steps)-1].State == fsm.StepDone; passed == 2*time.Minute && isEnabled {
+				t.Errorf("the cluster is enabled with %+v", r.Servers)
+			}
+		})
+		s.begins("second-stranger", "followed active")
 	})
 }
 

@@ -54,6 +54,9 @@ func instancesFact(cl client.Cluster) Fact {
 	fact := countFact(FactInstances, n)
 	fact.note(n.Exempt, "exempt")
 	fact.note(n.Unknown, "not confirmed by this node's periodic check yet; `lockstep protection` asks Nova now")
+	if age := cl.Coverage.ServersAge; age != "" && n != (client.ProtectionCount{}) {
+		fact.More = join("; ", fact.More, "checked with Nova "+age+" ago")
+	}
 	if n.Unprotected > 0 {
 		fact.concern = countWithVerb(0, n.Unprotected) + " not protected"
 	}

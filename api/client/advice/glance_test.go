@@ -61,6 +61,10 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 			func(c *client.Cluster) { c.Coverage = nil },
 			": c works on default, but it is unknown whether its volumes are protected.", "last drill : coverage unknown",
 		},
+		"an old check": {
+			func(c *client.Cluster) { c.Coverage.ServersAge = "12m0s" },
+			allProtected, "instances good: 2 of 2 protected; checked with Nova 12m0s ago",
+		},
 		"Nova was not asked": {
 			func(c *client.Cluster) { c.Coverage.Servers = client.ProtectionCount{Unknown: 2} },
 			allProtected, "instances : 0 of 2 protected; 2 not confirmed by this node's periodic check yet; `lockstep protection` asks Nova now",

@@ -34,3 +34,10 @@ func TestAnEstimateNamesItsSource(t *testing.T) {
 		}
 	}
 }
+
+func TestADryRunSaysHowOldItsDataIs(t *testing.T) {
+	plan := client.ServerPlan{Servers: []client.PlannedServer{{Outlook: client.ServerFollows}}, Age: "12m0s"}
+	if got := advice.ServerPlan(plan).More; got != "This uses data from the node's inventory that is up to 12m0s old." {
+		t.Errorf("got %q", got)
+	}
+}

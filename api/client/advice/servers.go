@@ -115,7 +115,11 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	if p.Target != "" {
 		text = fmt.Sprintf("In a %s failover to %s, %s", p.Mode, p.Target, text)
 	}
-	return Sentence{Level: level, Text: text, More: describeAssumptions(p)}
+	more := describeAssumptions(p)
+	if p.Age != "" {
+		more = join(" ", "This uses data from the node's inventory that is up to "+p.Age+" old.", more)
+	}
+	return Sentence{Level: level, Text: text, More: more}
 }
 
 // describeAssumptions says what a plan takes for granted, and which command does just that.

@@ -109,6 +109,7 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			all.With = p.With
 			all.AssumedLost = p.AssumedLost
 		}
+		all.Age = cmp.Or(all.Age, m.Checked.Servers.Age) // the clusters share one inventory
 		all.RecoveryTime = longer(all.RecoveryTime, m.Checked.Servers.RecoveryTime)
 		isMeasured = isMeasured && (m.Checked.Servers.RecoveryTime != nil || !advice.MovesServers(*m.Checked.Servers))
 		for _, s := range m.plannedServers() {

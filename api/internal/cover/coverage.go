@@ -2,6 +2,7 @@ package cover
 
 import (
 	"slices"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/servers"
@@ -18,8 +19,14 @@ func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.
 	for name := range c.Covers {
 		cl, _ := c.State.Cluster(name)
 		all[name] = &client.Coverage{Drills: c.drillCoverage(&cl), Changes: c.changesCoverage(name), Points: c.pointCoverage(name)}
+		var age time.Duration
 		for _, target := range c.targets(name) {
-			f.add(name, target, lastPlan(&cl, target))
+			plan := lastPlan(&cl, target)
+			f.add(name, target, plan)
+			age = max(age, plan.NotableAge())
+		}
+		if age > 0 {
+			all[name].ServersAge = age.String()
 		}
 	}
 

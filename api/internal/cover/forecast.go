@@ -45,8 +45,10 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 		if ctx.Err() != nil {
 			f.missing.Detail = "its answer did not arrive in time"
 		}
-		if errors.Is(err, servers.ErrInventoryCold) {
-			f.missing.Detail = servers.ErrInventoryCold.Error()
+		for _, unready := range []error{servers.ErrInventoryCold, servers.ErrInventoryDistrusted} {
+			if errors.Is(err, unready) {
+				f.missing.Detail = unready.Error()
+			}
 		}
 		cancel()
 	}

@@ -51,14 +51,14 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 	return p
 }
 
-// inventoryView returns nil unless the node has an inventory that has read all servers.
+// inventoryView returns nil unless the node has an inventory that has read all servers, and that it trusts.
 func inventoryView(nova servers.Compute) *client.Inventory {
 	inventory := servers.InventoryOf(nova)
 	if inventory == nil {
 		return nil
 	}
 	status := inventory.Status()
-	if status.PassedAt.IsZero() {
+	if status.PassedAt.IsZero() || status.Distrusted {
 		return nil
 	}
 	age := func(at time.Time) string { return time.Since(at).Round(time.Second).String() }

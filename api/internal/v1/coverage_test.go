@@ -32,6 +32,11 @@ func TestCoverageCountsAnInstanceAsProtectedOnlyAfterNovaWasAsked(t *testing.T) 
 	if got := coverage().Servers; got != (client.ProtectionCount{Protected: 1, Unprotected: 2}) {
 		t.Errorf("after the check: %+v", got)
 	}
+	recent := coverage().ServersAge
+	plan.AsOf = plan.AsOf.Add(-time.Hour)
+	if old := coverage().ServersAge; recent != "" || !strings.HasPrefix(old, "1h0m") {
+		t.Errorf("the age of a recent check is %q, and of an old one %q", recent, old)
+	}
 
 	n.Do(t, fsm.RequestFailover{ID: "f", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced, RequestedBy: "ann"})
 	n.Finish(t, "")

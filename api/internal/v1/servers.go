@@ -209,6 +209,9 @@ func serverPlan(state *fsm.State, q servers.Question, p servers.Plan) *client.Se
 		From: p.From, With: p.With, AssumedLost: p.AssumedLost, Warnings: notes(p.Warnings),
 		RecoveryTime: estimateView(servers.EstimateRecovery(state, q, p)),
 	}
+	if age := p.NotableAge(); age > 0 {
+		shown.Age = age.String()
+	}
 	if q.Forced {
 		shown.Mode = client.Forced
 	}

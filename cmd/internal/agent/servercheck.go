@@ -43,6 +43,9 @@ type serverFindings struct {
 	plans   map[plannedFailover]servers.Plan
 
 	unselected []string // see [unselectedServers]
+
+	isAnswered bool   // Nova has listed its servers
+	distrusts  uint64 // see [servers.Distrusts]; as of the start of the check
 }
 
 type plannedFailover struct {
@@ -50,9 +53,18 @@ type plannedFailover struct {
 	epoch           uint64
 }
 
+// current returns the last result, or nil if it rests on an inventory that the node has distrusted since.
+func (c *serverCheck) current() *serverFindings {
+	found := c.found.Load()
+	if found != nil && found.isAnswered && found.distrusts != servers.Distrusts(c.nova) {
+		return nil
+	}
+	return found
+}
+
 // lastPlan implements [api.Config].LastServerPlan.
 func (c *serverCheck) lastPlan(cl *fsm.Cluster, target string) servers.Plan {
-	if found := c.found.Load(); found != nil {
+	if found := c.current(); found != nil {
 		return found.plans[plannedFailover{cl.Name, target, cl.Epoch}]
 	}
 	return servers.Plan{}
@@ -60,7 +72,7 @@ func (c *serverCheck) lastPlan(cl *fsm.Cluster, target string) servers.Plan {
 
 // lastUnselected implements [api.Config].LastUnselectedServers.
 func (c *serverCheck) lastUnselected() []string {
-	if found := c.found.Load(); found != nil {
+	if found := c.current(); found != nil {
 		return found.unselected
 	}
 	return nil
@@ -71,7 +83,7 @@ func (*serverCheck) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements [prometheus.Collector].
 func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
-	if found := c.found.Load(); found != nil {
+	if found := c.current(); found != nil {
 		for _, m := range found.metrics {
 			out <- m
 		}
@@ -82,13 +94,15 @@ func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
 func (c *serverCheck) Run(ctx context.Context) error {
 	var began, ended time.Time
 	var checkedInputs string
+	var checkedDistrusts uint64
 	for ticks.Sleep(ctx, checkServersTick) == nil {
 		if c.nova == nil {
 			continue
 		}
 		inputs := serverCheckInputs(c.state())
+		distrusts := servers.Distrusts(c.nova)
 		pause := checkServersEvery
-		if inputs != checkedInputs {
+		if inputs != checkedInputs || distrusts != checkedDistrusts {
 			pause = min(pause, earlyCheckPause*ended.Sub(began))
 		}
 		if time.Since(ended) < pause {
@@ -98,6 +112,7 @@ func (c *serverCheck) Run(ctx context.Context) error {
 		c.found.Store(c.check(ctx))
 		ended = time.Now()
 		checkedInputs = inputs
+		checkedDistrusts = distrusts
 	}
 	return nil
 }
@@ -125,13 +140,14 @@ func serverCheckInputs(state *fsm.State) string {
 
 // check judges the clusters of this node. It leaves Nova to a run that is at work.
 func (c *serverCheck) check(ctx context.Context) *serverFindings {
-	found := &serverFindings{plans: map[plannedFailover]servers.Plan{}}
+	found := &serverFindings{plans: map[plannedFailover]servers.Plan{}, distrusts: servers.Distrusts(c.nova)}
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
 	state := c.state()
 	ask := sync.OnceValues(func() (*servers.Survey, error) {
 		survey, err := servers.AskAndRenew(ctx, c.nova)
 		if err == nil {
+			found.isAnswered = true
 			found.unselected = unselectedServers(survey, state)
 		}
 		return survey, err

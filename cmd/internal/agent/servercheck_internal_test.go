@@ -150,3 +150,52 @@ func TestServersAreCheckedEarlyAfterAChangeIfNovaIsQuick(t *testing.T) {
 		})
 	}
 }
+
+// inventoriedNova is a Nova with an inventory.
+type inventoriedNova struct {
+	*novatest.Nova
+
+	inventory *servers.Inventory
+}
+
+func (n inventoriedNova) Inventory() *servers.Inventory { return n.inventory }
+
+func TestACheckKeepsNoResultFromADistrustedInventory(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const host = "n1@files"
+		state := fsm.NewState()
+		for _, cmd := range []fsm.Command{
+			fsm.FinalizeFormat{Format: fsm.Format},
+			fsm.RegisterService{Host: host, Node: "n1", Cluster: "prod@files", Targets: []string{"b"}},
+			fsm.MemberSwitched{Host: host, Epoch: 1, ActiveBackendID: fsm.DefaultBackendID},
+		} {
+			if err := state.Apply(fsm.Meta{Index: state.Index() + 1, Term: 1, At: fsm.TimeOf(time.Now())}, cmd); err != nil {
+				t.Fatal(err)
+			}
+		}
+		nova := inventoriedNova{Nova: novatest.New(nil, "c1")}
+		empty := nova.CopyDatabase()
+		if err := nova.Add(servers.Server{ID: "batch", Host: "c1", State: servers.Active, LocalDisk: true}); err != nil {
+			t.Fatal(err)
+		}
+		nova.inventory = servers.NewInventory(nova.Nova, func() *fsm.State { return state })
+		go nova.inventory.Run(t.Context())
+		check := &serverCheck{node: "n1", nova: nova, state: func() *fsm.State { return state }, logger: hclog.NewNullLogger()}
+		go func() { _ = check.Run(t.Context()) }()
+		time.Sleep(checkServersTick + time.Second)
+		if got := check.lastUnselected(); len(got) != 1 {
+			t.Fatalf("the first check has found %q", got)
+		}
+
+		nova.RestoreDatabase(empty)
+		time.Sleep(checkServersTick / 2)
+		if found := check.current(); found != nil {
+			t.Errorf("the check has kept %+v", found)
+		}
+		time.Sleep(checkServersTick)
+		if found := check.current(); found == nil || len(found.unselected) > 0 {
+			t.Errorf("the next check has found %+v", found)
+		}
+	})
+}
