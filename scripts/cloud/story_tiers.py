@@ -1,6 +1,8 @@
-"""An application boots after its database, and a server that is to stay off does not run again. The guests' own writes show both."""
+"""An application boots after its database, and a server stays off only after a forced failover. The guests' own writes show the order."""
+import time
+
 from fleet import Server
-from lab import expect, say
+from lab import expect, say, until
 from nodes import TARGET
 from story_follow import Story
 
@@ -10,22 +12,48 @@ BOOT_TIME = 15  # seconds
 def tell(story: Story) -> None:
     """Needs three running servers without a local disk at the primary site, and ends there."""
     fleet = story.fleet
+    host, stranded = fleet.choose_victim()
     running = [server for server in fleet.servers if server.running and not server.local_root]
-    database, application, batch = running[:3]
+    batch = next((server for server in running if server.id in stranded), None)
+    if batch is None:  # the fullest host has only stopped servers
+        batch = next(server for server in fleet.servers if server.id in stranded)
+        start(story, batch, "default")
+    database, application = [server for server in running if server is not batch][:2]
     mark(story, database, priority="10", boot_time=str(BOOT_TIME))
     mark(story, application, wait="300")
     mark(story, batch, stay_off="true")
-    batch.running = False
-    boots = len(fleet.boots(batch.volumes[0]))
 
+    # The evacuation leaves the server stopped, which the switch checks.
     fleet.await_replicas()
     story.console.ready(TARGET)
-    story.switch(TARGET, set(), "failover", story.console.name, TARGET, "--mode", "planned")
-    expect(len(fleet.boots(batch.volumes[0])) == boots, f"{batch.name} has booted, although it is to stay off")
+    (story.lab.dir / "powered-off").write_text(host + "\n")
+    story.console.lose(host)
+    batch.running = False
+    run, = story.switch(TARGET, stranded, "failover", story.console.name, TARGET)
+    record, = (server for server in run["servers"] if server["id"] == batch.id)
+    expect(record["way"] == "evacuate" and record.get("stays_off"), f"{batch.name} was not evacuated to stay off: {record}")
     has_waited(story, database, application)
+    say("ok   the application has booted after its database, and the evacuated server stays off")
+
+    # Its owner starts it, and the planned failback keeps it running.
+    start(story, batch, TARGET)
+    story.console.repair(host)
     story.fail_back()
     has_waited(story, database, application)
-    say("ok   the application has booted after its database, and the server that stays off has not booted")
+    say("ok   the failback has kept the order, and the server that its owner has started still runs")
+
+
+def start(story: Story, server: Server, site: str) -> None:
+    began = time.monotonic()
+    story.fleet.tenant.admin.must("nova", "POST", f"/servers/{server.id}/action", {"os-start": None})
+
+    def is_active() -> bool:
+        shown = story.fleet.shown()[server.id]
+        return shown["status"] == "ACTIVE" and shown["OS-EXT-STS:task_state"] is None
+
+    until(f"{server.name} runs", is_active)
+    server.running = True
+    story.fleet.work_at(site, [server], began)
 
 
 def mark(story: Story, server: Server, **properties: str) -> None:
