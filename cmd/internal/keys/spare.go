@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ const (
 	spareRecheckInterval = 24 * time.Hour
 	// spareRetryInterval is the pause after Barbican has refused to read a key, or to store its spare.
 	spareRetryInterval = time.Hour
+	// spareBackoff is the pause after any other failure, so that a key which keeps failing holds up no others.
+	spareBackoff = 30 * time.Second
 )
 
 func spareName(key string) string { return "lockstep-spare-" + key }
@@ -77,6 +80,7 @@ func (k *Keeper) sweepSpares(ctx context.Context, earlier map[string]time.Time) 
 		}
 	}
 
+	var firstFailure error
 	for _, key := range due {
 		switch err := k.ensureSpare(ctx, key); {
 		case err == nil:
@@ -85,10 +89,11 @@ func (k *Keeper) sweepSpares(ctx context.Context, earlier map[string]time.Time) 
 			k.logger.Warn("key of scheduled backups has no spare: see docs/encryption.md", "key", key, "error", err)
 			nextCheck[key] = time.Now().Add(spareRetryInterval)
 		default:
-			return nextCheck, fmt.Errorf("key %s: %w", key, err)
+			firstFailure = cmp.Or(firstFailure, fmt.Errorf("key %s: %w", key, err))
+			nextCheck[key] = time.Now().Add(spareBackoff)
 		}
 	}
-	return nextCheck, nil
+	return nextCheck, firstFailure
 }
 
 func (k *Keeper) ensureSpare(ctx context.Context, key string) error {

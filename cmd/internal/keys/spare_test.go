@@ -26,11 +26,18 @@ type sparingLeader struct {
 	stored  int
 	outage  error
 	noReply bool // to the next secret that is stored
+
+	broken   string // a name for which each search fails
+	failures int
 }
 
 func (l *sparingLeader) Find(_ context.Context, name string) (ids []string, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if name == l.broken {
+		l.failures++
+		return nil, io.EOF
+	}
 	for id, has := range l.names {
 		if has == name {
 			ids = append(ids, id)
@@ -144,4 +151,21 @@ func TestAQueuedSpareStaysIfABackupNeedsIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAKeyThatKeepsFailingHoldsUpNoOtherSpare(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newSparingLeader(t)
+		l.backUp(t, "first")
+		l.after(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "w", Size: 1, Host: "n@b", VolumeType: "t", KeyID: "newer"}})
+		l.after(t, l.end(""), fsm.SetBackupSchedule{Schedule: fsm.BackupSchedule{Name: "w", VolumeID: "w", Every: time.Hour, Keep: 1, FullEvery: 1}},
+			fsm.StartScheduledBackup{Schedule: "w", VolumeID: "w", BackupID: "second"})
+		l.after(t, l.end(""))
+
+		l.broken = "lockstep-spare-newer"
+		if spares := l.lead(t); spares != 1 || l.failures != 2 {
+			t.Errorf("got %d spares and %d failures in a minute, want 1 and 2", spares, l.failures)
+		}
+	})
 }
