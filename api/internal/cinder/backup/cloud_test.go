@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -28,7 +29,19 @@ type cloud struct {
 	volume, backup, path string
 }
 
-func newCloud(t *testing.T) *cloud {
+// alicesVault is a Barbican that lets only alice read a key, and only her own.
+type alicesVault struct{ api.Barbican }
+
+func (alicesVault) Secret(_ context.Context, token, id string) ([]byte, error) {
+	if token != "alice:ours" || id != alicesKey {
+		return nil, &api.BarbicanRefusal{Status: http.StatusForbidden}
+	}
+	return []byte("key"), nil
+}
+
+const alicesKey = "0a0a0a0a-2222-4222-8222-222222222222"
+
+func newCloud(t *testing.T, options ...func(*api.Config)) *cloud {
 	t.Helper()
 	policies, err := auth.ParsePolicies("policy.yaml", []byte("backup:backup-import: [admin, member]"))
 	if err != nil {
@@ -38,6 +51,9 @@ func newCloud(t *testing.T) *cloud {
 	c.n.Upgraded(t)
 	c.admin = apitest.NewClient(t, apitest.NewServer(t, c.n, apitest.OnlyAdmin, func(cfg *api.Config) {
 		cfg.Policies = func() *auth.Policies { return policies }
+		for _, option := range options {
+			option(cfg)
+		}
 	}))
 	c.alice, c.bob = c.admin.With("X-Auth-Token", "alice:ours"), c.admin.With("X-Auth-Token", "bob:theirs")
 	c.volume = c.newVolume(c.alice, 2)

@@ -26,6 +26,14 @@ func importRecord(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
+	// A record may name any key. Through a restored volume, it would lead to the spare of another project's key.
+	if !x.Admin {
+		if _, err := x.Keys().Read(r.EncryptionKey); err != nil {
+			return err
+		}
+	}
+
 	b := r.backup()
 	b.ProjectID, b.UserID, b.Service = x.Project, x.User, driverClass(x.State, asked.Text("backup_service"))
 	b.Store = r.Info.Store

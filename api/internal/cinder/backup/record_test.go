@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -98,5 +99,17 @@ func TestAForgedRecordIsRefusedWithTheCause(t *testing.T) {
 		{"another's data", c.importWith(c.bob, "project_id", "theirs"), 400, "another project"},
 		{"another's account", c.importWith(c.alice, "project_id", "theirs"), 400, "another project"},
 		{"her own", c.importWith(c.alice, "project_id", "ours"), 201, otherID},
+	})
+}
+
+func TestAUserImportsOnlyARecordWhoseKeySheCanRead(t *testing.T) {
+	t.Parallel()
+	withVault := func(cfg *api.Config) { cfg.Barbican = alicesVault{} }
+	c := newCloud(t, withVault)
+	other := newCloud(t, withVault)
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"another's key", c.importWith(c.alice, "encryption_key_id", otherID), 400, "Barbican answered 403"},
+		{"her key", c.importWith(c.alice, "encryption_key_id", alicesKey), 201, otherID},
+		{"an administrator", other.importWith(other.admin, "encryption_key_id", alicesKey), 201, otherID},
 	})
 }
