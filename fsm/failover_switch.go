@@ -71,6 +71,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	}
 
 	s.switchTo(next, cl, m)
+	s.surveyOwnersAgain(cl, f.From, m)
 	s.putCluster(cl, m)
 	next.noteBlocked(s.blockMovedVolumes(doubtful, f.Mode, m))
 	s.closeUncomparedSnapshots(f, uncompared, m)

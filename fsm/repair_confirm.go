@@ -51,18 +51,32 @@ func (c ReportUses) apply(s *State, m Meta) error {
 			d.UsedBy = use.Servers[0].ProjectID
 		}
 		use.correctAttachments(s, v, cmp.Or(d.UsedBy, v.ProjectID), m)
-		d.Use = use.contradicts(s.Attachments(v.ID))
+
+		unrecorded := use.unrecordedServer(s.Attachments(v.ID), v.ProjectID)
+		d.Server = unrecorded.Instance
+		d.Use = d.Server != ""
+		if d.Use && !isOwners(unrecorded) {
+			d.UsedBy = unrecorded.ProjectID
+		}
 		s.putDoubt(&d)
 	}
 	return nil
 }
 
-// contradicts reports whether a server is left without a new or a recorded attachment.
-func (use VolumeUse) contradicts(recorded []Attachment) bool {
-	return slices.ContainsFunc(use.Servers, func(server ServerUse) bool {
+// unrecordedServer returns a server that is left without a new or a recorded attachment, if any. It prefers
+// one that does not belong to the volume's owner.
+func (use VolumeUse) unrecordedServer(recorded []Attachment, project string) (found ServerUse) {
+	for _, server := range use.Servers {
 		isOfServer := func(a Attachment) bool { return strings.EqualFold(a.Instance, server.Instance) }
-		return server.AttachmentID == "" && !slices.ContainsFunc(recorded, isOfServer)
-	})
+		if server.AttachmentID != "" || slices.ContainsFunc(recorded, isOfServer) {
+			continue
+		}
+		if server.ProjectID != project {
+			return server
+		}
+		found = server
+	}
+	return found
 }
 
 // correctAttachments gives a volume the attachments that Nova has. They keep Nova's ids, because Nova
@@ -110,11 +124,15 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, project string, m M
 // ConfirmVolumes is an operator's word that the owners and attachments on record are right.
 type ConfirmVolumes struct {
 	IDs []string `cbor:"1,keyasint,omitempty" items:"1000"`
-	All bool     `cbor:"2,keyasint,omitempty"` // except those that another project uses, see [Doubt].UsedBy
+	All bool     `cbor:"2,keyasint,omitempty"` // except those that Nova contradicts, see [Doubt.IsContradicted]
 
 	// ProjectID names the true owner of the volumes in IDs. A volume that changes hands loses its former
 	// owner's attachments. Its use stays in doubt, unless Nova has found it on a server of the new one.
 	ProjectID string `cbor:"3,keyasint,omitempty"`
+
+	// FromNova says instead that Nova is newer than the records of the volumes in IDs. They stay closed until
+	// the next [ReportUses] has corrected their attachments.
+	FromNova bool `cbor:"4,keyasint,omitempty"`
 }
 
 func (c ConfirmVolumes) apply(s *State, m Meta) error {
@@ -128,21 +146,26 @@ func (c ConfirmVolumes) apply(s *State, m Meta) error {
 	}
 
 	for _, id := range c.IDs {
+		d, _ := s.Doubt(id)
+		if c.FromNova {
+			d.Recent = false
+			s.putDoubt(&d)
+			continue
+		}
 		v, _ := s.stored(id)
 		if c.ProjectID == "" || c.ProjectID == v.ProjectID {
 			s.doubts.Delete(id)
 			continue
 		}
-		d, _ := s.Doubt(id)
 		ofNewOwner := slices.DeleteFunc(s.Attachments(id), func(a Attachment) bool { return a.ProjectID != c.ProjectID })
 		s.repeatTransfer(&v, owner{project: c.ProjectID}, m)
-		s.putDoubt(&Doubt{VolumeID: id, Use: len(ofNewOwner) == 0, Recent: d.Recent})
+		s.putDoubt(&Doubt{VolumeID: id, Use: len(ofNewOwner) == 0, Recent: d.Recent, Server: d.Server})
 		s.reattach(id, ofNewOwner, m)
 	}
 
 	if c.All {
 		for _, d := range slices.Collect(s.Doubts()) {
-			if !d.Owner || d.UsedBy == "" { //mutant:confirm-all-undoes-a-known-transfer
+			if !d.IsContradicted() { //mutant:confirm-all-undoes-a-known-transfer
 				s.doubts.Delete(d.VolumeID)
 			}
 		}

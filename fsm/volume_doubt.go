@@ -21,7 +21,13 @@ type Doubt struct {
 	// Recent says that the record comes from a surviving node's log, and not from a backup. It may then be
 	// newer than Nova's database, which can come back from a replica after the same disaster.
 	Recent bool `cbor:"5,keyasint,omitempty"`
+
+	// Server is one to which Nova has attached the volume, although a recent record has no such attachment.
+	Server string `cbor:"6,keyasint,omitempty"`
 }
+
+// IsContradicted reports whether Nova is known to disagree with the record.
+func (d Doubt) IsContradicted() bool { return d.Server != "" || (d.Owner && d.UsedBy != "") }
 
 type doubtTable struct {
 	doubts tree[string, *Doubt] // by volume
@@ -85,6 +91,20 @@ func (s *State) endSurveyedDoubts(cl *Cluster, unreached []string) {
 		case can.Owners:
 			d.Owner = false
 			s.putDoubt(&d)
+		}
+	}
+}
+
+// surveyOwnersAgain makes a survey due when a failover leaves a site that the last one has missed, because the
+// target can confirm the owners instead. The cluster must be a copy.
+func (s *State) surveyOwnersAgain(cl *Cluster, left string, m Meta) {
+	if can, _ := s.Abilities(cl.Name); !can.Owners || !cl.Survey.Awaits(left) {
+		return
+	}
+	for d := range s.Doubts() {
+		if cluster, _ := s.clusterOfVolume(d.VolumeID); d.Owner && cluster == cl.Name {
+			s.askSurvey(cl, "", m.Index)
+			return
 		}
 	}
 }

@@ -117,6 +117,50 @@ func TestG17_AServerWithoutARecordKeepsTheUseInDoubt(t *testing.T) {
 	}
 }
 
+func TestG17_AVolumeThatNovaContradictsOpensOnlyByItsName(t *testing.T) {
+	t.Parallel()
+	for project, usedBy := range map[string]string{"old": "", "new": "new"} {
+		l := settled(t)
+		l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "v", ProjectID: "old", Size: 1, Host: n1, Cluster: dev}})
+		l.finishOps(n1)
+		l.do(attachmentAt("a", "v", "vm"), fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}})
+		l.losesItsQuorum()
+		l.survey(fsm.ReportFound{})
+		use := fsm.VolumeUse{VolumeID: "v", Servers: []fsm.ServerUse{{Instance: "other", ProjectID: project}}}
+		l.do(fsm.ReportUses{Incarnation: l.s.Incarnation(), Volumes: []fsm.VolumeUse{use}}, fsm.ConfirmVolumes{All: true})
+
+		doubt, _ := l.s.Doubt("v")
+		equal(t, "doubt", doubt, fsm.Doubt{VolumeID: "v", Use: true, Recent: true, Server: "other", UsedBy: usedBy})
+		l.do(fsm.ConfirmVolumes{IDs: []string{"v"}})
+		equal(t, "doubts", l.s.DoubtCount(), 0)
+	}
+}
+
+func TestTheTargetConfirmsTheOwnersThatALostSiteCouldNot(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.volume("v", true)
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}})
+	l.losesItsQuorum()
+	l.survey(fsm.ReportFound{Unreached: []string{fsm.DefaultBackendID}})
+	equal(t, "a backup before the failover", fsm.CodeOf(l.s.RefuseUnconfirmedOwner("v")), fsm.ErrConflict)
+
+	l.failsOver("f", "site-b")
+	l.survey(fsm.ReportFound{Unreached: []string{fsm.DefaultBackendID}})
+	doubt, _ := l.s.Doubt("v")
+	equal(t, "the owner is in doubt", doubt.Owner, false)
+}
+
+func TestG17_ARetainedVolumeIsClosedToo(t *testing.T) {
+	t.Parallel()
+	l := withDoubts(t, func(l *log) {
+		l.do(fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainAll}}, fsm.DeleteVolume{ID: "v", Cascade: true, Others: true})
+	})
+	l.refused(fsm.PurgeVolume{ID: "v"}, fsm.ErrConflict)
+	l.do(fsm.UndeleteVolume{ID: "v"})
+	l.refused(attachmentAt("a", "v", "vm"), fsm.ErrConflict)
+}
+
 func TestAQuorumRecoveryMakesARestoredRecordNoNewer(t *testing.T) {
 	t.Parallel()
 	l := withDoubts(t, func(*log) {})

@@ -46,10 +46,12 @@ func (s *State) usersVolume(id string) (Volume, bool) {
 // The volume has no snapshots, unless its type stays.
 func (s *State) replaceVolume(v *Volume, m Meta) {
 	old, _ := s.stored(v.ID)
+	doubt, _ := s.Doubt(v.ID)
 	s.dropResult(&old)
 	s.removeVolume(&old)
 	v.UpdatedAt = max(v.UpdatedAt, m.At)
 	s.addVolume(v)
+	s.putDoubt(&doubt)
 }
 
 // discard gives an internal volume up. An operation on it still ends as usual.

@@ -248,6 +248,7 @@ func TestRetainedVolumeWithUnknownHistoryDoesNotExpire(t *testing.T) {
 		loseHistory(l)
 		l.wait(2 * retentionWeek)
 		equal(t, name+": purges", len(l.purgesAfter(0)), 0)
+		l.do(fsm.ConfirmVolumes{All: true})
 		l.done(fsm.PurgeVolume{ID: "v1"})
 		equal(t, name+": retained after an operator's purge", l.retainedIDs(), "[]")
 	}

@@ -17,6 +17,12 @@ type UnconfirmedVolume struct {
 
 	// UsedBy is another project, if one of its instances has the volume. A confirmation of all volumes leaves it closed.
 	UsedBy string `json:"used_by,omitempty"`
+
+	// NovaInstance has the volume in Nova, but not on record. A confirmation of all volumes leaves it closed too.
+	NovaInstance string `json:"nova_instance,omitempty"`
+
+	// NovaMayBeOlder says that the record comes from a quorum recovery. Where the two differ, either may be the older one.
+	NovaMayBeOlder bool `json:"nova_may_be_older,omitempty"`
 }
 
 // UnconfirmedVolumes are those of the whole deployment.
@@ -37,6 +43,9 @@ type Confirmation struct {
 
 	// ProjectID gives Volumes to their true owner. A volume that changes hands stays closed until its use is confirmed.
 	ProjectID string `json:"project_id,omitempty"`
+
+	// FromNova has Nova's attachments replace those on record. Each of Volumes needs a NovaInstance of its owner.
+	FromNova bool `json:"from_nova,omitempty"`
 }
 
 // ConfirmVolumes opens unconfirmed volumes.

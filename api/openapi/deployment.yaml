@@ -192,16 +192,16 @@ paths:
   /v1/unconfirmed-volumes:
     get:
       summary: List the volumes that are closed since a state restore or a quorum recovery
-      description: Counts all of them, and lists the first 1,000.
+      description: Counts all of them, and lists the first 1,000. `used_by` and `nova_instance` are a project and an instance that have the volume in Nova, but not on record. With `nova_may_be_older`, either Nova or the record may be the older one.
       answers:
         200:
           record:
             count: number
-            volumes: [{record: {id: text, "name?": text, project_id: text, "instances?": [text], owner_in_doubt: boolean, use_in_doubt: boolean, "used_by?": text}}]
+            volumes: [{record: {id: text, "name?": text, project_id: text, "instances?": [text], owner_in_doubt: boolean, use_in_doubt: boolean, "used_by?": text, "nova_instance?": text, "nova_may_be_older?": boolean}}]
   /v1/unconfirmed-volumes/confirm:
     post:
       summary: Open volumes that are closed since a state restore or a quorum recovery
-      description: Takes either `all` or `volumes`. With `project_id`, the volumes go to that project, and stay closed until their use is confirmed.
+      description: Takes either `all` or `volumes`. With `project_id`, the volumes go to that project, and stay closed until their use is confirmed. With `from_nova`, Nova's attachments replace those on record. `all` omits the volumes with `used_by` or `nova_instance`.
       body: volumes_confirm
       answers: {204: }
   /v1/events:

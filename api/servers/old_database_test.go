@@ -378,6 +378,46 @@ func TestG17_AnOlderNovaOverrulesNoRecordOfARecoveredQuorum(t *testing.T) {
 	})
 }
 
+func TestG17_AnOlderNovaUndeletesNoVolumeOfARecoveredQuorum(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain")
+		s.addSpareVolumes("plain", "data")
+		s.changeVolumes("plain", servers.Attach, "data")
+		db := s.CopyDatabase()
+		s.changeVolumes("plain", servers.Detach, "data")
+		s.log.do(fsm.SetRetention{Policy: fsm.RetentionPolicy{Scope: fsm.RetainAll}}, fsm.DeleteVolume{ID: "data"})
+		s.RestoreDatabase(db)
+		s.recoverQuorum(s.log.Applied())
+		s.confirmUses()
+
+		state := s.log.Applied()
+		v, _ := state.Volume("data")
+		if doubt, _ := state.Doubt("data"); !v.Retained() || len(state.Attachments("data")) > 0 || doubt.Server != "plain" {
+			t.Errorf("got %+v with %+v", v, doubt)
+		}
+	})
+}
+
+func TestAnOperatorLetsNovaOverruleARecoveredQuorum(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("plain", "unchanged")
+		s.addSpareVolumes("plain", "data")
+		s.changeVolumes("unchanged", servers.Attach, "data")
+		survivor := s.log.Applied()
+		s.changeVolumes("unchanged", servers.Detach, "data")
+		s.changeVolumes("plain", servers.Attach, "data")
+		s.recoverQuorum(survivor)
+		s.confirmUses()
+		s.log.do(fsm.ConfirmVolumes{All: true}, fsm.ConfirmVolumes{IDs: []string{"data"}, FromNova: true})
+		s.confirmUses()
+
+		state := s.log.Applied()
+		if got := state.Attachments("data"); len(got) != 1 || got[0].Instance != "plain" || state.DoubtCount() > 0 {
+			t.Errorf("got the attachments %+v, and %d doubts", got, state.DoubtCount())
+		}
+	})
+}
+
 // lateControlPlane answers from a time on.
 type lateControlPlane struct {
 	*twoSites

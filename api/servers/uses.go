@@ -63,7 +63,7 @@ type usesFound struct {
 
 // takesAttachment reports whether the log must get the attachment that Nova has for a server and a volume.
 //
-// A recent record may be newer than Nova's database. Nova then overrules neither an attachment nor the owner,
+// A recent record may be newer than Nova's database. Nova then overrules no attachment, owner or deletion,
 // because the recovery of instances relies on those: see planner_log.go.
 func (f *usesFound) takesAttachment(s *Server, volume string) bool {
 	doubt, _ := f.state.Doubt(volume)
@@ -71,7 +71,8 @@ func (f *usesFound) takesAttachment(s *Server, volume string) bool {
 		return doubt.Use
 	}
 	v, _ := f.state.Volume(volume)
-	return v.ProjectID == s.Project && len(f.state.Attachments(volume)) == 0
+	isFree := v.Status == fsm.StatusAvailable && !v.Retained() && len(f.state.Attachments(volume)) == 0
+	return isFree && v.ProjectID == s.Project
 }
 
 // add records the attachments of a server, or the error of the request for them.

@@ -21,19 +21,26 @@ func (h *Handlers) listUnconfirmed(x *web.Exchange) error {
 		if len(all.Volumes) == maxNamedUnconfirmed {
 			break
 		}
-		v, _ := x.State.Volume(doubt.VolumeID)
-		shown := client.UnconfirmedVolume{ID: v.ID, Name: v.Name, ProjectID: v.ProjectID, OwnerInDoubt: doubt.Owner, UseInDoubt: doubt.Use}
-		if doubt.Owner {
-			shown.UsedBy = doubt.UsedBy
-		}
-		for _, a := range x.State.Attachments(v.ID) {
-			if a.Instance != "" {
-				shown.Instances = append(shown.Instances, a.Instance)
-			}
-		}
-		all.Volumes = append(all.Volumes, shown)
+		all.Volumes = append(all.Volumes, unconfirmedView(x.State, doubt))
 	}
 	return x.JSON(http.StatusOK, all)
+}
+
+func unconfirmedView(state *fsm.State, doubt fsm.Doubt) client.UnconfirmedVolume {
+	v, _ := state.Volume(doubt.VolumeID)
+	shown := client.UnconfirmedVolume{
+		ID: v.ID, Name: v.Name, ProjectID: v.ProjectID, OwnerInDoubt: doubt.Owner, UseInDoubt: doubt.Use,
+		NovaInstance: doubt.Server, NovaMayBeOlder: doubt.Recent,
+	}
+	if doubt.IsContradicted() && doubt.UsedBy != v.ProjectID {
+		shown.UsedBy = doubt.UsedBy
+	}
+	for _, a := range state.Attachments(v.ID) {
+		if a.Instance != "" {
+			shown.Instances = append(shown.Instances, a.Instance)
+		}
+	}
+	return shown
 }
 
 // confirmVolumes answers POST /v1/unconfirmed-volumes/confirm.
@@ -45,10 +52,36 @@ func (h *Handlers) confirmVolumes(x *web.Exchange) error {
 	if asked.All == (len(asked.Volumes) > 0) || (asked.All && asked.ProjectID != "") {
 		return web.FieldFault("all", "", "give either all, or volumes with an optional project_id")
 	}
-	if err := x.Commit("", fsm.ConfirmVolumes{IDs: asked.Volumes, All: asked.All, ProjectID: asked.ProjectID}); err != nil {
+	if err := checkFromNova(x, asked); err != nil {
 		return err
 	}
-	h.Log.Warn("restored volumes confirmed", "volumes", asked.Volumes, "all", asked.All, "project", asked.ProjectID, "user", x.User)
+	cmd := fsm.ConfirmVolumes{IDs: asked.Volumes, All: asked.All, ProjectID: asked.ProjectID, FromNova: asked.FromNova}
+	if err := x.Commit("", cmd); err != nil {
+		return err
+	}
+	h.Log.Warn("restored volumes confirmed", "volumes", asked.Volumes, "all", asked.All, "project", asked.ProjectID,
+		"from_nova", asked.FromNova, "user", x.User)
 	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// checkFromNova lets Nova overrule a record only for an instance of the volume's owner.
+func checkFromNova(x *web.Exchange, asked client.Confirmation) error {
+	if !asked.FromNova {
+		return nil
+	}
+	if asked.All || asked.ProjectID != "" {
+		return web.FieldFault("from_nova", "", "give from_nova only with volumes")
+	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	for _, id := range asked.Volumes {
+		if doubt, _ := x.State.Doubt(id); doubt.Server == "" || unconfirmedView(x.State, doubt).UsedBy != "" {
+			message := "volume " + id + " is not closed for an instance of its owner that only Nova names: " +
+				"to see what it needs, type: lockstep state confirm"
+			return &web.Fault{Status: http.StatusConflict, Code: fsm.ErrConflict, Field: "from_nova", Message: message}
+		}
+	}
 	return nil
 }

@@ -96,3 +96,22 @@ func TestAConfirmationNamesTheVolumesThatTheBackupLacks(t *testing.T) {
 	screens{t, s.URL}.expect("state confirm", term.ExitDone, want)
 	screens{t, s.URL}.expect("state confirm --all --yes", term.ExitDone, want)
 }
+
+func TestStateConfirmShowsBothChoicesWhereNovaDisagrees(t *testing.T) {
+	t.Parallel()
+	closed := client.UnconfirmedVolumes{Count: 2, Volumes: []client.UnconfirmedVolume{
+		{ID: "given", ProjectID: "b", UsedBy: "a", NovaInstance: "s1", NovaMayBeOlder: true},
+		{ID: "moved", ProjectID: "b", Instances: []string{"s2"}, NovaInstance: "s3", NovaMayBeOlder: true},
+	}}
+	s := newScreens(t, jsonObject{}, jsonObject{"/v1/unconfirmed-volumes": closed})
+	s.expect("state confirm", term.ExitDone, map[string]int{
+		"Either record may be the older one":                              2,
+		"keep it in project b, type: lockstep state confirm given to":     1,
+		"project a, type: lockstep state confirm given --project a":       1,
+		"keep Lockstep's record, type: lockstep state confirm moved to":   1,
+		"for instance s3, type: lockstep state confirm moved --from-nova": 1,
+		"--all": 0,
+	})
+	s.expect("state confirm --all --yes", term.ExitDone, map[string]int{"contradicts the record: 2 volumes": 1, "--project": 0})
+	s.expect("state confirm --all --from-nova --yes", term.ExitUsage, map[string]int{"needs a VOLUME": 1})
+}

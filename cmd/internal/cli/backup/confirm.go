@@ -24,7 +24,8 @@ they can. Without arguments, this command lists the remaining volumes. It also n
 that the storage has and the state lacks.
 
 Name volumes by ID, or use --all, to confirm that their owners and attachments on record are
-right. If the state lacks the transfer of a volume, name its owner with --project.`,
+right. If the state lacks the transfer of a volume, name its owner with --project. If it lacks an
+attachment that the list shows for Nova, use --from-nova. --all omits what Nova contradicts.`,
 		Example: "  lockstep state confirm\n  lockstep state confirm VOLUME --project PROJECT_ID\n  lockstep state confirm --all",
 	}
 	listOrConfirm := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
@@ -34,6 +35,8 @@ right. If the state lacks the transfer of a volume, name its owner with --projec
 			return term.Exit(term.ExitUsage, errors.New("--all takes no VOLUME: leave out one of them"))
 		case asked.ProjectID != "" && len(args) == 0:
 			return term.Exit(term.ExitUsage, errors.New("--project needs a VOLUME: name the volumes that the project owns"))
+		case asked.FromNova && (len(args) == 0 || asked.ProjectID != ""):
+			return term.Exit(term.ExitUsage, errors.New("--from-nova needs a VOLUME, and takes no --project: to list the volumes, type: lockstep state confirm"))
 		case asked.All || len(args) > 0:
 			return confirmVolumes(ctx, a, c, asked, consent)
 		}
@@ -50,6 +53,7 @@ right. If the state lacks the transfer of a volume, name its owner with --projec
 		return nameUnrecordedVolumes(a, cmd)
 	}
 	cmd.Flags().BoolVar(&asked.All, "all", false, "confirm all closed volumes")
+	cmd.Flags().BoolVar(&asked.FromNova, "from-nova", false, "replace the attachments on record with Nova's")
 	cmd.Flags().StringVar(&asked.ProjectID, "project", "", "`ID` of the project that owns the volumes now")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
@@ -68,6 +72,9 @@ func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked cl
 	if asked.ProjectID != "" {
 		warning = fmt.Sprintf("This gives %s to project %s, with all data and snapshots.", volumes, asked.ProjectID)
 	}
+	if asked.FromNova {
+		warning = fmt.Sprintf("This replaces the attachments of %s with Nova's. A deleted volume that Nova has attached is undeleted.", volumes)
+	}
 	if err := a.Confirm(consent, status.Deployment, "confirming restored volumes", warning); err != nil {
 		return err
 	}
@@ -77,9 +84,12 @@ func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked cl
 	if asked.ProjectID != "" {
 		return a.Report(fmt.Sprintf("project %s owns %s", asked.ProjectID, volumes), "next: lockstep state confirm")
 	}
+	if asked.FromNova {
+		return a.Report("the next comparison with Nova corrects and opens "+volumes, "next: lockstep state confirm")
+	}
 	if left, err := c.UnconfirmedVolumes(ctx); asked.All && err == nil && left.Count > 0 {
-		return a.Report("still closed, because another project uses each: "+explain.Count(left.Count, "volume"),
-			"next: lockstep state confirm VOLUME --project PROJECT_ID")
+		return a.Report("still closed, because Nova contradicts the record: "+explain.Count(left.Count, "volume"),
+			"next: lockstep state confirm")
 	}
 	return a.Done("confirmed %s", volumes)
 }
@@ -93,11 +103,13 @@ func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
 	for _, v := range closed.Volumes {
 		var doubts []string
 		if v.UsedBy != "" {
-			doubts = append(doubts, "owner (project "+v.UsedBy+" uses it)")
+			doubts = append(doubts, "owner (project "+v.UsedBy+" uses it in Nova)")
 		} else if v.OwnerInDoubt {
 			doubts = append(doubts, "owner")
 		}
-		if v.UseInDoubt {
+		if v.NovaInstance != "" {
+			doubts = append(doubts, "use (instance "+v.NovaInstance+" has it in Nova)")
+		} else if v.UseInDoubt {
 			doubts = append(doubts, "use")
 		}
 		t.Add(v.ID, v.Name, v.ProjectID, strings.Join(v.Instances, ", "), strings.Join(doubts, ", "))
@@ -106,6 +118,36 @@ func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
 	if more := closed.Count - len(closed.Volumes); more > 0 {
 		w.Printf("and %d more\n", more)
 	}
-	w.Blank()
-	w.Say("Look for transfers and attachments that the state lacks, as in the audit log. Then type: lockstep state confirm --all")
+
+	hasOthers := closed.Count > len(closed.Volumes)
+	for _, v := range closed.Volumes {
+		if v.UsedBy == "" && v.NovaInstance == "" {
+			hasOthers = true
+			continue
+		}
+		w.Blank()
+		printChoice(w, v)
+	}
+	if hasOthers {
+		w.Blank()
+		w.Say("Look for transfers and attachments that the state lacks, as in the audit log. Then type: lockstep state confirm --all")
+	}
+}
+
+// printChoice shows both ways to open a volume whose record Nova contradicts.
+func printChoice(w *term.Screen, v client.UnconfirmedVolume) {
+	cause := "The state probably lacks a change"
+	if v.NovaMayBeOlder {
+		cause = "Either record may be the older one"
+	}
+	w.Say("Nova and Lockstep disagree about volume " + v.ID + ". " + cause + ", so check the audit log.")
+
+	confirm := "lockstep state confirm " + v.ID
+	if v.UsedBy != "" {
+		w.Line("  to keep it in project "+v.ProjectID+", type: "+confirm,
+			"  to give it to project "+v.UsedBy+", type: "+confirm+" --project "+v.UsedBy)
+		return
+	}
+	w.Line("  to keep Lockstep's record, type: "+confirm,
+		"  to record it for instance "+v.NovaInstance+", type: "+confirm+" --from-nova")
 }
