@@ -92,6 +92,7 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 // beginRound sets what the servers of a round share.
 func (w *stepWorker) beginRound(active []*trackedServer) {
 	w.readsSingly = w.readsSingly || w.throttle.working > maxListedServers
+	w.throttle.hasManyProjects = slices.ContainsFunc(active, func(t *trackedServer) bool { return t.Project != active[0].Project })
 	w.recheckAfter = w.recheckIntervalFor(active)
 	w.currentAttachments = sync.OnceValue(func() map[string][]fsm.Attachment { return attachmentsByServer(w.Log.Applied()) })
 }

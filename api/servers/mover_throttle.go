@@ -21,8 +21,9 @@ const (
 
 	// Each server that a host takes raises the limit by fastGrowth, or after an overload by slowGrowth. That is
 	// divided by the square of the number of overloads with failures, because each of them has cost instances a try.
-	fastGrowth = 2.0
-	slowGrowth = 0.25
+	fastGrowth    = 2.0
+	slowGrowth    = 0.25
+	maxBreakdowns = 3
 
 	// An answer of Nova or Placement, or the wait for a host, is slow if it exceeds both its constant, and
 	// slowFactor times the quickest one so far.
@@ -48,7 +49,10 @@ type throttle struct {
 	sentAt      time.Time // of the last request
 	loweredAt   time.Time
 	hasAdvanced bool // a host has taken a server since then
-	breakdowns  int  // how often failures have ended a growth
+	breakdowns  int  // how often failures have ended a growth, up to maxBreakdowns
+
+	failedProject   string // of the last failure
+	hasManyProjects bool   // in this round
 
 	failures, delays badShare
 	answers, waits   quickest
@@ -90,7 +94,7 @@ func (th *throttle) lower(least float64) {
 		th.threshold = th.limit
 	}
 	if th.hasAdvanced && least == minLimit {
-		th.breakdowns++
+		th.breakdowns = min(th.breakdowns+1, maxBreakdowns)
 	}
 	th.hasAdvanced = false
 	th.loweredAt = time.Now()
@@ -98,9 +102,20 @@ func (th *throttle) lower(least float64) {
 	th.delays = 0
 }
 
-// noteFailure and noteDelay take one outcome. A request from before the last overload says nothing about the present limit.
-func (th *throttle) noteFailure(r *sentRequest, hasFailed bool) {
-	if r.sentAt.After(th.loweredAt) && th.failures.add(hasFailed) {
+// noteSuccess, noteFailure and noteDelay take one outcome. A request from before the last overload says nothing about
+// the present limit.
+func (th *throttle) noteSuccess(r *sentRequest) {
+	if r.sentAt.After(th.loweredAt) {
+		th.failures.add(false)
+	}
+}
+
+// noteFailure counts successive failures of one project once, so that its broken servers delay no other project.
+// An overload fails those of several, because projects take turns.
+func (th *throttle) noteFailure(r *sentRequest, project string) {
+	isRepeated := th.hasManyProjects && project == th.failedProject
+	th.failedProject = project
+	if !isRepeated && r.sentAt.After(th.loweredAt) && th.failures.add(true) {
 		th.lower(minLimit)
 	}
 }
@@ -190,7 +205,7 @@ func (th *throttle) judgeAnswer(t *trackedServer) {
 	switch {
 	case t.responseErr == nil:
 		r.stage = requestQueued
-		th.noteFailure(r, false)
+		th.noteSuccess(r)
 		th.noteDelay(r, th.answers.isSlow(r.took, slowResponse))
 		if r.action.choosesHost() || th.answers == 0 { // the others are much cheaper
 			th.answers.add(r.took)
@@ -198,7 +213,7 @@ func (th *throttle) judgeAnswer(t *trackedServer) {
 	case errors.Is(t.responseErr, ErrRefused):
 	case t.rejections < maxTries: // after that, the cause is probably the server itself
 		t.rejections++
-		th.noteFailure(r, true)
+		th.noteFailure(r, t.Project)
 	}
 }
 
@@ -227,10 +242,10 @@ func (th *throttle) judgeEnd(t *trackedServer) {
 		if r.isUnderLoad {
 			t.spareTries = min(t.spareTries+1, maxSpareTries)
 		}
-		th.noteFailure(r, true)
+		th.noteFailure(r, t.Project)
 		return
 	}
-	th.noteFailure(r, false)
+	th.noteSuccess(r)
 
 	// A cloud in which every wait is long shows only by its finished moves that it keeps up.
 	took := t.observedAt.Sub(r.sentAt)
