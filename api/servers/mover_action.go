@@ -173,7 +173,10 @@ func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
 	if t.server.isCached && s.precedes(&t.server) && s.State != Deleted {
 		InventoryOf(w.Compute).distrust()
 	}
-	if t.server.isCached && s.State == Deleted && w.task.Kind == fsm.StepMove && !touchedByRun(t) {
+
+	// Since the survey, Nova may have changed to an older database.
+	isFromEarlierSurvey := t.server.isCached || w.prepared != nil
+	if isFromEarlierSurvey && s.State == Deleted && w.isMove() && !touchedByRun(t) {
 		t.forgottenProblem = w.findForgottenServers(ctx, []*Server{&s})[s.ID].problem
 	}
 	t.observe(s)

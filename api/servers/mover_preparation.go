@@ -32,7 +32,8 @@ type preparation struct {
 // keepPreparation ends a step that has succeeded.
 func (w *stepWorker) keepPreparation() {
 	isMissing := func(err error) bool { return err != nil && !errors.Is(err, ErrRefused) }
-	if w.isOutdated || w.cellDown || isMissing(w.capacityErr) || isMissing(w.groupsErr) || len(w.keyBlockers) > 0 {
+	lacksNetwork := isMissing(w.network.err) && !errors.Is(w.network.err, errPortsHidden)
+	if w.isOutdated || w.cellDown || isMissing(w.capacityErr) || isMissing(w.groupsErr) || lacksNetwork || len(w.keyBlockers) > 0 {
 		return
 	}
 	p := &preparation{
@@ -85,6 +86,10 @@ func (w *stepWorker) resumePlan(ctx context.Context) bool {
 
 // updatePreparation reads the hosts and the changed servers, and reports whether the survey is still valid.
 func (w *stepWorker) updatePreparation(ctx context.Context) bool {
+	if w.source == fromInventory && Distrusts(w.Compute) != w.distrusts {
+		return false
+	}
+
 	before := w.hosts.byName
 	w.hosts = hostTracker{} // a heartbeat from before the fence does not show that a host is alive
 	if w.hosts.refresh(ctx, w.Compute) != nil || w.hosts.slow || len(w.hosts.byName) != len(before) {

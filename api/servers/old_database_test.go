@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -253,6 +254,23 @@ func TestAServerCreatedAfterTheCopyOfNovasDatabaseIsNamed(t *testing.T) {
 		if state := s.log.last().State; state != fsm.RunDone {
 			t.Errorf("the run is %s", state)
 		}
+	})
+}
+
+func TestAServerThatNovaForgetsAfterTheListKeepsItsVolume(t *testing.T) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
+		db := s.CopyDatabase()
+		s.add("young")
+		attachment := s.log.Applied().Attachments("young" + member)[0]
+
+		restore := sync.OnceFunc(func() { s.RestoreDatabase(db) })
+		s.recoverFromLoss(func(time.Duration) {
+			isListed := func(st fsm.Step) bool { return st.Kind == fsm.StepList && st.State == fsm.StepDone }
+			if slices.ContainsFunc(s.log.last().Steps, isListed) {
+				restore()
+			}
+		})
+		s.log.want("young", "blocked deleted []", "volume attachment delete "+attachment.ID)
 	})
 }
 

@@ -159,8 +159,8 @@ func (p *planner) readConcernedServers(ctx context.Context, logged map[string]bo
 		p.verifyNewest(ctx, logged)
 	}
 	if p.source == fromInventory && Distrusts(p.nova) != p.distrusts {
-		// A report has no other source, and a preparation would lose what it has found out about its servers.
-		if _, listsHosts := p.nova.(HostLister); !p.isForOnePlan || !listsHosts || p.prepared != nil {
+		// A report has no other source.
+		if _, listsHosts := p.nova.(HostLister); !p.isForOnePlan || !listsHosts {
 			return ErrInventoryDistrusted
 		}
 		p.dropInventory()
