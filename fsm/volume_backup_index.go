@@ -94,7 +94,9 @@ func (s *State) unlistBackup(b *VolumeBackup) {
 
 // StoredBackups yields all backups without copying them, those of one volume together. The caller must not change one.
 // No status is derived, so none is restoring.
-func (s *State) StoredBackups() iter.Seq[*VolumeBackup] { return s.storedBackups(true) }
+func (s *State) StoredBackups() iter.Seq[*VolumeBackup] {
+	return s.backupsOfVolumes(func(volumeBackups) bool { return true })
+}
 
 // ScheduledBackups yields the scheduled ones of [State.StoredBackups], in groups with the same volume, schedule, project
 // and successor. Each has the newest first.
@@ -114,14 +116,15 @@ func (s *State) ScheduledBackups() iter.Seq[[]*VolumeBackup] {
 // BackupsWithProblem is [State.StoredBackups] for those that have a Problem. It reads no backup of a volume without one.
 func (s *State) BackupsWithProblem() iter.Seq[*VolumeBackup] {
 	return func(yield func(*VolumeBackup) bool) {
-		s.storedBackups(false)(func(b *VolumeBackup) bool { return b.Problem == nil || yield(b) })
+		hasFlaw := func(of volumeBackups) bool { return !of.flawless }
+		s.backupsOfVolumes(hasFlaw)(func(b *VolumeBackup) bool { return b.Problem == nil || yield(b) })
 	}
 }
 
-func (s *State) storedBackups(withFlawless bool) iter.Seq[*VolumeBackup] {
+func (s *State) backupsOfVolumes(isWanted func(volumeBackups) bool) iter.Seq[*VolumeBackup] {
 	return func(yield func(*VolumeBackup) bool) {
 		s.backupsOf.Scan(func(_ string, of volumeBackups) bool {
-			if of.flawless && !withFlawless {
+			if !isWanted(of) {
 				return true
 			}
 			for _, b := range of.all {

@@ -120,7 +120,7 @@ func (th *throttle) noteFailure(r *sentRequest, project string) {
 	}
 }
 
-func (th *throttle) noteDelay(r *sentRequest, isSlow bool) {
+func (th *throttle) noteDelay(r *sentRequest, isSlow bool) { //nolint:revive // the outcome is the datum
 	if r.sentAt.After(th.loweredAt) && th.delays.add(isSlow) {
 		th.lower(minFirstLimit)
 	}

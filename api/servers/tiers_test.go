@@ -223,7 +223,7 @@ func TestAWaitDelaysNoRetryOfAnotherProject(t *testing.T) {
 			s.request(cluster, "site-b", fsm.Forced, second)
 			s.request(second, "site-b", fsm.Forced, cluster)
 			s.play(func(passed time.Duration) {
-				switch passed {
+				switch passed { //nolint:exhaustive // a duration is no enumeration
 				case time.Second:
 					s.stalled = ""
 				case 2 * time.Minute:
@@ -283,7 +283,7 @@ func TestAWaitDelaysNoRetryAfterADrill(t *testing.T) {
 		s.lose()
 		s.request(cluster, "site-b", fsm.Forced)
 		s.play(func(passed time.Duration) {
-			switch passed {
+			switch passed { //nolint:exhaustive // a duration is no enumeration
 			case time.Minute:
 				s.begins("stranger", "blocked")
 				s.Edit("b1-twin", func(g *novatest.Guest) { g.State = servers.Deleted })

@@ -64,7 +64,7 @@ func progressOf(r *fsm.Run) *client.RunProgress {
 }
 
 // estimateView returns nil for an estimate that is not known.
-func estimateView(e servers.Estimate, known bool) *client.Estimate {
+func estimateView(e servers.Estimate, known bool) *client.Estimate { //nolint:revive // it takes both results of an estimate
 	if !known {
 		return nil
 	}

@@ -137,7 +137,7 @@ func (s *site) do(cmds ...fsm.Command) (index uint64) {
 
 func (s *site) loseTheEast() {
 	s.mu.Lock()
-	for _, h := range s.nova.hosts {
+	for _, h := range s.hosts {
 		if h.zone == "east" {
 			h.diedAt = time.Now()
 		}
