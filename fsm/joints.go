@@ -263,3 +263,17 @@ func (s *State) rpoTarget(cluster string) time.Duration {
 	cl, _ := s.Cluster(cluster)
 	return cl.Promise.MaxLoss
 }
+
+// surveyOwnersAgain makes a survey due when a failover leaves a site that the last one has missed, because the
+// target can confirm the owners instead. The cluster must be a copy.
+func (s *State) surveyOwnersAgain(cl *Cluster, left string, m Meta) {
+	if can, _ := s.Abilities(cl.Name); !can.Owners || !cl.Survey.Awaits(left) {
+		return
+	}
+	for d := range s.Doubts() {
+		if cluster, _ := s.clusterOfVolume(d.VolumeID); d.Owner && cluster == cl.Name {
+			s.askSurvey(cl, "", m.Index)
+			return
+		}
+	}
+}

@@ -95,20 +95,6 @@ func (s *State) endSurveyedDoubts(cl *Cluster, unreached []string) {
 	}
 }
 
-// surveyOwnersAgain makes a survey due when a failover leaves a site that the last one has missed, because the
-// target can confirm the owners instead. The cluster must be a copy.
-func (s *State) surveyOwnersAgain(cl *Cluster, left string, m Meta) {
-	if can, _ := s.Abilities(cl.Name); !can.Owners || !cl.Survey.Awaits(left) {
-		return
-	}
-	for d := range s.Doubts() {
-		if cluster, _ := s.clusterOfVolume(d.VolumeID); d.Owner && cluster == cl.Name {
-			s.askSurvey(cl, "", m.Index)
-			return
-		}
-	}
-}
-
 // RefuseUnconfirmed returns an error while the owner or the use of a volume is in doubt.
 func (s *State) RefuseUnconfirmed(volume string) error {
 	if _, inDoubt := s.doubts.Get(volume); inDoubt {

@@ -8,7 +8,7 @@ import os
 import shutil
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, cast
 
 import requests
 
@@ -209,7 +209,8 @@ def outlive_the_key(deployment: Deployment, volume: Volume) -> str:
     deployment.type(ENCRYPTED_SCHEDULE.format(volume=record["id"]))
     deployment.await_backups(volume)
     until("the spare key", lambda: spare in secrets_of(service).values())
-    if "swift" in member.lab.values["stores"][0]:
+    stores = cast(list[dict[str, object]], member.lab.values["stores"])
+    if "swift" in stores[0]:
         check_swift_accounts(member, service)
 
     destroy_secrets(member, service)
