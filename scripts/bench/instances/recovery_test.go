@@ -44,7 +44,10 @@ func TestAWeakControlPlaneSlowsTheRecoveryAndFailsNoInstance(t *testing.T) {
 		inSite(t, test.cloud, func(s *site) {
 			s.wantRecovered(s.failOver(test.mode))
 			t.Logf("%+v: recovered in %s, %d moves failed, %d refused", test, s.recoveryTime(), s.failed, s.refused)
-			if s.failed+s.refused > test.cloud.instances {
+
+			// Nearly all instances may be sent before the first failure shows, depending on the order of goroutines.
+			// After that, fewer than all may fail again.
+			if s.failed+s.refused >= 2*test.cloud.instances {
 				t.Error("the mover does not slow down")
 			}
 		})
