@@ -48,6 +48,9 @@ func (c Command) Run(ctx context.Context) error {
 	runtime.LockOSThread() // that signal comes when the thread ends
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		if named, ok := errors.AsType[*os.PathError](err); ok {
 			err = named.Err // the replicated log holds no path
 		}
