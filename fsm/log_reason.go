@@ -540,6 +540,10 @@ const (
 	DisksNeedSiteHosts   Reason = "disks_need_site_hosts"
 	ExportOfDisks        Reason = "export_of_disks"
 
+	// The name of the primary site.
+	SiteNameInvalid Reason = "site_name_invalid"
+	SiteNameTaken   Reason = "site_name_taken"
+
 	// Autopilot.
 	RuleInvalid Reason = "rule_invalid"
 

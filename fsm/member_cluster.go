@@ -84,6 +84,9 @@ type Cluster struct {
 
 	// SiteUnknown is set with Unadopted if the log is lost, and the storage does not record its active site.
 	SiteUnknown bool `cbor:"40,keyasint,omitempty" json:",omitempty" since:"7"`
+
+	// PrimaryName is what [NamePrimary] has set. Read it with [State.PrimaryName].
+	PrimaryName string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 type clusterTable struct {

@@ -217,6 +217,7 @@ func (s *State) restoreClusters(from *State, m Meta) {
 			cl.Disabled = saved.Disabled
 			cl.DisabledReason = saved.DisabledReason
 			cl.Disks = cmp.Or(cl.Disks, saved.Disks) // an older selection would stop the replication of newer instances
+			cl.PrimaryName = cmp.Or(cl.PrimaryName, saved.PrimaryName)
 			if cl.Frozen != saved.Frozen {
 				cl.Frozen = saved.Frozen
 				cl.FreezeOwner = s.memberOr(cl.Name, cl.FreezeOwner)

@@ -236,6 +236,7 @@ var commands = [...]declaration{
 	213: bounded(aUser[RevokeNodeKeys]).since(7),
 	214: bounded(aUser[UnfollowVolume]).since(7),
 	215: bounded(theLeader[TransferAtStorage]).since(7),
+	216: bounded(aUser[NamePrimary]).since(7),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

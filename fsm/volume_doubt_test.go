@@ -35,7 +35,8 @@ func (l *log) confirmsVolumes() {
 	l.do(fsm.ReportUses{Incarnation: l.s.Incarnation(), Volumes: []fsm.VolumeUse{use}},
 		fsm.ConfirmVolumes{IDs: []string{"confirmed"}},
 		fsm.RecordNodeKey{Node: "node6", Key: "0a"},
-		fsm.RevokeNodeKeys{Node: "node6"})
+		fsm.RevokeNodeKeys{Node: "node6"},
+		fsm.NamePrimary{Cluster: dev, Name: "fra1"})
 }
 
 func (g *generator) confirms(s *fsm.State) fsm.Command {
@@ -46,6 +47,7 @@ func (g *generator) confirms(s *fsm.State) fsm.Command {
 		fsm.ConfirmVolumes{All: true},
 		fsm.RecordNodeKey{Node: "node1", Key: pick(g, "0a", "0b")},
 		fsm.RevokeNodeKeys{Node: "node1", Key: pick(g, "", "0b")},
+		fsm.NamePrimary{Cluster: g.clusterName(), Name: pick(g, "", "fra1", "site-b")},
 	)
 }
 

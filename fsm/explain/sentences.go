@@ -33,6 +33,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	// Services.
 	fsm.ServiceNotFound:           `service "{value}" could not be found`,
 	fsm.HostInvalid:               `host "{value}" must be of the form node@backend, with the node "{1}" that hosts it`,
+	fsm.SiteNameInvalid:           `"{value}" cannot name a site: use up to 63 letters, digits, dots, hyphens and underscores, and begin with a letter or digit`,
+	fsm.SiteNameTaken:             `"{value}" is already a replication target of {1}: choose another name for its primary site`,
 	fsm.TargetIsPrimary:           `"{value}" is the primary and cannot be a replication target`,
 	fsm.ServiceMisplaced:          `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log, and a cluster cannot be renamed: correct backends.cluster in the configuration of {3} and restart it, or, to move the service to the storage of another cluster, when no failover is under way, type: lockstep node member remove {1}`,
 	fsm.ServiceMisplacedAndNeeded: `service {1} has cluster "{value}" in its configuration and cluster "{2}" in the Raft log: correct backends.cluster in the configuration of {3} and restart it; the service cannot be moved yet`,
