@@ -10,6 +10,8 @@ import (
 
 // Attachment says which server has a connection to a volume, and where that leads.
 type Attachment struct {
+	Naming
+
 	ID         string `json:"id"`
 	VolumeID   string `json:"volume_id"`
 	VolumeName string `json:"volume_name"`

@@ -30,6 +30,7 @@ type AutoTerms struct {
 
 // AutoPolicy is such a policy, with the leader's last verdict.
 type AutoPolicy struct {
+	Naming
 	AutoTerms
 	AutoVerdict
 

@@ -80,6 +80,8 @@ func (c *Client) DeleteVolumeBackup(ctx context.Context, id string) error {
 
 // BackupChain says what a restore of a backup needs.
 type BackupChain struct {
+	Naming
+
 	Store   string   `json:"store"`   // empty if no member is configured with it
 	Site    string   `json:"site"`    // of the store
 	Parents []string `json:"parents"` // the newest first

@@ -9,6 +9,8 @@ import (
 
 // BackupStore is a place for volume backups.
 type BackupStore struct {
+	Naming
+
 	Name     string        `json:"name"`
 	Site     string        `json:"site"`
 	For      []string      `json:"for"`      // the sites whose volumes use it

@@ -28,6 +28,8 @@ type Stray struct {
 
 // GroupReplication says how a site follows a group that works at another site than its cluster.
 type GroupReplication struct {
+	Naming
+
 	Group     GroupSite `json:"group"`
 	BackendID string    `json:"backend_id"`
 	Health    string    `json:"health"` // follows, broken, untold, stale or unmeasured

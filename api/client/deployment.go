@@ -95,6 +95,8 @@ func (c *Client) Status(ctx context.Context) (Status, error) {
 
 // Peer is one node of the deployment.
 type Peer struct {
+	Naming // for Site, if that is "default"
+
 	ID          string `json:"id"`
 	Raft        string `json:"raft"`    // address in the Raft configuration
 	Dialled     string `json:"dialled"` // address that the answering node dials
@@ -186,6 +188,8 @@ func (c *Client) RemoveCluster(ctx context.Context, name string) error {
 
 // Cluster is the detailed state of a cluster or of a standalone service.
 type Cluster struct {
+	Naming
+
 	Error    string        `json:"error"` // why the storage is unusable until an operator decides
 	Shown    string        `json:"shown"` // what an adoption must repeat
 	Sites    []StorageSite `json:"sites"`

@@ -13,6 +13,8 @@ import (
 
 // Failover is one attempt to switch a cluster or a standalone service to another site.
 type Failover struct {
+	Naming
+
 	ID          string           `json:"id"`
 	Cluster     string           `json:"cluster,omitempty"` // empty for a standalone service, which sets Host
 	Host        string           `json:"host,omitempty"`
@@ -256,6 +258,8 @@ type FailoverRequest struct {
 
 // Plan is what a failover would do.
 type Plan struct {
+	Naming
+
 	Version  string    `json:"version"` // changes when a result changes
 	Cluster  string    `json:"cluster"`
 	Group    string    `json:"group"`

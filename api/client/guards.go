@@ -8,6 +8,8 @@ import (
 
 // Guard is the self-fencing guard of a compute host.
 type Guard struct {
+	Naming
+
 	Host      string `json:"host"`
 	Site      string `json:"site"`
 	Mode      string `json:"mode"`      // observe, enforce or fenced

@@ -8,6 +8,8 @@ import (
 
 // CachedImage is a volume in which a backend keeps an image.
 type CachedImage struct {
+	Naming
+
 	ImageID  string    `json:"image_id"`
 	VolumeID string    `json:"volume_id"`
 	Cluster  string    `json:"cluster"`

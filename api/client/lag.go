@@ -9,6 +9,8 @@ import (
 // LagHistory says how far the sites of a cluster were behind in each minute of the last day, or in each hour of
 // the last 30 days.
 type LagHistory struct {
+	Naming
+
 	Until   time.Time `json:"until"`              // start of the newest minute or hour, which has not ended
 	MaxLoss string    `json:"max_loss,omitempty"` // as promised now
 	Sites   []SiteLag `json:"sites"`              // the targets, and the site in use if it was one

@@ -39,6 +39,8 @@ type PointPolicy struct {
 
 // PointStatus tells how well recovery points cover the instances and the consistent groups of a cluster.
 type PointStatus struct {
+	Naming
+
 	Cluster  string      `json:"cluster"`
 	Policy   PointPolicy `json:"policy"`
 	Interval string      `json:"interval"`             // that follows from the policy
@@ -95,6 +97,8 @@ type PointHistories struct {
 
 // PointHistory has the recovery points of one set of disks.
 type PointHistory struct {
+	Naming
+
 	Cluster   string    `json:"cluster"`
 	Set       string    `json:"set"`                // the ID of one of its instances or groups
 	Instances []string  `json:"instances"`          // that have its disks now

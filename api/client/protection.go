@@ -54,6 +54,8 @@ type ProtectionCount struct {
 
 // Cause is one reason why a volume or a server does not count as protected.
 type Cause struct {
+	Naming
+
 	Code    string `json:"code"`
 	Verdict string `json:"verdict"`
 	Cluster string `json:"cluster,omitempty"`
@@ -104,6 +106,8 @@ type SharedCause struct {
 
 // VolumeProtection is the verdict on one volume.
 type VolumeProtection struct {
+	Naming
+
 	ID      string `json:"id"`
 	Name    string `json:"name"`
 	Project string `json:"project_id"`

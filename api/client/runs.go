@@ -13,6 +13,8 @@ import (
 // Run is the ordered steps around a failover, those that make servers follow an earlier one, or
 // those of a drill.
 type Run struct {
+	Naming
+
 	ID       string `json:"id"`
 	Cluster  string `json:"cluster"`  // or the host of a standalone service
 	Kind     string `json:"kind"`     // one of the Kind constants

@@ -59,6 +59,8 @@ const (
 
 // ServerPlan says which servers would follow their volumes, and how.
 type ServerPlan struct {
+	Naming
+
 	Cluster string          `json:"cluster"`
 	Target  string          `json:"target"` // empty for the site in use
 	Mode    string          `json:"mode"`

@@ -8,6 +8,8 @@ import (
 
 // Verification says how a cluster compares its replicas with their volumes, and what that has shown.
 type Verification struct {
+	Naming
+
 	Cluster string `json:"cluster"`
 	State   string `json:"state"` // on, off, unsupported (by the driver), or unrecorded (until the upgrade is finalized)
 	Period  string `json:"period"`
