@@ -74,12 +74,18 @@ func (s *Server) methodNotAllowed(x *web.Exchange) error {
 	if cinder.Owns(x.Request.URL.Path) {
 		return s.cinder.MethodNotAllowed(x)
 	}
+	if ui.Owns(x.Request.URL.Path) && x.Request.Method == http.MethodGet {
+		return ui.OnlyAForm()
+	}
 	return web.NewFault(http.StatusMethodNotAllowed, "%s is not allowed here; allowed: %s", x.Request.Method, x.Header().Get("Allow"))
 }
 
 // notFound answers a request for an unknown path.
 func (s *Server) notFound(x *web.Exchange) error {
-	if path := x.Request.URL.Path; strings.HasPrefix(path, "/v1/") || strings.HasPrefix(path, "/internal/") || ui.Owns(path) {
+	if ui.Owns(x.Request.URL.Path) {
+		return ui.NotFound(x)
+	}
+	if path := x.Request.URL.Path; strings.HasPrefix(path, "/v1/") || strings.HasPrefix(path, "/internal/") {
 		fault := web.NewFault(http.StatusNotFound, "There is no route %s.", path)
 		return web.WithCause(fault, web.Cause{Code: client.CodeUnknownRoute})
 	}

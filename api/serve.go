@@ -43,7 +43,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	if s.wasRelayed(r) {
 		x.Relayed()
 	}
-	ui.TakeSession(x)
+	s.ui.TakeSession(x)
 	cinder.Normalise(x)
 	s.confirmDeployment(x)
 	if cinder.Owns(x.Request.URL.Path) && r.ContentLength > x.MaxBody { // even if the handler ignores the body //mutant:long-bodies-of-cinder

@@ -25,6 +25,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/session"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
@@ -60,6 +61,9 @@ type Config struct {
 	// Authenticator identifies users by their tokens. If nil, the server trusts the name
 	// that a client gives, as Cinder's noauth does.
 	Authenticator auth.Authenticator
+
+	// Sessions has the sessions of the pages. If nil, only this server knows them, and only until it stops.
+	Sessions *session.Store
 
 	// Admin reports whether a noauth user has the role admin. Other users have the role
 	// member. If nil, every noauth user may do everything, as in Cinder.
@@ -330,7 +334,7 @@ func (s *Server) addSurfaces() error {
 	}); err != nil {
 		return err
 	}
-	if s.ui, err = ui.New(ui.Config{Inside: s.inside, Changed: s.changed, LogIn: logIn(s.cfg.Authenticator)}); err != nil {
+	if s.ui, err = ui.New(ui.Config{Inside: s.inside, Changed: s.changed, LogIn: logIn(s.cfg.Authenticator), Sessions: s.cfg.Sessions}); err != nil {
 		return err
 	}
 	s.routes = slices.Concat(s.plainRoutes(), s.v1.Routes(), s.cinder.Routes(), s.ui.Routes())
@@ -350,6 +354,9 @@ func (cfg *Config) setDefaults() {
 	}
 	if cfg.Policies == nil {
 		cfg.Policies = auth.DefaultPolicies
+	}
+	if cfg.Sessions == nil {
+		cfg.Sessions = session.New(session.Config{})
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = prometheus.NewRegistry()

@@ -132,6 +132,7 @@ func TestEachFormIsGuardedRecordedAndSafeToRepeat(t *testing.T) {
 			form, before := b.fill(path, tc.typed+"&reason=fire"), n.Count()
 			stranger, reader := *b, *b
 			stranger.site = "cross-site"
+			reader.cookies = nil // its login would end the session
 			reader.open("/ui/login", url.Values{"token": {auth.RoleReader}})
 			apitest.WantStatus(t, stranger.open(path, form), http.StatusForbidden)
 			apitest.WantStatus(t, reader.open(path, form), http.StatusForbidden)

@@ -51,6 +51,10 @@ func (h *Handlers) look(x *web.Exchange) (*look, error) {
 	}
 	ctx := x.Context()
 	l := &look{api: c.Stale(), current: c, allowed: x.Allowed, at: time.Now(), running: map[string]client.Failover{}}
+	if isTenant(x) {
+		l.led = true // it may not ask, and each verdict says if the leader is missing
+		return l, nil
+	}
 	if l.status, err = l.api.Status(ctx); err != nil {
 		return nil, faultOf(err)
 	}

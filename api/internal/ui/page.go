@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
@@ -46,6 +45,7 @@ type frame struct {
 	User    string
 	MayAct  bool // the caller may request failovers
 	LogOut  bool // the caller has a session to end
+	Tenant  bool // the caller may see volumes at most, and not the deployment
 	Stream  string
 	Others  []door // the same page on other nodes
 }
@@ -70,13 +70,14 @@ func (l *look) doors(x *web.Exchange) (all []door) {
 
 // frameOf returns the frame of a page.
 func (l *look) frameOf(x *web.Exchange) frame {
-	_, err := x.Request.Cookie(cookieName)
+	_, loggedIn := sessionOf(x)
 	age := ""
 	if l.slow {
 		age = rounded(time.Since(l.at).Round(time.Second))
 	}
 	return frame{
-		Age: age, Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: err == nil,
+		Age: age, Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: loggedIn,
+		Tenant: isTenant(x),
 		MayAct: x.Allowed(mayFailOver) == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
 	}
 }
@@ -104,7 +105,12 @@ func (h *Handlers) renderForm(x *web.Exchange, l *look, status int, name string,
 
 // render answers with a page from a template.
 func (h *Handlers) render(x *web.Exchange, status int, name string, data any) error {
-	text, err := h.fill(x, name, "page", data)
+	return h.renderPart(x, status, name, "page", data)
+}
+
+// renderPart is like render, for a template that has another whole page.
+func (h *Handlers) renderPart(x *web.Exchange, status int, name, part string, data any) error {
+	text, err := h.fill(x, name, part, data)
 	if err != nil {
 		return err
 	}
@@ -124,34 +130,4 @@ func protect(x *web.Exchange) {
 	header.Set("X-Content-Type-Options", "nosniff")
 	header.Set("Referrer-Policy", "same-origin")
 	header.Set("Cross-Origin-Opener-Policy", "same-origin")
-}
-
-// refusal is what the page of a refused request shows.
-type refusal struct {
-	Status   int
-	Message  string
-	Next     string // where to go after a login
-	LogIn    bool   // a token would help
-	Failed   bool   // the last login did not work
-	Names    bool   // the node trusts the name that a user gives
-	Password bool   // the node can ask Keystone for a token
-}
-
-// Refuse answers a request for a page with an error. A caller without a valid session gets
-// the form to log in.
-func (h *Handlers) Refuse(x *web.Exchange, f *web.Fault) {
-	r := refusal{Status: f.Status, Message: f.Message, Next: root, Names: x.TrustsClients(), Password: h.LogIn != nil}
-	switch {
-	case x.Request.URL.Path == root+"/login":
-		r.Next, r.Failed = own(x.Query.Get("next")), true
-	case x.Request.Method == http.MethodGet:
-		r.Next = x.Request.URL.RequestURI()
-	}
-	if f.Code == client.CodeIdentity { // the session is of no use now, but an emergency token would be
-		r.Failed = true
-	}
-	r.LogIn = r.Failed || f.Status == http.StatusUnauthorized || f.Status == http.StatusForbidden
-	if err := h.render(x, f.Status, "refused", r); err != nil {
-		http.Error(x, f.Message, f.Status)
-	}
 }

@@ -2,34 +2,43 @@ package ui
 
 import (
 	"cmp"
-	"encoding/base64"
+	"context"
 	"errors"
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
+	"sync"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/session"
 )
 
-// cookieName is the name of the cookie that holds the user's token. Browsers send it only
+// cookieName is the name of the cookie that holds a session. Browsers send it only
 // to the pages, and not to the API. So no other site can use it to make a request to /v1.
 const cookieName = "lockstep_session"
 
 const (
 	headerToken = "X-Auth-Token"
-
-	// sessionTime bounds a session whose token lives longer.
-	sessionTime = 12 * time.Hour
+	loginPath   = root + "/login"
 
 	// maxCookie is the largest token in bytes that fits into a cookie of every browser. A
 	// signed token of Keystone can be longer.
 	maxCookie = 2900
 )
 
+// sessionKey is the key of a valid session in the context of its request.
+type sessionKey struct{}
+
+// sessionOf returns the session that [Handlers.TakeSession] has found.
+func sessionOf(x *web.Exchange) (session.Session, bool) {
+	s, ok := x.Context().Value(sessionKey{}).(session.Session)
+	return s, ok
+}
+
 // TakeSession turns the session of a browser into the token that the API expects.
-func TakeSession(x *web.Exchange) {
+func (h *Handlers) TakeSession(x *web.Exchange) {
 	if !Owns(x.Request.URL.Path) || x.Request.Header.Get(headerToken) != "" { //mutant:session-opens-the-api
 		return
 	}
@@ -37,18 +46,50 @@ func TakeSession(x *web.Exchange) {
 	if err != nil {
 		return
 	}
-	if token, err := base64.RawURLEncoding.DecodeString(cookie.Value); err == nil {
-		x.Request.Header.Set(headerToken, string(token))
+	s, err := h.Sessions.Open(x.Context(), cookie.Value)
+	if err != nil {
+		return // the caller is a stranger
+	}
+	x.Request = x.Request.WithContext(context.WithValue(x.Context(), sessionKey{}, s))
+	x.Request.Header.Set(headerToken, s.Token)
+}
+
+// stream returns the handler that keeps a view current while its user is logged in.
+func (h *Handlers) stream(v view) web.Handler {
+	return func(x *web.Exchange) error {
+		return h.whileLoggedIn(x, func() error { return h.follow(x, v) })
 	}
 }
 
-// setSession sets the cookie of a session. An empty token ends it.
-func setSession(x *web.Exchange, token string) {
-	cookie := &http.Cookie{
-		Name: cookieName, Value: base64.RawURLEncoding.EncodeToString([]byte(token)), Path: x.Prefix() + root,
-		MaxAge: int(sessionTime.Seconds()), Secure: x.Secure(), HttpOnly: true, SameSite: http.SameSiteStrictMode,
+// whileLoggedIn calls do, and cancels the request's context when its session ends. The browser then
+// asks again, and gets the form to log in.
+func (h *Handlers) whileLoggedIn(x *web.Exchange, do func() error) error {
+	s, ok := sessionOf(x)
+	if !ok {
+		return do()
 	}
-	if token == "" {
+	whole := x.Request
+	defer func() { x.Request = whole }()
+	ctx, cancel := context.WithCancel(whole.Context())
+	x.Request = whole.WithContext(ctx)
+
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	defer cancel()
+	watch.Go(func() {
+		h.Sessions.AwaitEnd(ctx, s)
+		cancel() //mutant:live-page-outlives-its-session
+	})
+	return do()
+}
+
+// setCookie sets the cookie of a session. An empty value deletes it.
+func setCookie(x *web.Exchange, value string) {
+	cookie := &http.Cookie{
+		Name: cookieName, Value: value, Path: x.Prefix() + root,
+		MaxAge: int(session.Lifetime.Seconds()), Secure: x.Secure(), HttpOnly: true, SameSite: http.SameSiteStrictMode,
+	}
+	if value == "" {
 		cookie.MaxAge = -1
 	}
 	http.SetCookie(x, cookie)
@@ -83,7 +124,7 @@ func redirect(x *web.Exchange, path string) error {
 	return nil
 }
 
-// logIn answers POST /ui/login. It keeps the token only if it is valid.
+// logIn answers POST /ui/login. It begins a session only if the token is valid.
 func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 	token := strings.TrimSpace(form.Get("token"))
 	if password := form.Get("password"); token == "" && password != "" && h.LogIn != nil {
@@ -106,10 +147,22 @@ func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 		return web.BadRequest("This token is too long for a browser: it has %d bytes, and %d fit.", len(token), maxCookie)
 	}
 	x.Request.Header.Set(headerToken, token)
+	if x.TrustsClients() {
+		x.User, x.Project, _ = strings.Cut(token, ":")
+	}
 	if err := x.Authenticate(); err != nil {
 		return err
 	}
-	setSession(x, token)
+
+	// The browser forgets its former cookie, so nobody could end that session later.
+	if former, ok := sessionOf(x); ok {
+		h.Sessions.End(x.Context(), former)
+	}
+	cookie, err := h.Sessions.Begin(x.Context(), x.User, token)
+	if err != nil {
+		return err
+	}
+	setCookie(x, cookie)
 	return redirect(x, own(x.Query.Get("next")))
 }
 
@@ -121,8 +174,40 @@ func own(path string) string {
 	return path
 }
 
-// logOut answers POST /ui/logout.
+// showLogin answers GET /ui/login.
+func (h *Handlers) showLogin(x *web.Exchange) error {
+	return h.renderPart(x, http.StatusOK, "refused", "stranger", h.loginForm(x, own(x.Query.Get("next"))))
+}
+
+// logOut answers POST /ui/logout. It does not check the token, because Keystone may be down.
 func (h *Handlers) logOut(x *web.Exchange, _ url.Values) error {
-	setSession(x, "")
-	return redirect(x, root)
+	setCookie(x, "")
+	s, ok := sessionOf(x)
+	if !ok {
+		return redirect(x, loginPath)
+	}
+	x.User = s.User // for the audit
+	left := h.Sessions.End(x.Context(), s)
+	if len(left.Unreached) == 0 && !left.Unsaved {
+		return redirect(x, loginPath)
+	}
+	page := h.loginForm(x, root)
+	page.Say = unfinishedLogout(left)
+	return h.renderPart(x, http.StatusAccepted, "refused", "stranger", page)
+}
+
+// unfinishedLogout says what a logout has not done yet.
+func unfinishedLogout(left session.Logout) advice.Sentence {
+	say := advice.Sentence{Level: advice.Warn, Text: "You are logged out."}
+	var more []string
+	if len(left.Unreached) > 0 {
+		say.Text = "You are logged out here, but not yet on every node."
+		more = append(more, "No answer came from "+strings.Join(left.Unreached, ", ")+".",
+			"The logout is passed on as soon as the nodes reach each other. Until then, a copy of your cookie may still work there.")
+	}
+	if left.Unsaved {
+		more = append(more, "This node has not saved the logout to its disk yet, and may forget it in a restart.")
+	}
+	say.More = strings.Join(append(more, "If someone may have copied your cookie, revoke your token."), " ")
+	return say
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/session"
 )
 
 // root is the path of all pages.
@@ -33,6 +34,8 @@ type Config struct {
 	// LogIn returns a token for a user with a password. Nil means that users must bring a
 	// token.
 	LogIn func(context.Context, auth.Login) (token string, err error)
+
+	Sessions *session.Store
 }
 
 // Limits on the pages that follow the state. Each one reads it up to five times a second.
@@ -112,11 +115,12 @@ func views() []view {
 // keeps it current.
 func (h *Handlers) Routes() []web.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	look := []string{"lockstep:status", "lockstep:clusters:get", "lockstep:peers:get", "lockstep:failovers:get"}
+	look := lookPolicies()
 	with := func(more ...string) web.Access { return web.Needs(slices.Concat(look, more)...) }
 	request, steer := with(mayFailOver), web.Needs("lockstep:runs:get", "lockstep:runs:update")
 	routes := []web.Route{
 		{Method: get, Path: root + "/assets/:file", Access: web.Anyone(), Handle: h.showAsset},
+		{Method: get, Path: root + "/login", Access: web.Anyone(), Handle: h.showLogin},
 		{Method: post, Path: root + "/login", Access: web.Anyone(), Handle: change(h.logIn)},
 		{Method: post, Path: root + "/logout", Access: web.Anyone(), Handle: change(h.logOut)},
 		{Method: get, Path: root + "/clusters/:name/failover", Access: request, Handle: h.newRequest},
@@ -128,8 +132,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: root + "/failovers/:id/postmortem.md", Access: web.Needs("lockstep:failovers:get"), Handle: h.export},
 		{Method: get, Path: root + "/drills/:id/report.md", Access: web.Needs("lockstep:runs:get"), Handle: h.exportDrill},
 		{Method: get, Path: root + "/protection", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showProtection},
-		{Method: get, Path: root + "/volumes", Access: with("volume:get_all"), Waits: true, Handle: h.showVolumes},
-		{Method: get, Path: root + "/volumes/:id", Access: with("volume:get_all"), Waits: true, Handle: h.showVolume},
+		{Method: get, Path: root + "/volumes", Access: web.Needs("volume:get_all"), Waits: true, Handle: h.showVolumes},
+		{Method: get, Path: root + "/volumes/:id", Access: web.Needs("volume:get_all"), Waits: true, Handle: h.showVolume},
 		{Method: post, Path: root + "/auto/:name/pause", Access: web.Needs(mayPause), Handle: change(h.pausePolicy)},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
 		{Method: post, Path: root + "/clusters/:name/servers", Access: with(mayFollow), Handle: change(h.sendFollow)},
@@ -148,7 +152,7 @@ func (h *Handlers) Routes() []web.Route {
 		access := with(v.policies...)
 		routes = append(routes,
 			web.Route{Method: get, Path: root + v.path, Access: access, Handle: func(x *web.Exchange) error { return h.showView(x, v) }},
-			web.Route{Method: get, Path: root + "/live" + v.path, Access: access, Waits: true, Handle: func(x *web.Exchange) error { return h.follow(x, v) }},
+			web.Route{Method: get, Path: root + "/live" + v.path, Access: access, Waits: true, Handle: h.stream(v)},
 		)
 	}
 	return routes

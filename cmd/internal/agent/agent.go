@@ -74,6 +74,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	kept.snapshots.isCaughtUp = node.caughtUp.Load
 	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
 	node.guards = newGuardVoter(cfg.Node, process, logger)
+	node.sessions = node.members.OpenSessions(cfg.DataDir)
 	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
@@ -107,6 +108,7 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 	parts.add("catching up", node.awaitCatchUp)
 	parts.add("directories", checkDirectories(cfg, logger))
 	parts.add("upkeep", node.upkeep.Run)
+	parts.add("sessions", node.sessions.Run)
 	parts.add("lag history", func(ctx context.Context) error { return node.members.KeepLags(ctx, cfg.DataDir) })
 	return parts
 }
@@ -271,6 +273,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
 		AnswerGuard:   node.guards.Answer,
 		GuardIsDown:   node.guards.IsDown,
+		Sessions:      node.sessions,
 		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
 		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
 		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/session"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
@@ -25,6 +26,8 @@ type apiNode struct {
 	members *members.Members
 	upkeep  *members.Upkeep
 	guards  *guard.Voter
+
+	sessions *session.Store // of the pages
 
 	caughtUp atomic.Bool // see awaitCatchUp
 }

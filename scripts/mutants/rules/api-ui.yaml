@@ -57,3 +57,9 @@
   rule: the page discards only what it has shown
   new: 'if false {'
   tests: [./api/internal/ui OnlyWhatWasShown]
+
+- name: live-page-outlives-its-session
+  guarantee: trust
+  rule: a logout ends the live pages of its session
+  new: '_ = cancel'
+  tests: [./api/internal/ui LogOutEndsTheSessionOnEveryNode]
