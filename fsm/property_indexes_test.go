@@ -1,8 +1,11 @@
 package fsm_test
 
 import (
+	"cmp"
 	"iter"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -12,7 +15,16 @@ func (h *history) checkIndexes() {
 	h.Helper()
 	checkProjectIndex(h, h.s.Snapshots(0), h.s.ProjectSnapshots, func(v fsm.Snapshot) (string, string) { return v.ProjectID, v.ID })
 	checkProjectIndex(h, h.s.EveryAttachment(0), h.s.ProjectAttachments, func(v fsm.Attachment) (string, string) { return v.ProjectID, v.ID })
+	checkProjectIndex(h, h.s.EveryAttachment(0), h.s.InstanceAttachments, func(v fsm.Attachment) (string, string) { return strings.ToLower(v.Instance), v.ID })
 	checkProjectIndex(h, h.s.VisibleBackups(0), h.s.ProjectBackups, func(v fsm.VolumeBackup) (string, string) { return v.ProjectID, v.ID })
+	h.checkPointSetsAround()
+	disksIn := map[string]uint64{}
+	for v := range h.s.Disks() {
+		disksIn[cmp.Or(v.Cluster, v.Host)]++
+	}
+	for cl := range h.s.Clusters() {
+		equal(h, "disks in "+cl.Name, h.s.DisksIn(cl.Name), disksIn[cl.Name])
+	}
 
 	all := slices.Collect(h.s.VolumeBackups(0))
 	equal(h, "stored backups", len(slices.Collect(h.s.StoredBackups())), len(all))
@@ -25,6 +37,21 @@ func (h *history) checkIndexes() {
 		}
 		if newest := series.LastRestorable(); newest.ID != "" {
 			equal(h, newest.ID+" is restorable", h.s.Restorable(&newest), true)
+		}
+	}
+}
+
+// checkPointSetsAround finds each set again from each of its volumes.
+func (h *history) checkPointSetsAround() {
+	h.Helper()
+	for cl := range h.s.Clusters() {
+		for _, want := range h.s.PointSets(cl.Name) {
+			for _, volume := range want.Volumes {
+				got := h.s.PointSetsAround(cl.Name, []string{volume})
+				if !slices.ContainsFunc(got, func(set fsm.PointSet) bool { return reflect.DeepEqual(set, want) }) {
+					h.Errorf("the sets around %s are %+v, want %+v among them", volume, got, want)
+				}
+			}
 		}
 	}
 }

@@ -57,6 +57,14 @@ type Drill struct {
 	Alike int `cbor:"14,keyasint,omitempty" json:"-" since:"4"`
 
 	Backups int `cbor:"15,keyasint,omitempty" json:"backups,omitempty" since:"4"` // how many backups to restore at most
+
+	Drillable DrillableCount `cbor:"16,keyasint,omitzero" json:"drillable,omitzero" since:"7"` // zero if unknown
+}
+
+// DrillableCount counts what a drill of the whole cluster would have tested when a drill chose its volumes.
+type DrillableCount struct {
+	Total int `cbor:"1,keyasint,omitempty" json:"total,omitempty" since:"7"`
+	Disks int `cbor:"2,keyasint,omitempty" json:"disks,omitempty" since:"7"` // those of Total that Nova keeps itself
 }
 
 // DrilledVolume is what a drill has found out about one volume.

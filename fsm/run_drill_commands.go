@@ -233,6 +233,9 @@ type ReportDrill struct {
 
 	// From the boot step.
 	Twin TwinNews `cbor:"8,keyasint,omitzero" since:"4"`
+
+	// From the copy step. Zero keeps the earlier count.
+	Drillable DrillableCount `cbor:"9,keyasint,omitzero" json:",omitzero" since:"7"`
 }
 
 func (c ReportDrill) service() string { return c.Task.Host }
@@ -251,6 +254,7 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 		return c.Task.staleError()
 	case st.Kind == StepCopy:
 		d.Chosen = c.Chosen
+		d.Drillable = cmp.Or(c.Drillable, d.Drillable)
 		d.Volumes = mergeByID(d.Volumes, c.Volumes, func(v DrilledVolume) string { return v.ID })
 	case st.Kind == StepForecast:
 		d.StayingVolumes = d.StayingVolumes.mergedWith(c.StayingVolumes)

@@ -48,7 +48,8 @@ type attachmentTable struct {
 	attachmentOrder tree[uint64, string]
 	attachmentsOf   tree[string, string] // volume id/attachment id -> attachment id
 
-	attachmentsByProject projectIndex
+	attachmentsByProject  projectIndex
+	attachmentsByInstance projectIndex // ordered by the instance in place of the project
 }
 
 func (t *attachmentTable) copyFrom(s *State) {
@@ -56,6 +57,7 @@ func (t *attachmentTable) copyFrom(s *State) {
 	t.attachmentOrder = copyOf(s.attachmentOrder)
 	t.attachmentsOf = copyOf(s.attachmentsOf)
 	t.attachmentsByProject = copyOfListed(s.attachmentsByProject)
+	t.attachmentsByInstance = copyOfListed(s.attachmentsByInstance)
 }
 
 func (t *attachmentTable) sections(s *State) []section {
@@ -139,8 +141,10 @@ func (s *State) attached(volumeID string) bool {
 func (s *State) putAttachment(a *Attachment) {
 	if old, replaced := s.attachments.Set(a.ID, a); replaced {
 		s.attachmentsByProject.Delete(listed{old.ProjectID, old.Index})
+		s.attachmentsByInstance.Delete(listed{old.Instance, old.Index})
 	}
 	s.attachmentsByProject.Set(listed{a.ProjectID, a.Index})
+	s.attachmentsByInstance.Set(listed{a.Instance, a.Index})
 	s.attachmentOrder.Set(a.Index, a.ID)
 	s.attachmentsOf.Set(childKey(a.VolumeID, a.ID), a.ID)
 }
@@ -148,6 +152,7 @@ func (s *State) putAttachment(a *Attachment) {
 func (s *State) dropAttachment(a *Attachment) {
 	if old, existed := s.attachments.Delete(a.ID); existed {
 		s.attachmentsByProject.Delete(listed{old.ProjectID, old.Index})
+		s.attachmentsByInstance.Delete(listed{old.Instance, old.Index})
 	}
 	s.attachmentOrder.Delete(a.Index)
 	s.attachmentsOf.Delete(childKey(a.VolumeID, a.ID))

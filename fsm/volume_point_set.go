@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -44,7 +46,60 @@ func (s *State) MayHavePoints() bool {
 
 // PointSets returns the sets of a cluster, by ID. It reads all attachments and disks, so call it on a clone.
 func (s *State) PointSets(cluster string) []PointSet {
-	uses := s.diskUses()
+	return s.pointSetsAmong(cluster, s.diskUses(values(s.attachments), s.Disks(), values(s.groups)))
+}
+
+// PointSetsAround returns a part of [State.PointSets], which has every set with one of some volumes or disks. It reads
+// only the records that are connected to those.
+func (s *State) PointSetsAround(cluster string, volumes []string) []PointSet {
+	instances, groups := s.usersAround(volumes)
+	var attachments []Attachment
+	var disks []Volume
+	for _, id := range instances {
+		attachments = slices.AppendSeq(attachments, s.InstanceAttachments(id, 0))
+		disks = append(disks, s.DisksOf(id)...)
+	}
+
+	// The first use decides the site of a split set, so the order must be that of the tables.
+	slices.SortFunc(attachments, func(a, b Attachment) int { return strings.Compare(a.ID, b.ID) })
+	return s.pointSetsAmong(cluster, s.diskUses(slices.Values(attachments), slices.Values(disks), slices.Values(groups)))
+}
+
+// usersAround returns the instances and the consistent groups that use some volumes, or share a volume with
+// another of them. Both lists are sorted by ID.
+func (s *State) usersAround(volumes []string) (instances []string, groups []Group) {
+	queue := slices.Clone(volumes)
+	hasInstance := map[string]bool{}
+	addInstance := func(id string) {
+		if id = strings.ToLower(id); id == "" || hasInstance[id] {
+			return
+		}
+		hasInstance[id] = true
+		for a := range s.InstanceAttachments(id, 0) {
+			queue = append(queue, a.VolumeID)
+		}
+	}
+
+	for ; len(queue) > 0; queue = queue[1:] {
+		v, _ := s.Volume(queue[0])
+		if v.Disk != nil {
+			addInstance(v.Disk.Owner.ID)
+		}
+		for _, a := range s.Attachments(v.ID) {
+			addInstance(a.Instance)
+		}
+		g, inGroup := s.Group(v.GroupID)
+		if inGroup && s.demandsConsistency(&g) && !slices.ContainsFunc(groups, func(known Group) bool { return known.ID == g.ID }) {
+			groups = append(groups, g)
+			queue = append(queue, s.GroupVolumes(g.ID)...)
+		}
+	}
+	slices.SortFunc(groups, func(a, b Group) int { return strings.Compare(a.ID, b.ID) })
+	return slices.Sorted(maps.Keys(hasInstance)), groups
+}
+
+// pointSetsAmong returns the sets of a cluster that some uses form, by ID.
+func (s *State) pointSetsAmong(cluster string, uses []diskUse) []PointSet {
 	split := map[string]bool{} // by user
 	for _, use := range uses {
 		if use.cluster != cluster {
@@ -90,8 +145,8 @@ type diskUse struct {
 	choice  RecoveryChoice
 }
 
-// diskUses returns the uses of all replicated volumes and disks.
-func (s *State) diskUses() (uses []diskUse) {
+// diskUses returns the uses of replicated volumes and disks that some records show.
+func (s *State) diskUses(attachments iter.Seq[Attachment], disks iter.Seq[Volume], groups iter.Seq[Group]) (uses []diskUse) {
 	add := func(use diskUse, v *Volume) {
 		if !v.Follows() || !v.HasTenantData() {
 			return
@@ -104,19 +159,19 @@ func (s *State) diskUses() (uses []diskUse) {
 		uses = append(uses, use)
 	}
 
-	for a := range values(s.attachments) {
+	for a := range attachments {
 		if a.Instance != "" && a.Mode != ModeReadOnly {
 			v, _ := s.Volume(a.VolumeID)
 			add(diskUse{user: strings.ToLower(a.Instance)}, &v)
 		}
 	}
-	for v := range s.Disks() {
+	for v := range disks {
 		// A reboot discards the swap space, and a guest never writes to its config drive.
 		if !strings.HasSuffix(v.Name, ".swap") && !strings.HasSuffix(v.Name, ".config") {
 			add(diskUse{user: strings.ToLower(v.Disk.Owner.ID)}, &v)
 		}
 	}
-	for g := range values(s.groups) {
+	for g := range groups {
 		if !s.demandsConsistency(&g) {
 			continue
 		}

@@ -47,6 +47,11 @@ func (s *State) ProjectAttachments(project string, before uint64) iter.Seq[Attac
 	return newestOfProject(s.attachmentsByProject, s.attachmentOrder, s.Attachment, project, before)
 }
 
+// InstanceAttachments is [State.EveryAttachment] for an instance, whose ID it compares by [CompareText].
+func (s *State) InstanceAttachments(instance string, before uint64) iter.Seq[Attachment] {
+	return newestOfProject(s.attachmentsByInstance, s.attachmentOrder, s.Attachment, instance, before)
+}
+
 // ProjectBackups is [State.VisibleBackups] for a project, whose ID it compares by [CompareText].
 func (s *State) ProjectBackups(project string, before uint64) iter.Seq[VolumeBackup] {
 	return newestOfProject(s.backupsByProject, s.backupOrder, s.VisibleBackup, project, before)

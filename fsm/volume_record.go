@@ -284,6 +284,7 @@ func (s *State) indexVolume(v *Volume, r *record) {
 		s.retained.Set(v.expiryKey(), v.ID)
 	case v.Disk != nil:
 		s.disks.Set(v.diskKey(), v.ID)
+		add(s.disksIn, v.clusterName(), 1)
 	case v.Role != "":
 		s.internal.Set(v.ID, struct{}{})
 	}
@@ -353,6 +354,7 @@ func (s *State) removeVolume(v *Volume) {
 	}
 	if v.Disk != nil {
 		s.disks.Delete(v.diskKey())
+		add(s.disksIn, v.clusterName(), -1)
 	}
 	add(s.volumesIn, v.clusterName(), -1)
 }
@@ -395,6 +397,12 @@ func (s *State) editVolume(id string) (v *Volume, seen Volume, err error) {
 // VolumesIn returns the number of volumes of a cluster that the log knows.
 func (s *State) VolumesIn(cluster string) uint64 {
 	n, _ := s.volumesIn.Get(cluster)
+	return n
+}
+
+// DisksIn returns how many of [State.VolumesIn] are disks that Nova keeps itself.
+func (s *State) DisksIn(cluster string) uint64 {
+	n, _ := s.disksIn.Get(cluster)
 	return n
 }
 

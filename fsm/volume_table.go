@@ -14,6 +14,7 @@ type volumeTable struct {
 	byCluster    ordered[*record]     // the volumes again, by cluster and id
 	indexes      volumeIndexes
 	volumesIn    tree[string, uint64]     // cluster -> number of volumes
+	disksIn      tree[string, uint64]     // cluster -> how many of those are Nova's disks
 	boundVolumes tree[string, struct{}]   // cluster/backend id/volume id of each volume that only one site stores
 	missed       tree[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
 	adopting     tree[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
@@ -50,6 +51,7 @@ func (t *volumeTable) copyFrom(s *State) {
 	t.byCluster = copyOfRecords(s.byCluster)
 	t.indexes = s.indexes.copy()
 	t.volumesIn = copyOf(s.volumesIn)
+	t.disksIn = copyOf(s.disksIn)
 	t.boundVolumes = copyOf(s.boundVolumes)
 	t.missed = copyOf(s.missed)
 	t.adopting = copyOf(s.adopting)
