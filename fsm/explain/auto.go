@@ -98,7 +98,7 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 		sentence += ", except for {replicas} of {cluster} ({who}); the policy tolerates {tolerated}"
 	}
 	return strings.NewReplacer(
-		"{replicas}", Count(r.Replicas, "volume"),
+		"{replicas}", Count(r.Replicas, "replica"),
 		"{tolerated}", strconv.Itoa(r.Tolerated),
 		"{policy}", p.Name,
 		"{target}", p.Terms.Target,

@@ -162,7 +162,7 @@ func excludedNote(r *preflight.ReplicaReport) string {
 	case r.Replicating == 0:
 		return " (every replica is broken or syncing, and may be further behind)"
 	}
-	return fmt.Sprintf(" (not counting %s with a broken or syncing replica)", Count(r.Excluded(), "volume"))
+	return fmt.Sprintf(" (not counting %s)", Count(r.Excluded(), "broken or syncing replica"))
 }
 
 func whyBroken(m preflight.Measurement) string { return cmp.Or(m.Error, "the site is unreachable") }

@@ -47,7 +47,7 @@ func DamageRisk(volumes uint64, verifiedAt time.Time) string {
 	}
 	return fmt.Sprintf("replication may have damaged up to %s since the last verification (%s); "+
 		"the former primary may have the only intact copies, so rescue the volumes that you doubt before you reprotect it",
-		Count(volumes, "volume"), when)
+		Count(volumes, "replica"), when)
 }
 
 func suspects(c preflight.Copies, mode fsm.Mode) string {
@@ -55,7 +55,7 @@ func suspects(c preflight.Copies, mode fsm.Mode) string {
 	if c.Suspects[0].Differs {
 		finder = "verification"
 	}
-	found := fmt.Sprintf("%s has found the replica of %s faulty, first %s", finder, Count(len(c.Suspects), "volume"), c.Suspects[0].VolumeID)
+	found := fmt.Sprintf("%s has found %s faulty, first that of %s", finder, Count(len(c.Suspects), "replica"), c.Suspects[0].VolumeID)
 	switch {
 	case mode == fsm.Forced:
 		return found + ": a forced failover promotes it as it is, and blocks it if it was found damaged"

@@ -7,6 +7,18 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// VolumesAndDisks names a total that includes some of Nova's disks, or none. The adjective may be empty.
+func VolumesAndDisks[N int | uint64](total, disks N, adjective string) string {
+	count := func(noun string) string { return Count(total, strings.TrimSpace(adjective+" "+noun)) }
+	switch {
+	case disks == 0:
+		return count("volume")
+	case disks >= total:
+		return count("disk")
+	}
+	return count("volume") + " and disks"
+}
+
 // VolumeName returns the name of a volume. That of a disk is its name on the storage, with the name of
 // its instance in place of the ID, as in web_disk.swap.
 func VolumeName(v *fsm.Volume) string {

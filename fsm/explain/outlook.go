@@ -60,10 +60,10 @@ func Loss(l preflight.Loss) string {
 		parts[0] += " before contact was lost, and any since"
 	}
 	if l.Excluded > 0 {
-		parts = append(parts, "possibly more on "+Count(l.Excluded, "volume")+" with a broken or syncing replica")
+		parts = append(parts, "possibly more on "+Count(l.Excluded, "broken or syncing replica"))
 	}
 	if l.AtRisk > 0 {
-		parts = append(parts, "possibly data on up to "+Count(l.AtRisk, "volume")+" that replication has damaged since the last verification")
+		parts = append(parts, "possibly data on up to "+Count(l.AtRisk, "replica")+" that replication has damaged since the last verification")
 	}
 	if l.Unreplicated > 0 {
 		parts = append(parts, "access to "+Count(l.Unreplicated, "unreplicated volume"))

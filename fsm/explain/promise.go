@@ -33,7 +33,7 @@ func DrillCoverage(c preflight.DrillCoverage) string {
 	if c.Replicated == 0 {
 		return "no replicated volume is left"
 	}
-	text := fmt.Sprintf("%d of %s tested", c.Tested, Count(c.Replicated, "volume"))
+	text := fmt.Sprintf("%d of %s tested", c.Tested, VolumesAndDisks(c.Replicated, c.Disks, ""))
 	if c.Newer > 0 {
 		text += fmt.Sprintf(", %d created since", c.Newer)
 	}

@@ -37,7 +37,7 @@ func replicas(r preflight.Replicas, mode fsm.Mode) Words {
 	if mode == fsm.Planned {
 		effect = "a planned failover may have to wait, or be refused, because of "
 	}
-	w.Message = fmt.Sprintf("%s%s; see: lockstep protection %s", effect, listOf(names, count, "volume"), r.Cluster)
+	w.Message = fmt.Sprintf("%s%s; see: lockstep protection %s", effect, listOf(names, count, "replica"), r.Cluster)
 	return w
 }
 

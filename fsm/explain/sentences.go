@@ -453,7 +453,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.DrillOfAnOldSite:    "a failover has left site {value}, and the site is not replicating yet; type: lockstep reprotect {1}",
 	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep cluster thaw {value}`,
 	fsm.DrillTooLarge:       "a drill can copy at most {2 volume}, not {1}: add --sample, --project or --group",
-	fsm.DrillVolumesFailed:  "{1 volume} did not pass, first {2}: {3}",
+	fsm.DrillVolumesFailed:  "{1 replica} did not pass, first {2}: {3}",
 	fsm.DrillWithoutMember:  `no member could run step "{1}": see lockstep status, fix the members or install the program, then drill again`,
 	fsm.DrillTakenOver:      "failover {1} has ended it",
 	fsm.DrillRestored:       "the state was restored or recovered, or the storage adopted, during the drill",

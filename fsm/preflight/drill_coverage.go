@@ -5,6 +5,7 @@ import "github.com/lockstep-storage/lockstep/fsm"
 // DrillCoverage tells how many of today's volumes a drill vouches for.
 type DrillCoverage struct {
 	Replicated int // the volumes that a drill could test now
+	Disks      int // those that Nova keeps itself
 	Tested     int // those that have passed the drill
 	Newer      int // those that were created after it
 }
@@ -17,6 +18,9 @@ func CoverageOf(state *fsm.State, drill *fsm.Run) DrillCoverage {
 			continue
 		}
 		c.Replicated++
+		if v.Disk != nil {
+			c.Disks++
+		}
 		if hasPassed(drill, v.ID) {
 			c.Tested++
 		} else if v.CreatedAt > drill.RequestedAt {

@@ -91,7 +91,7 @@ func TestABrokenReplicaIsNamedBeforeAnyFailover(t *testing.T) {
 		t.Errorf("the target is unready because of %v", err)
 	}
 	s.lose()
-	s.wantCheck(fsm.Forced, "replication", preflight.Warning, "6m0s", "not counting 2 volumes")
+	s.wantCheck(fsm.Forced, "replication", preflight.Warning, "6m0s", "not counting 2 broken")
 	if _, target := s.survey(); target.Loss().Excluded != 2 {
 		t.Errorf("got %+v, want 2 excluded volumes", target.Loss())
 	}

@@ -78,6 +78,16 @@ func (v *Verification) Of(volume *fsm.Volume) VerifiedReplica {
 	return v.worst(volume.ID, slices.Collect(v.state.Verifications(volume)))
 }
 
+// At returns the replica of a volume at one site, and [fsm.State.ChangesComparedAt] for it. Both are zero without one.
+func (v *Verification) At(volume *fsm.Volume, site string) (VerifiedReplica, fsm.Time) {
+	for status := range v.state.Verifications(volume) {
+		if status.Site == site {
+			return v.judge(volume.ID, &status), v.state.ChangesComparedAt(volume, status)
+		}
+	}
+	return VerifiedReplica{}, 0
+}
+
 // ChangesComparedAt returns [fsm.State.ChangesComparedAt] for the replica of a volume where that is the earliest.
 func (v *Verification) ChangesComparedAt(volume *fsm.Volume) fsm.Time {
 	_, at := v.oldestChanges(volume, slices.Collect(v.state.Verifications(volume)))

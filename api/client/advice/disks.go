@@ -22,13 +22,7 @@ func Bytes(n int64) string {
 
 // VolumesAndDisks names a total that includes some of Nova's disks, or none. The adjective may be empty.
 func VolumesAndDisks[N int | uint64](total, disks N, adjective string) string {
-	switch {
-	case disks == 0:
-		return explain.Count(total, join(" ", adjective, "volume"))
-	case disks >= total:
-		return explain.Count(total, join(" ", adjective, "disk"))
-	}
-	return explain.Count(total, join(" ", adjective, "volume")) + " and disks"
+	return explain.VolumesAndDisks(total, disks, adjective)
 }
 
 // DiskSelection says which instances a selection matches.

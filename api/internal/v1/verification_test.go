@@ -90,7 +90,7 @@ func TestADifferenceIsShownEverywhere(t *testing.T) {
 	l.shows(verificationPath+"?volume_id=other", `"differing":0`, `"changed_snapshot_count":0`)
 	l.shows("/metrics", volumesMetric+`"differs"} 1`, `lockstep_verification_changed_snapshots{cluster="mycluster@aa"} 1`)
 	plan := l.client.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": "forced"})
-	for _, text := range []string{"verification has found the replica of 1 volume faulty", "damaged 1 snapshot, first s1"} {
+	for _, text := range []string{"verification has found 1 replica faulty", "damaged 1 snapshot, first s1"} {
 		if !strings.Contains(string(plan.Body), text) {
 			t.Errorf("the plan lacks %q: %s", text, plan.Body)
 		}
@@ -121,7 +121,7 @@ func TestTheDamageRiskOfAForcedFailoverStaysWithTheFormerPrimary(t *testing.T) {
 	for _, path := range []string{"/v1/failovers/" + id, "/v1/clusters/" + apitest.ClusterAA} {
 		l.shows(path, `"damage_risk":{"volumes":1,"verified_at":"2`)
 	}
-	l.shows("/ui", "may have damaged up to 1 volume")
+	l.shows("/ui", "may have damaged up to 1 replica")
 
 	// The operator and the owner learn which volume that is.
 	l.shows("/v1/failovers/"+id, `"unverified_volumes":[{"id":"`+ledger)

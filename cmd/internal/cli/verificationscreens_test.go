@@ -82,7 +82,7 @@ func TestPossibleDamageIsShownUntilTheFormerPrimaryIsOverwritten(t *testing.T) {
 
 	for _, line := range []string{"failovers watch f1", "failovers show f1", "status", "lost-writes list c default", "reprotect c --yes"} {
 		s.expect(line, term.ExitDone, map[string]int{
-			"may have damaged up to 6 volumes": 1, "2026-11-22 12:00:00 UTC": 1, "rescue the volumes that you doubt": 1,
+			"may have damaged up to 6 replicas": 1, "2026-11-22 12:00:00 UTC": 1, "rescue the volumes that you doubt": 1,
 		})
 	}
 	s.expect("lost-writes list c default", term.ExitDone, map[string]int{"LAST WRITE": 1})
