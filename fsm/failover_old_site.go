@@ -361,12 +361,17 @@ type ReprotectSite struct {
 	Cluster   string `cbor:"1,keyasint"`
 	BackendID string `cbor:"2,keyasint,omitempty"` // empty selects the only old site
 	AskedBy   string `cbor:"3,keyasint,omitempty"`
+
+	Epoch uint64 `cbor:"4,keyasint,omitempty" json:",omitempty" since:"7"` // as in [RequestFailover]
 }
 
 func (c ReprotectSite) apply(s *State, m Meta) error {
 	cl, ok := s.clusters.Get(c.Cluster)
 	if !ok {
 		return clusterNotFound(c.Cluster)
+	}
+	if err := cl.checkEpoch(c.Epoch); err != nil {
+		return err
 	}
 	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching {
 		return failingOver(f)

@@ -39,6 +39,9 @@ type RequestFailover struct {
 	OnlyCompletes bool `cbor:"15,keyasint,omitempty" json:",omitempty" since:"6"`
 
 	Moment RecoveryMoment `cbor:"25,keyasint,omitzero" json:",omitzero" since:"7"` // only for a forced failover
+
+	// Epoch is the one in which the user has consented. Zero accepts any.
+	Epoch uint64 `cbor:"26,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 func (c RequestFailover) apply(s *State, m Meta) error {
@@ -59,7 +62,7 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	}
 
 	// Check everything before the first change: the failover itself, and then the options of its run.
-	if err := c.admit(s, cl); err != nil {
+	if err := cmp.Or(cl.checkEpoch(c.Epoch), c.admit(s, cl)); err != nil {
 		return err
 	}
 	if err := c.admitRunOptions(s); err != nil {

@@ -59,6 +59,7 @@ const (
 	SiteNotBound         Reason = "site_not_bound"
 	SiteInUse            Reason = "site_in_use"
 	AsideDiffers         Reason = "aside_differs"
+	ConsentOutdated      Reason = "consent_outdated"
 	SiteIdentityInvalid  Reason = "site_identity_invalid"
 	SiteEpochInvalid     Reason = "site_epoch_invalid"
 	SitesNotSorted       Reason = "sites_not_sorted"

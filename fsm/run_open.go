@@ -280,6 +280,8 @@ type FollowServers struct {
 	Options     RunOptions `cbor:"3,keyasint,omitempty"` // Servers is implied
 	Reason      string     `cbor:"4,keyasint,omitempty"`
 	RequestedBy string     `cbor:"5,keyasint,omitempty"`
+
+	Epoch uint64 `cbor:"6,keyasint,omitempty" json:",omitempty" since:"7"` // as in [RequestFailover]
 }
 
 func (c FollowServers) apply(s *State, m Meta) error {
@@ -291,7 +293,7 @@ func (c FollowServers) apply(s *State, m Meta) error {
 		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
 	c.Options.Servers = true
-	if err := cmp.Or(s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.admitRun(cl.Name, c.Options)); err != nil {
+	if err := cmp.Or(cl.checkEpoch(c.Epoch), s.refuseRun(c.ID, cl), s.refuseAhead(cl.Name), s.admitRun(cl.Name, c.Options)); err != nil {
 		return err
 	}
 	r := &Run{

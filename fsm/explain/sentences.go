@@ -70,6 +70,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SiteNotBound:         `cluster "{1}" has no bound site "{value}": it has {allowed}`,
 	fsm.SiteInUse:            `site "{value}" of "{1}" is in use by {2}: fail over to another site first, or give every member the new storage and restart it; then forget the site`,
 	fsm.AsideDiffers:         `site "{1}" of "{2}" has set other data aside than you were shown, or none; to look again, type: lockstep cluster show {2}`,
+	fsm.ConsentOutdated:      `{1} has failed over in the meantime, and is active at {2}; read the plan again`,
 	fsm.SiteIdentityInvalid:  `the identity of site "{1}" must have 1 to {2} bytes of printable characters`,
 	fsm.SiteEpochInvalid:     `site "{1}" of "{2}" reports epoch {value}, and the Raft log has committed epoch {3}: a storage can be at most {4} epochs ahead`,
 	fsm.SitesNotSorted:       "sites must be sorted by backend_id and named once",

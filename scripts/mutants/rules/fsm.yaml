@@ -1077,6 +1077,12 @@
   new: 'if c.Mark == "" {'
   tests: [./fsm TestG17_Consent]
 
+- name: consent-outlives-its-epoch
+  guarantee: G17
+  rule: a request that was decided before a failover is refused after it
+  new: 'if false {'
+  tests: [./fsm TestG17_ARequestHoldsOnlyInItsEpoch]
+
 - name: consent-covers-later-data
   guarantee: G17
   rule: the consent to discard ends when more is set aside
