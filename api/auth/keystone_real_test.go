@@ -117,6 +117,7 @@ func TestARealKeystone(t *testing.T) {
 	for name, story := range map[string]func(*realKeystone){
 		"knows its users by their roles": func(k *realKeystone) { k.knowsUsers(ids, mine) },
 		"logs its users in":              (*realKeystone).logsIn,
+		"logs its users in to the pages": (*realKeystone).opensPages,
 		"takes each kind of account":     func(k *realKeystone) { k.takesAccounts(account, services) },
 		"gives access rules":             func(k *realKeystone) { k.givesAccessRules(ids["bob"]) },
 		"rejects invented tokens":        (*realKeystone).takesNoNoise,

@@ -5,9 +5,10 @@ import { browser, problems, story } from "./browser.mjs";
 import { cycle } from "./cycle.mjs";
 import { abort, failover, lost, run } from "./failover.mjs";
 import { picture } from "./picture.mjs";
+import { sessions } from "./sessions.mjs";
 
 try {
-  await { failover, abort, lost, run, cycle, picture }[story]();
+  await { failover, abort, lost, run, cycle, picture, sessions }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const [i, context] of browser.contexts().entries()) {

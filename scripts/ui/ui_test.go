@@ -83,7 +83,7 @@ func kill(t *testing.T, cluster *devcluster.Cluster) {
 func start(t *testing.T) (*devcluster.Cluster, map[string]string) {
 	t.Helper()
 	var users []devcluster.User
-	for _, role := range []string{auth.RoleAdmin, auth.RoleOperator, auth.RoleReader} {
+	for _, role := range []string{auth.RoleAdmin, auth.RoleOperator, auth.RoleReader, auth.RoleViewer} {
 		users = append(users, devcluster.User{Name: role, Project: "storage", Role: role})
 	}
 	state := devcluster.TestDir(t)

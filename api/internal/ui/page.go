@@ -76,7 +76,7 @@ func (l *look) frameOf(x *web.Exchange) frame {
 		age = rounded(time.Since(l.at).Round(time.Second))
 	}
 	return frame{
-		Age: age, Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: x.User, LogOut: loggedIn,
+		Age: age, Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: cmp.Or(x.UserName, x.User), LogOut: loggedIn,
 		Tenant: isTenant(x),
 		MayAct: x.Allowed(mayFailOver) == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
 	}
