@@ -504,8 +504,8 @@ components:
     snapshot_problem: {record: {id: uuid, name: text, status: text, reason: text}}
     attachment_site:
       record:
-        id: uuid
-        volume_id: uuid
+        id: text
+        volume_id: text
         volume_name: text
         project_id: text
         server: {is: text, description: UUID of the instance; may be empty.}

@@ -99,7 +99,7 @@ func countWithVerb(volumes, servers int) string {
 }
 
 // OwnOnly explains [client.VolumeProtections.OwnOnly].
-const OwnOnly = "Your role may list only the volumes of its own project."
+const OwnOnly = "Your role may list only the volumes and instances of its own project."
 
 // Protect returns a cause with its remedy. The blocker of an instance has its remedy in its message.
 func Protect(c client.SharedCause) Step {

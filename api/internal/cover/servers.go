@@ -40,6 +40,10 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 			continue
 		}
 		count(&p.ServerCounts, s.Verdict)
+		if !c.Sees(s.Project) {
+			t.addServer(unnamed(&s))
+			continue
+		}
 		if t.addServer(&s); c.listsServer(&s) {
 			p.Servers = append(p.Servers, s)
 		}
@@ -49,6 +53,15 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 		p.Servers, p.NextServers = p.Servers[:limit], markerOf(&p.Servers[limit-1])
 	}
 	return p
+}
+
+// unnamed returns the causes of a server without its name, and without the details, which may have it.
+func unnamed(s *client.ServerProtection) *client.ServerProtection {
+	causes := slices.Clone(s.Causes)
+	for i := range causes {
+		causes[i].Detail = ""
+	}
+	return &client.ServerProtection{Causes: causes}
 }
 
 // inventoryView returns nil unless the node has an inventory that has read all servers, and that it trusts.

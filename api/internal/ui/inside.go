@@ -88,3 +88,24 @@ func faultOf(err error) error {
 		Status: refused.Status, Code: fsm.Code(refused.Code), Message: refused.Message, Field: refused.Field, Value: refused.Value, Allowed: refused.Allowed,
 	}
 }
+
+// keepGoodView keeps a view for the callers who see the same projects as that of x.
+func (h *Handlers) keepGoodView(x *web.Exchange, v *goodView) {
+	if x.Sees("") {
+		h.lastGood.Store(v)
+		return
+	}
+	v.project = x.Project
+	h.lastGoodOfProject.Store(v)
+}
+
+// goodViewFor returns the last view that the caller may see, or nil.
+func (h *Handlers) goodViewFor(x *web.Exchange) *goodView {
+	if x.Sees("") {
+		return h.lastGood.Load()
+	}
+	if v := h.lastGoodOfProject.Load(); v != nil && v.project == x.Project {
+		return v
+	}
+	return nil
+}

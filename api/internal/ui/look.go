@@ -37,11 +37,12 @@ type look struct {
 // stalls that a deployment tolerates.
 const lastGoodFor = time.Minute
 
-// goodView is what a look has seen of the clusters while the leader answered. It is the same for every user
-// who may see a page, and never changes.
+// goodView is what a look has seen of the clusters while the leader answered. It is the same for all users
+// who see the same projects, and never changes.
 type goodView struct {
 	at       time.Time
 	clusters []client.Cluster
+	project  string // the only one that its caller sees; empty for all
 }
 
 func (h *Handlers) look(x *web.Exchange) (*look, error) {
@@ -67,8 +68,8 @@ func (h *Handlers) look(x *web.Exchange) (*look, error) {
 	}
 	l.quorum, l.led = advice.QuorumOf(l.status, l.peers), advice.Led(l.status, l.clusters)
 	if l.led {
-		h.lastGood.Store(&goodView{at: l.at, clusters: l.clusters})
-	} else if last := h.lastGood.Load(); l.mayShow(last) {
+		h.keepGoodView(x, &goodView{at: l.at, clusters: l.clusters})
+	} else if last := h.goodViewFor(x); l.mayShow(last) {
 		l.clusters = last.clusters
 		l.at = last.at
 		l.led = true

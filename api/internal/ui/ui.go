@@ -52,7 +52,8 @@ type Handlers struct {
 	assets map[string]asset                              // by file name
 	live   *web.Shares
 
-	lastGood atomic.Pointer[goodView]
+	// The last good views of callers who see all projects, and of one who does not.
+	lastGood, lastGoodOfProject atomic.Pointer[goodView]
 }
 
 // New returns the handlers. An error means a bug in the templates.

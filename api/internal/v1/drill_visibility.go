@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -9,12 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// hiddenVolume replaces the ID of a volume that the caller may not see.
-const hiddenVolume = "(of another project)"
-
-var uuidInText = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
-
-// drillAudience removes from a drill's view the volumes that a caller may not see. The counts stay.
+// drillAudience removes from a drill's view the volumes that a caller may not see. A drill has its own counts, so
+// it needs no rows of other projects. [scope.restrict] does the rest.
 type drillAudience struct {
 	state *fsm.State
 	sees  func(project string) bool // nil: all
@@ -33,7 +28,6 @@ func (a drillAudience) restrict(v *client.Run, r *fsm.Run) {
 		return
 	}
 	d := v.Drill
-	v.Record = nil
 	d.Volumes = slices.DeleteFunc(d.Volumes, func(one client.DrilledVolume) bool { return a.hides(one.ID) })
 	d.StayingVolumes.Named = slices.DeleteFunc(d.StayingVolumes.Named, func(one client.Straggler) bool { return a.hides(one.ID) })
 	for _, text := range textsOfDrill(v) {
@@ -44,26 +38,19 @@ func (a drillAudience) restrict(v *client.Run, r *fsm.Run) {
 // hides is true for a volume that is gone too, because its project is then unknown.
 func (a drillAudience) hides(id string) bool {
 	v, _ := a.state.Volume(id)
-	return !a.sees(v.ProjectID)
+	return !a.sees(v.OwningProject())
 }
 
-// censor removes the hidden volumes from a sentence. A name stands only behind the ID of a failed volume.
+// censor removes the name of a hidden volume from a sentence. It stands only behind the ID of a failed volume.
 func (a drillAudience) censor(text string, d *fsm.Drill) string {
 	if text == "" {
 		return ""
 	}
 	first := slices.IndexFunc(d.Volumes, func(v fsm.DrilledVolume) bool { return v.Problem != "" })
 	if first >= 0 && a.hides(d.Volumes[first].ID) {
-		text = strings.ReplaceAll(text, d.Volumes[first].ID+" ("+d.Volumes[first].Name+")", hiddenVolume)
+		text = strings.ReplaceAll(text, d.Volumes[first].ID+" ("+d.Volumes[first].Name+")", otherProject)
 	}
-	return uuidInText.ReplaceAllStringFunc(text, func(id string) string {
-		_, exists := a.state.Volume(id)
-		_, wasDrilled := d.Finding(id)
-		if (exists || wasDrilled || strings.Contains(text, "volume "+id)) && a.hides(id) {
-			return hiddenVolume
-		}
-		return id
-	})
+	return text
 }
 
 // textsOfDrill returns the sentences of a view that can name a volume.

@@ -192,6 +192,11 @@ func (h *Handlers) eventsAfter(x *web.Exchange, w *watched) (changed <-chan stru
 		fresh = append([]event{{name: "removed", data: gone}}, fresh...)
 	}
 	w.there = now
+
+	visible := scopeOf(x)
+	for i := range fresh {
+		fresh[i].data = visible.restrict(fresh[i].data)
+	}
 	return changed, fresh
 }
 

@@ -176,7 +176,7 @@ func (h *Handlers) Streams() int64 { return h.streams.Load() }
 // Routes returns the routes of /v1.
 func (h *Handlers) Routes() []web.Route {
 	const get, post, put, del, gone = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.StatusNoContent
-	return slices.Concat([]web.Route{
+	routes := slices.Concat([]web.Route{
 		{Method: get, Path: "/v1/status", Access: web.Needs("lockstep:status"), Handle: h.showStatus},
 		{Method: get, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:get"), Handle: h.listFailovers},
 		{Method: post, Path: "/v1/failovers", Access: web.Needs("lockstep:failovers:create"), Handle: h.requestFailover},
@@ -235,6 +235,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
 	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.guardRoutes(), h.moveRoutes(), h.retentionRoutes(), h.verificationRoutes(), h.backupStoreRoutes(), h.diskRoutes(), h.pointRoutes())
+	return scoped(routes)
 }
 
 // viewContext is what views show: the replicated state, and the data beside it.

@@ -163,7 +163,7 @@ func (t viewContext) moment(f *fsm.Failover) *client.Moment {
 func (t viewContext) withRecord(f *fsm.Failover) (v failoverView, err error) {
 	v = t.failover(f)
 	v.Now = t.moment(f)
-	v.Unverified, _ = unverifiedVolumes(t.State, f, "", maxNamedUnverified)
+	v.Unverified, _ = unverifiedVolumes(t.State, f, t.sees, "", maxNamedUnverified)
 	if v.Runs, err = runsOf(t.State, f.ID); err != nil {
 		return v, err
 	}

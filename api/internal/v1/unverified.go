@@ -26,13 +26,13 @@ func (h *Handlers) listUnverified(x *web.Exchange) error {
 		return noFailover(x.Param("id"))
 	}
 
-	rows, next := unverifiedVolumes(x.State, &f, x.Query.Get("marker"), min(limit, web.MaxLimit))
+	rows, next := unverifiedVolumes(x.State, &f, x.Sees, x.Query.Get("marker"), min(limit, web.MaxLimit))
 	return x.JSON(http.StatusOK, map[string]any{"volumes": rows, "next": next})
 }
 
 // unverifiedVolumes returns up to limit of the volumes that a failover has promoted with unverified changes.
-// If more follow, next is the marker of the next page.
-func unverifiedVolumes(state *fsm.State, f *fsm.Failover, marker string, limit int) (rows []client.UnverifiedVolume, next string) {
+// If more follow, next is the marker of the next page. A nil sees selects all projects.
+func unverifiedVolumes(state *fsm.State, f *fsm.Failover, sees func(project string) bool, marker string, limit int) (rows []client.UnverifiedVolume, next string) {
 	rows = []client.UnverifiedVolume{}
 	if f.DamageRisk.Volumes == 0 || limit == 0 {
 		return rows, ""
@@ -44,7 +44,7 @@ func unverifiedVolumes(state *fsm.State, f *fsm.Failover, marker string, limit i
 
 		// A volume that has stayed behind still has its own data.
 		v, exists := state.Volume(id)
-		if _, stayed := state.LostAt(id); !exists || stayed {
+		if _, stayed := state.LostAt(id); !exists || stayed || sees != nil && !sees(v.OwningProject()) {
 			continue
 		}
 		row := client.UnverifiedVolume{ID: id, Name: v.Name, ProjectID: v.OwningProject(), ComparedAt: changes.ComparedAt.Time()}

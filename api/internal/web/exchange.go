@@ -82,6 +82,9 @@ type Exchange struct {
 	MaxBody   int64 // size limit of the request's body in bytes
 	NeedsType bool  // a body without a content type counts as missing
 
+	// Restrict returns a body of [Exchange.JSON] as the caller may see it. It may be nil.
+	Restrict func(body any) any
+
 	// OnAnswer is called once Status is set, before the client can get any part of the response. It may be nil.
 	OnAnswer func()
 
@@ -168,7 +171,12 @@ func (x *Exchange) LimitWrite() {
 }
 
 // JSON answers with body encoded as JSON.
-func (x *Exchange) JSON(status int, body any) error { return x.Encode(status, TypeJSON, body) }
+func (x *Exchange) JSON(status int, body any) error {
+	if x.Restrict != nil {
+		body = x.Restrict(body)
+	}
+	return x.Encode(status, TypeJSON, body)
+}
 
 // Show answers with what view returns, as JSON.
 func (x *Exchange) Show(view func(*Exchange) (any, error)) error {

@@ -39,3 +39,9 @@
   rule: a twin gets no network of its original
   new: 'if len(used) < 0 {'
   tests: [./api/internal/v1 OnlySoundTwins]
+
+- name: reports-of-other-projects
+  guarantee: trust
+  rule: no report names a record of a project that its caller may not see
+  new: 'x.Restrict = nil'
+  tests: [./api NoPageOrReportShowsAnotherProject]

@@ -1,0 +1,162 @@
+package v1
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// A caller who sees only one project gets the counts and verdicts of the whole deployment, but no name, ID or
+// message of another project's records. [web.Exchange.Sees] decides whose those are. Every answer of /v1 passes
+// [scope.restrict], so the pages, the exports and the CLI agree.
+
+const (
+	// otherProject replaces what identifies or describes a record of another project.
+	otherProject = "(of another project)"
+
+	// unknownOwner replaces a name or an ID that may be of another project.
+	unknownOwner = "(hidden)"
+)
+
+var (
+	uuidInText = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+
+	// quotedName and firstInstance find the names that tenants have chosen in the sentences of plans and runs.
+	quotedName    = regexp.MustCompile(`\b(instance|router|group) "(?:[^"\\]|\\.)*"`)
+	firstInstance = regexp.MustCompile(`(?s), first .+ \([0-9a-f]{8}\)`)
+)
+
+// scoped restricts the answers of routes to what their callers may see. A move is exempt, because it must be whole.
+func scoped(routes []web.Route) []web.Route {
+	for i, rt := range routes {
+		if slices.Contains(rt.Policies, "lockstep:move") {
+			continue
+		}
+		routes[i].Handle = func(x *web.Exchange) error {
+			x.Restrict = func(body any) any { return scopeOf(x).restrict(body) } //mutant:reports-of-other-projects
+			return rt.Handle(x)
+		}
+	}
+	return routes
+}
+
+// scope tells the records of a caller's project from those of others, for one answer.
+type scope struct {
+	state   *fsm.State
+	project string
+	sees    func(project string) bool
+
+	// These are filled at their first use.
+	instances   map[string]bool // with an attachment in the project
+	otherGroups []string        // names
+}
+
+func scopeOf(x *web.Exchange) *scope {
+	state := x.State
+	if state == nil {
+		state = x.Known()
+	}
+	return &scope{state: state, project: x.Project, sees: x.Sees}
+}
+
+// projectOf returns the project of a volume, a snapshot, a group, or an instance with recorded disks.
+func (s *scope) projectOf(id string) (project string, known bool) {
+	if v, ok := s.state.Volume(id); ok {
+		return v.OwningProject(), true
+	}
+	if sn, ok := s.state.Snapshot(id); ok {
+		return sn.ProjectID, true
+	}
+	if g, ok := s.state.Group(id); ok {
+		return g.ProjectID, true
+	}
+	if disks := s.state.DisksOf(id); len(disks) > 0 {
+		return disks[0].OwningProject(), true
+	}
+	return "", false
+}
+
+// isOwn reports whether an ID is that of the caller's project, or of one of its records or instances.
+func (s *scope) isOwn(id string) bool {
+	if project, known := s.projectOf(id); known {
+		return s.sees(project)
+	}
+	if s.instances == nil {
+		s.instances = map[string]bool{}
+		for a := range s.state.ProjectAttachments(s.project, 0) {
+			s.instances[strings.ToLower(a.Instance)] = s.sees(a.ProjectID)
+		}
+	}
+	return s.sees(id) || s.instances[strings.ToLower(id)]
+}
+
+// isOfOthers reports whether an ID is known to be that of another project's record.
+func (s *scope) isOfOthers(id string) bool {
+	project, known := s.projectOf(id)
+	return known && !s.sees(project)
+}
+
+// isOfDeployment reports whether a UUID names a failover, a run or a site, which belong to no project.
+func (s *scope) isOfDeployment(id string) bool {
+	_, isFailover := s.state.Failover(id)
+	_, isRun := s.state.RunOnRecord(id)
+	if isFailover || isRun {
+		return true
+	}
+	for cl := range s.state.Clusters() {
+		for site := range s.state.Sites(cl.Name) {
+			if strings.Contains(site.Identity, id) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// withoutOthers removes the IDs that are known to be of other projects from a text.
+func (s *scope) withoutOthers(text string) string {
+	return uuidInText.ReplaceAllStringFunc(text, func(id string) string {
+		if s.isOfOthers(id) {
+			return otherProject
+		}
+		return id
+	})
+}
+
+// censor is like withoutOthers for a text that may be about any project. From a sentence it also removes names,
+// and the IDs that the state does not know, as of deleted volumes.
+func (s *scope) censor(text string) string {
+	text = s.withoutOthers(text)
+	if !strings.Contains(text, " ") {
+		return text
+	}
+	text = quotedName.ReplaceAllString(text, "$1 "+unknownOwner)
+	text = firstInstance.ReplaceAllString(text, ", first "+unknownOwner)
+	if strings.Contains(text, "group ") {
+		for _, name := range s.namesOfOtherGroups() {
+			text = strings.ReplaceAll(text, "group "+name+" ", "group "+otherProject+" ")
+		}
+	}
+	return uuidInText.ReplaceAllStringFunc(text, func(id string) string {
+		if s.isOfDeployment(id) || s.isOwn(id) {
+			return id
+		}
+		return unknownOwner
+	})
+}
+
+func (s *scope) namesOfOtherGroups() []string {
+	if s.otherGroups != nil {
+		return s.otherGroups
+	}
+	s.otherGroups = []string{}
+	for g := range s.state.Groups(0) {
+		if g.Name != "" && !s.sees(g.ProjectID) {
+			s.otherGroups = append(s.otherGroups, g.Name)
+		}
+	}
+	return s.otherGroups
+}
