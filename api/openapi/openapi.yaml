@@ -13,6 +13,9 @@ info:
     `x-openstack.min-ver` is the first microversion that has an operation or a field. From then on, the field is always present,
     unless `x-lockstep-optional` marks it. An operation needs the permission of all its `x-lockstep-policies`, which may depend on
     the action in the body. By default, the roles in `x-lockstep-roles` have that permission.
+
+    Only administrators and operators see all projects. For other callers, `/v1` replaces the names, IDs and messages of other
+    projects' records by `(of another project)` or `(hidden)`, and omits `record`. Counts and verdicts cover all projects.
   license: {name: Apache License 2.0, identifier: Apache-2.0}
 jsonSchemaDialect: https://json-schema.org/draft/2020-12/schema
 servers: [{url: /, description: Any node.}]
