@@ -94,7 +94,8 @@ func (c *twoProjects) failDrill() {
 
 // failOver loses a volume, and leaves a run that cannot recover an instance.
 func (c *twoProjects) failOver() {
-	t, n := c.t, c.node
+	t := c.t
+	n := c.node
 	n.Do(t, fsm.RequestFailover{
 		ID: failoverID, Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced,
 		Run: &fsm.RunOptions{Servers: true, LostHosts: []string{"c1"}, Leave: []string{"secret-idle"}},

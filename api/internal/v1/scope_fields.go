@@ -31,7 +31,8 @@ func (s *scope) restrict(answer any) any {
 // restricted returns a copy of the value of a field.
 func (s *scope) restricted(v reflect.Value, field string, of owner) reflect.Value {
 	out := reflect.New(v.Type()).Elem()
-	if v.IsZero() || v.Type() == reflect.TypeFor[json.RawMessage]() && field == "record" {
+	isAuditRecord := v.Type() == reflect.TypeFor[json.RawMessage]() && field == "record"
+	if v.IsZero() || isAuditRecord {
 		return out // a record for the audit is of use only if it is whole
 	}
 	out.Set(v)
@@ -133,7 +134,9 @@ func (s *scope) text(value, field string, of owner) string {
 	case of == ofCaller:
 		return s.withoutOthers(value)
 	case of == ofOthers:
-		if _, err := time.ParseDuration(value); err == nil && !strings.Contains(field, "name") || isImpersonal(field) {
+		_, err := time.ParseDuration(value)
+		isDuration := err == nil && !strings.Contains(field, "name")
+		if isDuration || isImpersonal(field) {
 			return value
 		}
 		return otherProject

@@ -44,7 +44,8 @@ func unverifiedVolumes(state *fsm.State, f *fsm.Failover, sees func(project stri
 
 		// A volume that has stayed behind still has its own data.
 		v, exists := state.Volume(id)
-		if _, stayed := state.LostAt(id); !exists || stayed || sees != nil && !sees(v.OwningProject()) {
+		isHidden := sees != nil && !sees(v.OwningProject())
+		if _, stayed := state.LostAt(id); !exists || stayed || isHidden {
 			continue
 		}
 		row := client.UnverifiedVolume{ID: id, Name: v.Name, ProjectID: v.OwningProject(), ComparedAt: changes.ComparedAt.Time()}
