@@ -19,6 +19,9 @@ const Lifetime = 12 * time.Hour
 // ErrEnded means that a cookie belongs to no session: it has expired, was logged out, or is invented.
 var ErrEnded = errors.New("the session has ended")
 
+// ErrUnknownKey wraps [ErrEnded] for a session that may live on at nodes which this one has not reached.
+var ErrUnknownKey = fmt.Errorf("%w, or has begun at a node that is cut off", ErrEnded)
+
 // Config connects a [Store] to its node. The zero value keeps the sessions of one node in memory.
 type Config struct {
 	Peers  func() []Peer              // the other nodes of the deployment
@@ -119,8 +122,11 @@ func (s *Store) Open(ctx context.Context, cookie string) (Session, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.keys[keyID]
-	if err != nil || k == nil {
+	if err != nil || len(sealed) == 0 {
 		return Session{}, ErrEnded
+	}
+	if k == nil {
+		return Session{}, ErrUnknownKey
 	}
 	aead, err := k.aead()
 	if err != nil {

@@ -154,7 +154,7 @@ func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 		return err
 	}
 
-	// The browser forgets its former cookie, so nobody could end that session later.
+	// The browser forgets its former cookie, and could not end that session later.
 	if former, ok := sessionOf(x); ok {
 		h.Sessions.End(x.Context(), former)
 	}
@@ -182,17 +182,35 @@ func (h *Handlers) showLogin(x *web.Exchange) error {
 // logOut answers POST /ui/logout. It does not check the token, because Keystone may be down.
 func (h *Handlers) logOut(x *web.Exchange, _ url.Values) error {
 	setCookie(x, "")
-	s, ok := sessionOf(x)
-	if !ok {
+	cookie, err := x.Request.Cookie(cookieName)
+	if err != nil {
 		return redirect(x, loginPath)
 	}
+	s, err := h.Sessions.Open(x.Context(), cookie.Value)
+	if errors.Is(err, session.ErrUnknownKey) {
+		return h.showLoggedOut(x, advice.Sentence{
+			Level: advice.Warn, Text: "You are logged out in this browser only.",
+			More: "This node does not know your session, so a copy of your cookie may still work on other nodes. " + revokeIfCopied,
+		})
+	}
+	if err != nil {
+		return redirect(x, loginPath) // it has ended already
+	}
+
 	x.User = s.User // for the audit
 	left := h.Sessions.End(x.Context(), s)
 	if len(left.Unreached) == 0 && !left.Unsaved {
 		return redirect(x, loginPath)
 	}
+	return h.showLoggedOut(x, unfinishedLogout(left))
+}
+
+const revokeIfCopied = "If someone may have copied your cookie, revoke your token."
+
+// showLoggedOut answers a logout that is not complete.
+func (h *Handlers) showLoggedOut(x *web.Exchange, say advice.Sentence) error {
 	page := h.loginForm(x, root)
-	page.Say = unfinishedLogout(left)
+	page.Say = say
 	return h.renderPart(x, http.StatusAccepted, "refused", "stranger", page)
 }
 
@@ -208,6 +226,6 @@ func unfinishedLogout(left session.Logout) advice.Sentence {
 	if left.Unsaved {
 		more = append(more, "This node has not saved the logout to its disk yet, and may forget it in a restart.")
 	}
-	say.More = strings.Join(append(more, "If someone may have copied your cookie, revoke your token."), " ")
+	say.More = strings.Join(append(more, revokeIfCopied), " ")
 	return say
 }

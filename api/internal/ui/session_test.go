@@ -110,6 +110,15 @@ func TestALogOutNamesTheNodesThatItHasNotReached(t *testing.T) {
 	apitest.WantStatus(t, thief.open("/ui", nil), http.StatusUnauthorized)
 }
 
+func TestALogOutAtANodeThatLacksTheSessionSaysSo(t *testing.T) {
+	t.Parallel()
+	var isCut atomic.Bool
+	isCut.Store(true)
+	nodes := twoNodes(t, &isCut)
+	b := loggedInAs(t, nodes[0], auth.RoleOperator).copyTo(nodes[1])
+	wantText(t, b.open("/ui/logout", url.Values{}), "in this browser only")
+}
+
 func TestASecondLoginEndsTheFirstSession(t *testing.T) {
 	t.Parallel()
 	s := apitest.NewServer(t, apitest.NewNode(t), withRoles)
