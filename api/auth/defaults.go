@@ -27,7 +27,7 @@ func defaults() map[string][]string {
 func administration() []string {
 	return []string{
 		"lockstep:peers:remove", "lockstep:certificate:renew", "lockstep:autopilot:set", "lockstep:promises:set", "lockstep:auto:set", "lockstep:services:remove", "lockstep:clusters:remove", "lockstep:restore", "lockstep:lost_writes:give", "lockstep:backups:forget", "lockstep:move",
-		"lockstep:guards:register",
+		"lockstep:guards:register", "lockstep:sites:name",
 		"lockstep:backup_stores:manage",
 		"lockstep:backups:schedule", "lockstep:volumes:set_key", "lockstep:disks:set",
 		"volume_extension:type_create", "volume_extension:type_update", "volume_extension:type_delete",

@@ -115,6 +115,8 @@ func (c *Client) RestoreCatalogEntry(ctx context.Context, store, backup, cluster
 
 // BackupPlacement has what Cinder's list of backups omits.
 type BackupPlacement struct {
+	Naming
+
 	ID         string `json:"id"`
 	Store      string `json:"store"`
 	Site       string `json:"site"`        // of the store; empty if no member is configured with it

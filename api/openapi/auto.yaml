@@ -33,6 +33,7 @@ components:
         message: text
     auto_policy:
       record:
+        primary_site_name?: primary_site_name
         name: text
         clusters: [text]
         target: text

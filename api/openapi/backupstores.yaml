@@ -4,7 +4,7 @@ paths:
     get:
       summary: List the store and the volume name of each backup
       query: [consistency, marker]
-      answers: {200: {record: {backups: [{record: {id: text, store: text, site: text, volume_name: text}}], next: {is: text, description: "Marker of the next page; empty at the end."}}}}
+      answers: {200: {record: {backups: [{record: {id: text, store: text, site: text, volume_name: text, primary_site_name?: primary_site_name}}], next: {is: text, description: "Marker of the next page; empty at the end."}}}}
   /v1/backup-stores:
     get:
       summary: List the backup stores, their owners and their outages
@@ -46,6 +46,7 @@ components:
   schemas:
     backup_store:
       record:
+        primary_site_name?: primary_site_name
         name: text
         site: text
         for: [text]

@@ -26,6 +26,14 @@ paths:
       description: Commits the site that the storage uses, and an epoch above every fencing token that the storage has seen.
       body: cluster_adopt
       answers: {200: cluster_truth}
+  /v1/clusters/{name}/primary-site:
+    put:
+      summary: Name the primary site of a cluster
+      description: >-
+        Requests below /v1 then accept the name in place of `default`. Responses keep `default` in their fields for sites,
+        and have the name in `primary_site_name` and in their messages. The name `default` removes the name.
+      body: primary_site_set
+      answers: {200: cluster_truth}
   /v1/clusters/{name}/reprotect:
     post:
       summary: Resynchronise a site that a failover has left
@@ -342,6 +350,7 @@ components:
     names: {record: {clusters: {is: [text], description: "Names of clusters, and hosts of services outside clusters."}, services: {is: [text], description: Hosts.}}}
     member_event: {extends: member, record: {cluster: {is: text, description: Empty outside clusters.}, index: number}}
     storage_site: {record: {backend_id: text, identity: text, in_use: {is: boolean, description: "The cluster works at this site. If the storage is ahead of the log, the storage decides."}, epoch: {is: number, description: Together with `claim` the greatest fencing token that the site had seen at `seen_at`.}, claim: number, volumes: {is: number, description: Number of volumes at `seen_at`.}, seen_at: {type: [string, "null"], format: date-time, description: When a member last reported the site.}, seen_by: {is: text, description: The member.}, bound_by: text, set_aside?: set_aside}}
+    primary_site_name: {type: string, description: The name of the site that other fields call `default`. Absent until an operator has named it.}
     set_aside:
       description: Data that only this site had when it began to follow again. They stay until an operator discards them.
       record:
@@ -352,7 +361,7 @@ components:
         message: {is: text, description: "What that means, and what to do."}
     group_site: {record: {id: text, name: text, site: text}}
     group_protection:
-      record: {group: group_site, backend_id: text, health: {type: string, enum: [follows, broken, untold, stale, unmeasured]}, lag: text, error: text, replicas?: replica_counts}
+      record: {group: group_site, backend_id: text, health: {type: string, enum: [follows, broken, untold, stale, unmeasured]}, lag: text, error: text, replicas?: replica_counts, primary_site_name?: primary_site_name}
     stray:
       record:
         id: text
@@ -442,6 +451,7 @@ components:
             message: {is: text, description: All of that in words.}
     cluster_truth:
       record:
+        primary_site_name?: primary_site_name
         name: text
         move?: move_phase
         binary: {const: cinder-volume}
@@ -504,6 +514,7 @@ components:
     snapshot_problem: {record: {id: uuid, name: text, status: text, reason: text}}
     attachment_site:
       record:
+        primary_site_name?: primary_site_name
         id: text
         volume_id: text
         volume_name: text
@@ -516,6 +527,7 @@ components:
         stale: {is: boolean, description: The volume has moved since the server connected.}
     peer:
       record:
+        primary_site_name?: primary_site_name
         id: text
         raft: {is: text, description: "Its address in the Raft configuration."}
         dialled: {is: text, description: "The newest address that the node has proved. This node connects to it there."}

@@ -44,6 +44,7 @@ components:
     mode: {type: string, enum: [forced, planned]}
     plan:
       record:
+        primary_site_name?: primary_site_name
         version: {is: text, description: "Changes with the request, the cluster's site, the result of any check, and what stays behind."}
         cluster: text
         group: text
@@ -69,6 +70,7 @@ components:
     nullable_boolean: {type: [boolean, "null"], description: Null if unknown.}
     failover:
       record:
+        primary_site_name?: primary_site_name
         id: uuid
         cluster?: {is: text, description: "The cluster that fails over."}
         host?: {is: text, description: "The service that fails over, if it is outside clusters."}

@@ -49,6 +49,7 @@ components:
   schemas:
     guard:
       record:
+        primary_site_name?: primary_site_name
         host: text
         site: text
         mode: {type: string, enum: [observe, enforce, fenced]}

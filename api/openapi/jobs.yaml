@@ -15,7 +15,7 @@ paths:
     get:
       summary: List the images that backends keep as volumes
       query: [consistency]
-      answers: {200: {record: {images: [{record: {image_id: text, volume_id: text, cluster: text, site: text, size: number, usable: boolean, used_at?: {type: string, format: date-time}}}]}}}
+      answers: {200: {record: {images: [{record: {image_id: text, volume_id: text, cluster: text, site: text, size: number, usable: boolean, primary_site_name?: primary_site_name, used_at?: {type: string, format: date-time}}}]}}}
     delete:
       summary: Delete all cached images
       answers: {204: }
@@ -24,7 +24,7 @@ paths:
       summary: Show the store and the parents of a backup
       description: The store is empty if no member is configured with it. The newest parent comes first.
       query: [consistency]
-      answers: {200: {record: {chain: {record: {store: text, site: text, parents: [text], location?: text, same_site?: boolean}}}}}
+      answers: {200: {record: {chain: {record: {store: text, site: text, parents: [text], location?: text, same_site?: boolean, primary_site_name?: primary_site_name}}}}}
     delete:
       summary: Forget a backup whose store is lost
       description: It removes only the record. `DELETE /v3/backups/{id}` also deletes the data.

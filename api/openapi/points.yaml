@@ -49,6 +49,7 @@ components:
   schemas:
     point_status:
       record:
+        primary_site_name?: primary_site_name
         cluster: text
         policy:
           record:
@@ -89,6 +90,7 @@ components:
         detail?: {is: text, description: The driver's words about one of them.}
     point_history:
       record:
+        primary_site_name?: primary_site_name
         cluster: text
         set: {is: text, description: The ID of one of its instances or groups.}
         instances: {is: [text], description: Those that have its disks now.}

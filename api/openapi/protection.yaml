@@ -61,6 +61,7 @@ components:
         left_behind_disks?: {type: integer, description: The disks among the first of them.}
     protection_cause:
       record:
+        primary_site_name?: primary_site_name
         code: {is: text, description: Later releases may add codes.}
         verdict: protection_verdict
         cluster?: text
@@ -77,6 +78,7 @@ components:
         remedy: {is: text, description: Empty if the message has it.}
     volume_protection:
       record:
+        primary_site_name?: primary_site_name
         id: text
         name: text
         project_id: text
@@ -128,6 +130,7 @@ components:
         seconds: {type: array, maxItems: 1440, items: {type: [number, "null"]}, description: "Longest lag in each step, the newest last; null without a measurement."}
     lag_history:
       record:
+        primary_site_name?: primary_site_name
         until: {is: instant, description: Start of the newest step.}
         step: {enum: [1m, 1h]}
         events?:

@@ -61,6 +61,7 @@ components:
     name_list: {type: [array, "null"], maxItems: 1000, items: {type: string, minLength: 1, maxLength: 255}}
     run:
       record:
+        primary_site_name?: primary_site_name
         id: {is: uuid, description: A run around a failover has the ID of that failover.}
         cluster: text
         kind: {type: string, enum: [failover, follow, drill]}
@@ -150,6 +151,7 @@ components:
     server_event: {extends: run_server, record: {run: uuid, cluster: text}}
     server_plan:
       record:
+        primary_site_name?: primary_site_name
         cluster: text
         target: {is: text, description: Empty for the site in use.}
         mode: mode

@@ -79,6 +79,7 @@ components:
         promoted?: {const: true, description: "A failover has promoted the replica, so the snapshot itself has changed."}
     verification:
       record:
+        primary_site_name?: primary_site_name
         cluster: text
         state: {type: string, enum: ["on", "off", unsupported, unrecorded], description: "`unrecorded` lasts until the upgrade is finalized."}
         period: duration

@@ -54,6 +54,9 @@ func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protecti
 		t.of(doubt(client.CauseEmptyProject, "no volume or server of this project was found"))
 	}
 	p.VolumeProtections, p.Causes, p.Verdict = c.Volumes(0), t.sorted(), client.Protected
+	for i, shared := range p.Causes {
+		p.Causes[i].Cause = c.named(shared.Cause)
+	}
 	if len(p.Causes) > 0 {
 		p.Verdict = p.Causes[0].Verdict
 	}

@@ -150,6 +150,9 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 			Detail:  "host " + known.Host,
 		})
 	}
+	for i, cause := range s.Causes {
+		s.Causes[i] = c.named(cause)
+	}
 	s.Verdict = worst(s.Causes)
 	return s
 }

@@ -23,6 +23,7 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 	policy := state.VerificationPolicyFor(cluster, load)
 	passTime := policy.TimeFor(load.Allocated)
 	view := client.Verification{
+		Naming:  client.Naming{PrimaryName: state.PrimaryName(cluster)},
 		Cluster: cluster, State: string(v.State), Period: v.Policy.Period.String(), Rate: policy.Rate,
 
 		Verified:   sum.Volumes[preflight.Verified],

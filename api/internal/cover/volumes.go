@@ -78,8 +78,9 @@ func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtectio
 	if row.Verdict == client.Protected {
 		row.Target = e.Site
 	} else {
-		row.Cause = causeOf(row.Cluster, e)
+		row.Cause = c.named(causeOf(row.Cluster, e))
 	}
+	row.PrimaryName = c.State.PrimaryName(cl.Name)
 	return row
 }
 
@@ -109,6 +110,14 @@ func verdictOf(cause preflight.Cause) string {
 		return client.ProtectionUnknown
 	}
 	return client.Unprotected
+}
+
+// named returns a cause with the name of its cluster's primary site.
+func (c *Census) named(cause client.Cause) client.Cause {
+	cause.PrimaryName = c.State.PrimaryName(cause.Cluster)
+	cause.Message = cause.NameSites(cause.Message)
+	cause.Detail = cause.NameSites(cause.Detail)
+	return cause
 }
 
 func causeOf(cluster string, e preflight.Exposure) client.Cause {

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -53,7 +54,7 @@ func attachments(state *fsm.State, before uint64, only string, limit int) (rows 
 		v, _ := state.Volume(a.VolumeID)
 		rows = append(rows, client.Attachment{
 			ID: a.ID, VolumeID: a.VolumeID, VolumeName: v.Name, ProjectID: a.ProjectID, Server: a.Instance, Host: a.HostName,
-			Mountpoint: a.Mountpoint, Site: a.Site, VolumeSite: site, Stale: stale,
+			Mountpoint: a.Mountpoint, Site: a.Site, VolumeSite: site, Stale: stale, Naming: web.NamingOf(state, cmp.Or(v.Cluster, v.Host)),
 		})
 	}
 	return rows, next

@@ -66,6 +66,7 @@ func currentAutoView(state *fsm.State, p *fsm.AutoPolicy) client.AutoPolicy {
 	if v.State == string(fsm.AutoWaiting) {
 		v.TimeoutIn = restOfTimeout(p).Truncate(time.Second).String()
 	}
+	namePolicy(commonNaming(state, v.Clusters), &v)
 	return v
 }
 
@@ -145,6 +146,9 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 		return err
 	}
 	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	if err := resolveAutoSites(x, &asked); err != nil {
 		return err
 	}
 	terms, err := autoTerms(x.State, x.Param("name"), &asked)

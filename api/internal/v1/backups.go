@@ -21,7 +21,8 @@ func showChain(x *web.Exchange) (any, error) {
 	}
 	store, _ := x.State.StoreOf(&b)
 	chain := client.BackupChain{
-		Store: store.Name, Site: store.Site, Location: store.Location, SameSite: isAtVolumeSite(x.State, &b, store),
+		Naming: sharedNaming(x.State),
+		Store:  store.Name, Site: store.Site, Location: store.Location, SameSite: isAtVolumeSite(x.State, &b, store),
 		Parents: []string{},
 	}
 	for _, parent := range x.State.BackupChain(b.ParentID) {

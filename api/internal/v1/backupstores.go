@@ -41,7 +41,8 @@ func listBackupStores(x *web.Exchange) (any, error) {
 	views := []client.BackupStore{}
 	for _, store := range stores {
 		views = append(views, client.BackupStore{
-			Name: store.Name, Site: store.Site, For: append([]string{}, store.For...), Location: store.Location,
+			Naming: sharedNaming(x.State),
+			Name:   store.Name, Site: store.Site, For: append([]string{}, store.For...), Location: store.Location,
 			Owner:   x.State.StoreStatus(store.Name).Marker.Deployment,
 			Foreign: x.State.IsForeignStore(store.Name),
 			Outages: cover.CurrentOutages(x.State, store.Name),
@@ -125,7 +126,7 @@ func listBackupPlacements(x *web.Exchange) (any, error) {
 		store, _ := b.StoreAmong(stores)
 		v, _ := x.State.Volume(b.VolumeID)
 		page = append(page, client.BackupPlacement{
-			ID: b.ID, Store: cmp.Or(store.Name, b.Store), Site: store.Site, VolumeName: v.Name,
+			ID: b.ID, Store: cmp.Or(store.Name, b.Store), Site: store.Site, VolumeName: v.Name, Naming: web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)),
 		})
 		if len(page) == placementsPerPage {
 			next = strconv.FormatUint(b.Index, 10)

@@ -38,6 +38,8 @@ type memberView struct {
 
 // clusterView is a cluster as /v1 shows it.
 type clusterView struct {
+	client.Naming
+
 	Name              string                    `json:"name"`
 	Binary            string                    `json:"binary"`
 	Single            bool                      `json:"single,omitempty"` // a standalone service
@@ -162,7 +164,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	v.SetupFaults = t.setupFaults(cl.Name)
 	v.Journals = t.journals(cl.Name)
 	if r, ok := t.LastRun(cl.Name); ok {
-		v.Run = new(runView(&r))
+		v.Run = new(runView(t.State, &r))
 	}
 	for _, st := range t.MissingSteps(cl.Name) {
 		v.MissingSteps = append(v.MissingSteps, explain.MissingStep(st))
@@ -188,6 +190,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	for svc := range t.Members(cl.Name) {
 		v.Members = append(v.Members, t.member(cl, &svc))
 	}
+	v.nameSites(web.NamingOf(t.State, cl.Name))
 	return v
 }
 
@@ -244,6 +247,7 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+	asked.Site = x.SiteID(name, asked.Site)
 	most, _ := x.State.Ahead(name)
 	active, _ := x.State.InUse(name)
 	cmd := fsm.AdoptCluster{Cluster: name, ActiveBackendID: active.BackendID, Epoch: most.Seen.Epoch, Claim: most.Seen.Claim, AdoptedBy: x.User}

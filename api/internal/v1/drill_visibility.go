@@ -17,7 +17,7 @@ type drillAudience struct {
 
 // view returns a run as lists show it to the caller.
 func (a drillAudience) view(r *fsm.Run) client.Run {
-	v := runView(r)
+	v := runView(a.state, r)
 	a.restrict(&v, r)
 	return v
 }

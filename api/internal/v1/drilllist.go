@@ -43,8 +43,8 @@ func drillPage(audience drillAudience, q client.DrillQuery, marker string, limit
 		}
 		var v client.Run
 		if !q.Reports {
-			v = runView(&r)
-		} else if v, err = wholeRun(r.Abridged()); err != nil {
+			v = runView(audience.state, &r)
+		} else if v, err = wholeRun(audience.state, r.Abridged()); err != nil {
 			return page, err
 		}
 		audience.restrict(&v, &r)

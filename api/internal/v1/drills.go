@@ -48,7 +48,7 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 		return err
 	}
 	cmd := fsm.RequestDrill{
-		ID: id, Cluster: asked.Cluster, Target: asked.BackendID, Reason: asked.Reason, RequestedBy: x.User, Backups: asked.Backups,
+		ID: id, Cluster: asked.Cluster, Target: x.SiteID(asked.Cluster, asked.BackendID), Reason: asked.Reason, RequestedBy: x.User, Backups: asked.Backups,
 		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep, Before: before},
 	}
 	if x.State.Supports(fsm.RequestDrill{Operator: x.UserName}) == nil && fsm.CheckText("", x.UserName) == nil {

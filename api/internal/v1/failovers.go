@@ -116,6 +116,7 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	if g, ok := x.State.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
 		err = notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
 	}
+	r.Target = x.SiteID(cluster, r.Target)
 	cmd := fsm.RequestFailover{
 		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
 	}

@@ -59,12 +59,14 @@ func (h *Handlers) listGuards(x *web.Exchange) (any, error) {
 
 func (h *Handlers) describeGuards(state *fsm.State) []client.Guard {
 	guards := []client.Guard{}
+	naming := nodeNaming(state)
 	for g := range state.Guards() {
 		if h.isGuardDown(g.Host) {
 			g.Problem = guardDown
 		}
 		guards = append(guards, client.Guard{
-			Host: g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
+			Naming: naming,
+			Host:   g.Host, Site: g.Site, Mode: string(g.Mode), Confirmed: g.Confirmed, Enforcing: g.Enforcing, Problem: g.Problem,
 			StartsCompute: g.StartsCompute, Down: h.isGuardDown(g.Host),
 		})
 	}
@@ -101,7 +103,11 @@ func (h *Handlers) addGuard(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "guard_add", &asked); err != nil {
 		return err
 	}
-	return commitOnGuard(x, fsm.AddGuard{Host: x.Param("host"), Site: asked.Site, TokenHash: asked.TokenHash})
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	site := nodeNaming(x.State).SiteID(asked.Site)
+	return commitOnGuard(x, fsm.AddGuard{Host: x.Param("host"), Site: site, TokenHash: asked.TokenHash})
 }
 
 // readmitGuard answers POST /v1/guards/{host}/readmit. A node cannot see Nova's queues, so only the caller can

@@ -190,6 +190,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: "/v1/protection/volumes", Access: web.Needs("volume:get_all"), Handle: shown(h.listProtection)},
 		{Method: post, Path: "/v1/clusters/:name/adopt", Access: web.Needs("lockstep:clusters:adopt"), Handle: h.adoptCluster},
 		{Method: post, Path: "/v1/clusters/:name/reprotect", Access: web.Needs("lockstep:clusters:reprotect"), Handle: h.reprotect},
+		{Method: put, Path: "/v1/clusters/:name/primary-site", Access: web.Needs("lockstep:sites:name"), Handle: h.namePrimary},
 		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},
 		{Method: get, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:get"), Waits: true, Handle: shown(h.listLostWrites)},
 		{Method: post, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescue},

@@ -18,6 +18,7 @@ func listImageCache(x *web.Exchange) (any, error) {
 	for v := range x.State.InternalVolumes() {
 		if v.Role == fsm.RoleCache {
 			images = append(images, client.CachedImage{
+				Naming:  web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)),
 				ImageID: v.Name, VolumeID: v.ID, Cluster: cmp.Or(v.Cluster, v.Host), Site: v.Site, Size: v.Size, Usable: v.Status == fsm.StatusAvailable, UsedAt: v.UpdatedAt.Time(),
 			})
 		}

@@ -36,7 +36,8 @@ func (h *Handlers) showLag(x *web.Exchange) (any, error) {
 	cl, _ := x.State.Cluster(x.Param("name"))
 	until := time.Now().UTC().Truncate(step)
 	history := client.LagHistory{
-		Until: until, Step: explain.Span(step), MaxLoss: explain.Span(cl.Promise.MaxLoss), Sites: []client.SiteLag{},
+		Naming: web.NamingOf(x.State, cl.Name),
+		Until:  until, Step: explain.Span(step), MaxLoss: explain.Span(cl.Promise.MaxLoss), Sites: []client.SiteLag{},
 		Events: lagEvents(x.State, cl.Name, fsm.TimeOf(until.Add(step-period))),
 	}
 	lags := read(cl.Name, until)

@@ -26,10 +26,11 @@ type LostCopy struct {
 
 // lostAfter asks a driver for a page of the copies at the site of a request.
 func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) {
-	cluster, site := x.Param("name"), x.Param("site")
+	cluster := x.Param("name")
 	if err := x.Within(h.Timeout, func() error { return knownCluster(x, cluster) }); err != nil {
 		return nil, err
 	}
+	site := siteInPath(x)
 	if sites := x.State.BackendIDs(cluster); !slices.Contains(sites, site) {
 		return nil, web.FieldFault("site", site, fmt.Sprintf("%s has no site %q", cluster, web.Cut(site)), sites...)
 	}
@@ -45,7 +46,7 @@ func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 	rescues := indexRescues(x.State, x.Param("name"), mayBeFinishedRescue)
 	for _, c := range found {
 		view, _ := describeLost(x, c)
-		view.BackendID = x.Param("site")
+		view.BackendID = siteInPath(x)
 		rescued := findRescueOfCopy(x, rescues, view)
 		view.RescuedID = rescued.ID
 		view.RescuedName = rescued.Name
@@ -59,7 +60,7 @@ func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 // with each switch and with the last write.
 func sourceOfCopy(x *web.Exchange, c client.LostCopy) rescueSource {
 	cl, _ := x.State.Cluster(x.Param("name"))
-	site := x.Param("site")
+	site := siteInPath(x)
 	digest := sha256.Sum256(fmt.Appendln(nil, cl.Name, cl.Epoch, cl.Claim, site, c.Reference, c.Size, c.WrittenAt.UTC()))
 	return rescueSource{
 		id:          fmt.Sprintf("copy/%x", digest[:16]),
@@ -113,7 +114,7 @@ func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
 
 		// An earlier owner has not given its writes away. The log must rule them out, and the timestamps too,
 		// because the copy may be from an earlier failover.
-		isOwners := state.OwnedWhenLeft(o, x.Param("name"), v.ReplicaGroup, x.Param("site")) && c.WrittenAt.After(o.Since.Time())
+		isOwners := state.OwnedWhenLeft(o, x.Param("name"), v.ReplicaGroup, siteInPath(x)) && c.WrittenAt.After(o.Since.Time())
 		if o.Since != 0 && !isOwners { //mutant:lost-writes-follow-a-transfer
 			view.ProjectID = ""
 		}
@@ -147,7 +148,7 @@ func (h *Handlers) commitRescue(x *web.Exchange, id string, asked client.RescueR
 			return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was rescued.")
 		}
 		v.ID = id
-		cmd := fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: x.Param("site"), Reference: asked.Reference}}
+		cmd := fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: siteInPath(x), Reference: asked.Reference}}
 		return x.Within(h.Timeout, func() error { return x.Commit(id, cmd) })
 	})
 }
@@ -159,7 +160,7 @@ func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Vol
 	i := slices.IndexFunc(found, func(c LostCopy) bool { return c.Reference == asked.Reference })
 	if err != nil || i < 0 {
 		return fsm.Volume{}, cmp.Or(err, notFound("reference", asked.Reference,
-			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", x.Param("site"), web.Cut(asked.Reference), x.Param("name"))))
+			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", siteInPath(x), web.Cut(asked.Reference), x.Param("name"))))
 	}
 	lost, original := describeLost(x, found[i])
 	useKeyOfCopy(x, &original, found[i])
@@ -193,7 +194,7 @@ func useKeyOfCopy(x *web.Exchange, original *fsm.Volume, lost LostCopy) {
 	if !lost.WrittenAt.IsZero() {
 		writtenAt = fsm.TimeOf(lost.WrittenAt)
 	}
-	key, replaced := x.State.KeyOfLostWrites(x.Param("name"), x.Param("site"), lost.StorageID, writtenAt)
+	key, replaced := x.State.KeyOfLostWrites(x.Param("name"), siteInPath(x), lost.StorageID, writtenAt)
 	if !replaced {
 		return
 	}

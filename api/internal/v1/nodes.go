@@ -132,10 +132,11 @@ func (h *Handlers) listPeers(x *web.Exchange) error {
 		return err
 	}
 	all, votes := []client.Peer{}, preflight.CountVotes(Nodes(peers))
+	naming := nodeNaming(x.Known())
 	for _, p := range peers {
 		v := client.Peer{
 			ID: p.ID, Raft: p.Raft, Dialled: p.Dialled, Error: p.Failure, API: p.API, Gossip: p.Gossip, Suffrage: "nonvoter", NoVote: p.NoVote, Site: p.Site,
-			Leader: p.Leader, Alive: p.Alive, LastTerm: p.LastTerm, LastIndex: p.LastIndex, Version: p.Release, Format: p.Format, Upkeep: p.Upkeep,
+			Leader: p.Leader, Alive: p.Alive, LastTerm: p.LastTerm, LastIndex: p.LastIndex, Version: p.Release, Format: p.Format, Upkeep: p.Upkeep, Naming: naming,
 		}
 		if p.Voter {
 			v.Suffrage, v.Vote = "voter", string(votes.Of(p.ID))

@@ -83,6 +83,7 @@ func (h *Handlers) reprotect(x *web.Exchange) error {
 	if _, ok := x.State.Cluster(name); !ok {
 		return noCluster(x.State, "name", name)
 	}
+	asked.BackendID = x.SiteID(name, asked.BackendID)
 	var cmd fsm.Command = fsm.ReprotectSite{Cluster: name, BackendID: asked.BackendID, AskedBy: x.User}
 	if asked.SetAside != "" {
 		cmd = fsm.DiscardAside{Cluster: name, BackendID: asked.BackendID, Mark: asked.SetAside}

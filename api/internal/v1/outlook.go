@@ -25,6 +25,7 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 		evidence := x.Evidence(cl.Name, t.live)
 		sites := preflight.Survey(t.State, private, cl, evidence)
 		v.Outlook = outlookOf(cl, sites)
+		nameOutlooks(v.Naming, v.Outlook)
 		v.Coverage = coverage(cl, sites)
 		v.LastFinished = lastFinished(t.State, cl)
 		for i, o := range v.Outlook {

@@ -17,6 +17,8 @@ import (
 
 // planView is what a failover would do, as /v1 shows it.
 type planView struct {
+	client.Naming
+
 	Version  string      `json:"version"` // changes with the request, the cluster's site, any result, and what stays behind
 	Cluster  string      `json:"cluster"`
 	Group    string      `json:"group"`
@@ -131,6 +133,7 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed
 	}
 	p.AttachedClients = writersOf(x.State, before.Request(), p.Servers).Count
+	p.nameSites(web.NamingOf(x.State, p.Cluster))
 	return x.JSON(http.StatusOK, p)
 }
 

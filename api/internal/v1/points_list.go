@@ -175,7 +175,7 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client
 	}
 	view := client.PointHistory{
 		Cluster: h.Cluster, Set: h.Set, Instances: append([]string{}, set.Instances...), Site: set.Site,
-		Recovery: string(set.Choice), Problem: h.Problem, Points: []client.Point{},
+		Recovery: string(set.Choice), Problem: h.Problem, Points: []client.Point{}, Naming: web.NamingOf(state, h.Cluster),
 	}
 	if h.Rollback != nil {
 		view.Rollback = new(cover.RollbackOf(&h))

@@ -44,6 +44,8 @@ type failoverAttempt struct {
 
 // failoverView is a failover as /v1 shows it.
 type failoverView struct {
+	client.Naming
+
 	ID          string                 `json:"id"`
 	Cluster     string                 `json:"cluster,omitempty"`
 	Host        string                 `json:"host,omitempty"`  // set instead of Cluster for a standalone service
@@ -129,6 +131,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 	for _, m := range f.Members {
 		v.Members = append(v.Members, t.follower(&m))
 	}
+	v.nameSites(web.NamingOf(t.State, f.Cluster))
 	return v
 }
 

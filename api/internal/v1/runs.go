@@ -38,7 +38,7 @@ func listRuns(x *web.Exchange) error {
 	views, cluster := []client.Run{}, x.Query.Get("cluster")
 	for r := range x.State.Runs(0) {
 		if !isDrill(&r) && (cluster == "" || r.Cluster == cluster) {
-			views = append(views, runView(&r))
+			views = append(views, runView(x.State, &r))
 		}
 	}
 	return x.JSON(http.StatusOK, map[string]any{"runs": views})
@@ -130,7 +130,7 @@ func answerRun(x *web.Exchange, status int, id string) error {
 		fault := notFound("id", id, fmt.Sprintf("run %q could not be found", web.Cut(id)))
 		return web.WithCause(fault, web.Cause{Subject: client.SubjectRun})
 	}
-	v, err := wholeRun(&r)
+	v, err := wholeRun(x.State, &r)
 	if err != nil {
 		return err
 	}

@@ -8,13 +8,14 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // runView returns a run as lists show it, without its servers.
-func runView(r *fsm.Run) client.Run {
+func runView(state *fsm.State, r *fsm.Run) client.Run {
 	v := client.Run{
 		ID: r.ID, Cluster: r.Cluster, Kind: string(r.Kind), State: string(r.State), Error: explain.Refusal(runError(r)),
 		Failover: r.Failover, Target: r.Target, Mode: string(r.Mode), Asked: client.RunOptions(r.Options),
@@ -38,6 +39,7 @@ func runView(r *fsm.Run) client.Run {
 		v.Counts[string(r.Servers[i].State)]++
 	}
 	v.Progress = progressOf(r)
+	nameRun(web.NamingOf(state, r.Cluster), &v)
 	return v
 }
 
@@ -147,8 +149,8 @@ func serverView(s *fsm.RunServer) client.RunServer {
 }
 
 // withServers returns a run with its servers, the highest priority first, or a drill with its volumes.
-func withServers(r *fsm.Run) client.Run {
-	v := runView(r)
+func withServers(state *fsm.State, r *fsm.Run) client.Run {
+	v := runView(state, r)
 	if isDrill(r) {
 		addFindings(v.Drill, r.Drill)
 	}
@@ -162,8 +164,8 @@ func withServers(r *fsm.Run) client.Run {
 }
 
 // wholeRun returns a run with its servers, and with its record if it has ended.
-func wholeRun(r *fsm.Run) (v client.Run, err error) {
-	v = withServers(r)
+func wholeRun(state *fsm.State, r *fsm.Run) (v client.Run, err error) {
+	v = withServers(state, r)
 	v.Record, err = RunRecord(r)
 	return v, err
 }
@@ -174,7 +176,7 @@ func runsOf(state *fsm.State, failover string) (all []client.Run, err error) {
 		if r.ID != failover && r.Failover != failover {
 			continue
 		}
-		v, err := wholeRun(&r)
+		v, err := wholeRun(state, &r)
 		if err != nil {
 			return nil, err
 		}
@@ -199,7 +201,7 @@ func RecordedRun(record []byte) ([]byte, error) {
 	if err := json.Unmarshal(record, &r); err != nil {
 		return nil, fmt.Errorf("record of a run: %w", err)
 	}
-	return json.Marshal(withServers(&r))
+	return json.Marshal(withServers(fsm.NewState(), &r))
 }
 
 // findFailover returns a failover, or makes one up for a run that has not begun its own. So a

@@ -222,6 +222,7 @@ func serverPlan(state *fsm.State, q servers.Question, p servers.Plan) *client.Se
 			Doubts: notes(v.Doubts), NewHost: v.NewHost,
 		})
 	}
+	nameServerPlan(web.NamingOf(state, q.Cluster), shown)
 	return shown
 }
 

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -133,7 +134,10 @@ func (t viewContext) pastLags(v clusterView) clusterView {
 
 // forgetSite answers DELETE /v1/clusters/{name}/sites/{site}.
 func (h *Handlers) forgetSite(x *web.Exchange) error {
-	name, site := x.Param("name"), x.Param("site")
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	name, site := x.Param("name"), siteInPath(x)
 	if err := x.Commit(name, fsm.ForgetSite{Cluster: name, BackendID: site}); err != nil {
 		return err
 	}
@@ -148,8 +152,9 @@ func (h *Handlers) forgetVolume(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	id, site := x.Param("id"), x.Param("site")
+	id := x.Param("id")
 	v, _ := x.State.Volume(id)
+	site := x.SiteID(cmp.Or(v.Cluster, v.Host), x.Param("site"))
 	if v.Disk != nil {
 		return web.NewFault(http.StatusConflict, "%s is a disk of instance %s, and its record ends with that instance: delete the instance, "+
 			"or see how to start it on other disks with: lockstep instances list", id, v.Disk.Owner.ID)

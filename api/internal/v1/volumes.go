@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 
@@ -27,6 +28,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	}
 	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Reason: tell(x, x.State.VolumeProblem(id)), Snapshots: []client.SnapshotProblem{}}
 	view.Doubts = doubts(x, &v)
+	nameIn(web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)), &view.Reason)
 	for p := range x.State.SnapshotProblems(id) {
 		if len(view.Snapshots) == web.MaxLimit {
 			break

@@ -15,6 +15,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -91,6 +92,8 @@ type Exchange struct {
 	mw        *Middleware
 	origin    origin
 	unchecked error // why the token could not be checked; a second try would double the wait
+
+	naming *client.Naming // for the errors of a request about sites; nil unless SiteID was called
 
 	presence *earlyPresence // nil unless AskPresence was called
 

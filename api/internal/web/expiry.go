@@ -21,6 +21,9 @@ func (x *Exchange) Expiry() (left time.Duration, expires bool) {
 // leader, the fault says until when.
 func (x *Exchange) Fault(err error) Fault {
 	f := FaultOf(err)
+	if x.naming != nil {
+		f.Message = x.naming.NameSites(f.Message)
+	}
 	if !x.begins || !f.outcomeUnknown {
 		return f
 	}

@@ -1,0 +1,18 @@
+package web
+
+import (
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// NamingOf returns the names of a cluster's sites.
+func NamingOf(state *fsm.State, cluster string) client.Naming {
+	return client.Naming{PrimaryName: state.PrimaryName(cluster)}
+}
+
+// SiteID returns the ID of a site that the request gives by its name or by its ID. From then on, the
+// request's errors use the names of that cluster's sites. Call [Exchange.EnsureFresh] first.
+func (x *Exchange) SiteID(cluster, site string) string {
+	x.naming = new(NamingOf(x.State, cluster))
+	return x.naming.SiteID(site)
+}
