@@ -173,7 +173,7 @@ func (d *deployment) loseTheTarget(from, to string) {
 		name: "No member reaches " + to + ", and nothing has changed.",
 		when: func(now truth) bool { return now.failover.Phase == client.PhaseFailed && !now.cluster.Held },
 		shows: func(now truth) []string {
-			return []string{"failed: " + now.failover.Error, d.Name + " works at " + now.cluster.ActiveBackendID + " as before\n", prompt}
+			return []string{"failed: " + now.failover.Error, d.Name + " is still active at " + now.activeSite() + "\n", prompt}
 		},
 	})
 	d.see(moment{

@@ -40,7 +40,7 @@ func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 		if err := errors.Join(err, f.Close()); err != nil {
 			t.Fatal(err)
 		}
-		d.await("the status notices", func() error { return expect(d.lockstep("status"), "site default is lost") })
+		d.await("the status notices", func() error { return expect(d.lockstep("status"), "The primary site is down. Fail over to site-b.") })
 		for more := true; more && len(o.did) < 20; {
 			more = o.follow()
 		}
@@ -66,7 +66,7 @@ func TestAForcedFailoverFromAHealthySiteOffersASwitchover(t *testing.T) {
 		d.screen.enter("lockstep failover " + command)
 		d.await("the command asks", func() error {
 			text := d.screen.text()
-			return errors.Join(expect(text, "Site default is healthy"), expect(text, "lockstep switchover "+offer), expect(text, "to continue:"))
+			return errors.Join(expect(text, "The primary site is healthy"), expect(text, "lockstep switchover "+offer), expect(text, "to continue:"))
 		})
 		d.screen.tmux("send-keys", "C-c")
 		d.await("the command ends", func() error { return expect(d.screen.text(), "nothing was done") })

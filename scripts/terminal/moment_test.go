@@ -95,10 +95,10 @@ func promoting(now truth) []string {
 // switched returns what a terminal shows after a failover.
 func switched(now truth) []string {
 	f := now.failover
-	all := []string{fmt.Sprintf("%s switched to %s, epoch %d, ", f.Cluster, now.cluster.ActiveBackendID, now.cluster.Epoch), prompt}
+	all := []string{fmt.Sprintf("%s switched to %s, epoch %d, ", f.Cluster, now.activeSite(), now.cluster.Epoch), prompt}
 	for _, m := range f.Members {
 		if m.State == client.MemberSwitched {
-			all = append(all, m.Host+" told works on "+f.Target)
+			all = append(all, m.Host+" told active at "+f.SiteName(f.Target))
 		} else {
 			all = append(all, m.Host+" is down; it switches before it serves again\n")
 		}
@@ -108,6 +108,9 @@ func switched(now truth) []string {
 	}
 	return all
 }
+
+// activeSite returns the active site as a sentence names it.
+func (t truth) activeSite() string { return t.cluster.SiteName(t.cluster.ActiveBackendID) }
 
 func isPromoting(now truth) bool {
 	return now.leader != "" && now.failover.Phase == client.PhasePromoting
@@ -132,7 +135,7 @@ func (d *deployment) whole() truth {
 		shows: func(now truth) []string {
 			all := []string{
 				"leader " + now.leader + " (term", "voters 1 more may be lost\n", "failovers 0 unfinished\n",
-				fmt.Sprintf("%s on %s, epoch %d, ", d.Name, now.cluster.ActiveBackendID, now.cluster.Epoch),
+				fmt.Sprintf("%s at %s, epoch %d, ", d.Name, now.activeSite(), now.cluster.Epoch),
 			}
 			for _, m := range now.cluster.Members {
 				all = append(all, m.Host+" yes current ")

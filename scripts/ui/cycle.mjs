@@ -143,7 +143,7 @@ async function unprotectedAway(page) {
 async function loseSite(page) {
   await follow(page, "Overview");
   renameSync(sites.default, away);
-  await headline(page, "Site default is lost: 2 clusters are down.");
+  await headline(page, "The primary site is down. Fail over its 2 clusters to site-b.");
   await both(page, "site site-b", "standby");
   await both(page, "fault", "None of the 3 members");
   write(fileOf(away, "db"), "the last order");
@@ -172,7 +172,7 @@ async function failOver(page) {
     await page.getByRole("heading", { name }).waitFor();
   }
   await page.getByRole("button", { name: "Fail over" }).dblclick();
-  await headline(page, "2 of 2 clusters have left default.");
+  await headline(page, "2 of 2 clusters have left the primary site.");
   await page.getByRole("link", { name: "switched to site-b" }).nth(1).waitFor();
   await shoot(page, "left");
   for (const name of backends) {
@@ -180,7 +180,7 @@ async function failOver(page) {
     await follow(page, "Overview");
     await follow(page, `Enable prod@${name}`);
     await press(page, "Enable");
-    await headline(page, named(`prod@${name} works on site-b`));
+    await headline(page, named(`prod@${name} is active at site-b`));
     await page.getByRole("link", { name: "Enable" }).waitFor({ state: "hidden" });
     write(fileOf(sites["site-b"], name), "written at site-b");
   }
@@ -216,7 +216,7 @@ async function reprotect(page) {
   assert.ok(aside(), "the copy is gone without consent");
   await page.getByLabel("to confirm").fill("prod@db");
   await press(page, "Discard and reprotect");
-  await headline(page, named("prod@db works on site-b"));
+  await headline(page, named("prod@db is active at site-b"));
   await page.getByRole("link", { name: "Reprotect" }).waitFor({ state: "hidden" });
   assert.ok(!aside(), "the copy is still there");
   say("The old site has discarded its copy, but only after the confirmation.");

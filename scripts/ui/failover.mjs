@@ -45,7 +45,7 @@ export async function abort() {
   await page.getByRole("link", { name: "Show the failover" }).click();
   await page.getByText(`It waits for ${nodes[2].name}@`).waitFor();
   await page.getByRole("button", { name: "Abort" }).click();
-  await headline(page, `The failover was aborted: ${cluster} stayed on default`);
+  await headline(page, `The failover was aborted: ${cluster} stayed at the primary site`);
   await judge(page, "aborted");
   await page.screenshot({ path: "aborted.png", fullPage: true });
   say(`The operator has aborted a failover that waited for ${nodes[2].name}.`);
@@ -86,7 +86,7 @@ export async function lost() {
   await page.getByLabel("to confirm").fill(cluster);
   await page.getByLabel("Reason").fill("fire \u202e in hall 2");
   await page.getByRole("button", { name: "Fail over" }).click();
-  await headline(page, `The run of ${cluster} is done`);
+  await headline(page, `The failover of ${cluster} finished`);
   await page.getByRole("link", { name: "Show the failover" }).click();
   await headline(page, named(`${cluster} switched to site-c in`));
   await fact("more", "fire \\u202e in hall 2");
@@ -110,7 +110,7 @@ export async function failover() {
   const leader = nodes.find((n) => leads.startsWith(n.name));
   const others = nodes.filter((n) => n !== leader);
   await page.goto(`${nodes[0].api}/ui/clusters/${cluster}`);
-  await headline(page, `${cluster} works on default`);
+  await headline(page, `${cluster} is active at the primary site`);
   assert.equal(await page.getByRole("link", { name: "Fail over" }).count(), 0, "a reader is offered a failover");
   const refused = await page.request.post(`${nodes[0].api}/ui/clusters/${cluster}/failover`, { form: { mode: "forced", confirm: cluster, target: "site-b" } });
   assert.equal(refused.status(), 403, "a failover by a reader");

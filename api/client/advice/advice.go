@@ -98,6 +98,9 @@ func (s Sentence) with(more string) Sentence {
 	return s
 }
 
+// Capitalize begins a sentence with the result of [client.Naming.SitePhrase].
+func Capitalize(phrase string) string { return strings.ToUpper(phrase[:1]) + phrase[1:] }
+
 // join puts a separator between two texts, unless one of them is empty.
 func join(separator, a, b string) string {
 	if a == "" || b == "" {

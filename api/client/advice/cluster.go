@@ -2,6 +2,7 @@ package advice
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -14,16 +15,19 @@ func Cluster(cl client.Cluster) Sentence {
 	standbys := len(standbyMembers(cl))
 	all := len(cl.Members)
 	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.InUse })
+	site := cl.SiteName(cl.ActiveBackendID)
 	switch {
 	case cl.Move != "":
 		return say(Busy, "%s.", cinderMigrationStep(cl).Problem)
 	case cl.Error != "":
-		return say(Bad, "%s does not work until you decide which storage is right.", cl.Name)
+		return say(Bad, "%s is down, because its storage does not match Lockstep's records.", cl.Name)
 	case cl.Held:
 		return say(Bad, "%s is blocked to prevent split brain: its last failover ended without a clear result.", cl.Name)
 	case all == 0:
 		return say(Warn, "%s has no members.", cl.Name)
-	case serving == 0 || isActiveSiteLost(cl):
+	case isActiveSiteLost(cl):
+		return siteDown("", cl)
+	case serving == 0:
 		return say(Bad, "%s.", whyDown(cl))
 	case cl.Strays != nil:
 		return say(Bad, "%s was switched at the storage: %s cannot be attached.",
@@ -31,14 +35,37 @@ func Cluster(cl client.Cluster) Sentence {
 	case len(cl.Stranded()) > 0:
 		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Problem)
 	case active.SilentFor != "":
-		return say(Warn, "%s may be down: site %s has not answered for %s.", cl.Name, cl.ActiveBackendID, active.SilentFor)
+		return say(Warn, "%s may be down: %s has not answered for %s.", cl.Name, cl.SitePhrase(cl.ActiveBackendID), active.SilentFor)
 	case standbys > 0 && serving+standbys == all:
-		return say(Good, "%s works on %s, with %s.", cl.Name, cl.ActiveBackendID, explain.Count(standbys, "standby member"))
+		return say(Good, "%s is active at %s, with %s.", cl.Name, site, explain.Count(standbys, "standby member"))
 	case serving < all:
-		return say(Warn, "%s works on %s, with %d of %s.",
-			cl.Name, cl.ActiveBackendID, serving+standbys, explain.Count(all, "member"))
+		return say(Warn, "%s is active at %s, with %d of %s.", cl.Name, site, serving+standbys, explain.Count(all, "member"))
 	}
-	return say(Good, "%s works on %s.", cl.Name, cl.ActiveBackendID)
+	return say(Good, "%s is active at %s.", cl.Name, site)
+}
+
+// siteDown is the headline for clusters that have lost the same active site. The subject says what must fail
+// over, and is empty if the screen shows nothing else.
+func siteDown(subject string, down ...client.Cluster) Sentence {
+	first := down[0]
+	fact := Capitalize(first.SitePhrase(first.ActiveBackendID)) + " is down"
+	ready := filter(down, func(cl client.Cluster) bool {
+		_, ok := Target(cl)
+		return ok
+	})
+	hasOpenRun := func(cl client.Cluster) bool { return cl.Run != nil && !cl.Run.Finished() }
+	switch target := CommonTarget(ready); {
+	case slices.ContainsFunc(down, hasOpenRun): // such as the fence of a policy, which fails over by itself
+		return say(Bad, "%s.", fact)
+	case len(ready) == 0:
+		return say(Bad, "%s, and %s.", fact, join(" for ", "no other site can take over", subject))
+	case len(ready) < len(down):
+		return say(Bad, "%s. Only %d of its %d clusters can fail over.", fact, len(ready), len(down))
+	case target == "":
+		return say(Bad, "%s. Fail over %s.", fact, subject)
+	default:
+		return say(Bad, "%s. %s to %s.", fact, join(" ", "Fail over", subject), client.Naming{}.SiteName(target))
+	}
 }
 
 func servingMembers(cl client.Cluster) []client.ClusterMember {
@@ -66,7 +93,7 @@ func startingMember(cl client.Cluster) string {
 
 func whyDown(cl client.Cluster) string {
 	if isActiveSiteLost(cl) {
-		return fmt.Sprintf("%s is down: site %s is lost", cl.Name, cl.ActiveBackendID)
+		return fmt.Sprintf("%s is down: %s is lost", cl.Name, cl.SitePhrase(cl.ActiveBackendID))
 	}
 	if awaitsTakeOver(cl) {
 		return cl.Name + " is down until a standby member has taken over"
@@ -75,7 +102,7 @@ func whyDown(cl client.Cluster) string {
 		return fmt.Sprintf("%s is down until %s has started its driver", cl.Name, host)
 	}
 	return fmt.Sprintf("%s is down: none of its %s works at %s",
-		cl.Name, explain.Count(len(cl.Members), "member"), cl.ActiveBackendID)
+		cl.Name, explain.Count(len(cl.Members), "member"), cl.SiteName(cl.ActiveBackendID))
 }
 
 // Member says the state of a member in words.
@@ -126,7 +153,7 @@ func Faults(cl client.Cluster) (faults []Fault) {
 		if n := len(hosts[f.Raw]); n > 1 && n == len(cl.Members) {
 			subject = fmt.Sprintf("None of the %d members can", n)
 		}
-		faults[i].Text = fmt.Sprintf("%s %s site %s.", subject, verb, cl.ActiveBackendID)
+		faults[i].Text = fmt.Sprintf("%s %s %s.", subject, verb, cl.SitePhrase(cl.ActiveBackendID))
 	}
 	return faults
 }

@@ -14,35 +14,35 @@ func Failover(f client.Failover) Sentence {
 	case f.Completes:
 		return completion(f, took)
 	case f.Phase == client.PhasePreparing, f.Phase == client.PhaseDraining:
-		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.From, Phase(f, f.Phase)).with(awaitedMembers(f))
+		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.SiteName(f.From), Phase(f, f.Phase)).with(awaitedMembers(f))
 	case !f.Finished():
-		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaitedMembers(f))
+		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.SiteName(f.Target), Phase(f, f.Phase)).with(awaitedMembers(f))
 	case f.Phase == client.PhaseAborted:
-		return say(Warn, "The failover was aborted: %s stayed on %s.", f.Subject(), f.From).with(f.Error)
+		return say(Warn, "The failover was aborted: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)
 	case f.Phase == client.PhaseFailed && f.Unknown:
-		return say(Bad, "The failover failed: %s may have been promoted, so %s serves no site.", f.Target, f.Subject()).
+		return say(Bad, "The failover failed, and %s may have been promoted. %s is blocked to prevent split brain.", f.SiteName(f.Target), f.Subject()).
 			with(f.Error)
 	case f.Phase == client.PhaseFailed:
-		return say(Bad, "The failover failed: %s stayed on %s.", f.Subject(), f.From).with(f.Error)
+		return say(Bad, "The failover failed: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)
 	case Unneeded(f):
-		return say(Good, "%s already worked at %s: nothing has changed.", f.Subject(), f.Target)
+		return say(Good, "%s was already active at %s: nothing has changed.", f.Subject(), f.SiteName(f.Target))
 	case f.Partial():
-		return say(Warn, "%s switched to %s in %s, but not everything failed over.", f.Subject(), f.Target, took)
+		return say(Warn, "%s switched to %s in %s, but not everything failed over.", f.Subject(), f.SiteName(f.Target), took)
 	}
-	return say(Good, "%s switched to %s in %s.", f.Subject(), f.Target, took)
+	return say(Good, "%s switched to %s in %s.", f.Subject(), f.SiteName(f.Target), took)
 }
 
 // completion is [Failover] for one that promotes only pending volumes.
 func completion(f client.Failover, took string) Sentence {
 	switch {
 	case !f.Finished():
-		return say(Busy, "%s is promoting its pending volumes at %s: %s.", f.Subject(), f.Target, Phase(f, f.Phase)).with(awaitedMembers(f))
+		return say(Busy, "%s is promoting its pending volumes at %s: %s.", f.Subject(), f.SiteName(f.Target), Phase(f, f.Phase)).with(awaitedMembers(f))
 	case f.Phase != client.PhaseDone:
-		return say(Bad, "The pending volumes of %s were not promoted at %s.", f.Subject(), f.Target).with(f.Error)
+		return say(Bad, "The pending volumes of %s were not promoted at %s.", f.Subject(), f.SiteName(f.Target)).with(f.Error)
 	case f.Partial():
-		return say(Warn, "%s tried its pending volumes at %s for %s, but not everything failed over.", f.Subject(), f.Target, took)
+		return say(Warn, "%s tried its pending volumes at %s for %s, but not everything failed over.", f.Subject(), f.SiteName(f.Target), took)
 	}
-	return say(Good, "%s promoted its pending volumes at %s in %s.", f.Subject(), f.Target, took)
+	return say(Good, "%s promoted its pending volumes at %s in %s.", f.Subject(), f.SiteName(f.Target), took)
 }
 
 // Unneeded reports whether a failover ended at once because its target was already the active site. For a held
@@ -77,15 +77,15 @@ func Phase(f client.Failover, phase string) string {
 	case client.PhasePreparing:
 		return "the first steps of its run have not ended"
 	case client.PhaseDraining:
-		return "members end their running calls on " + f.From
+		return "members end their running calls at " + f.SiteName(f.From)
 	case client.PhasePromoting:
-		text := fmt.Sprintf("%s makes %s writable, attempt %d", cmp.Or(f.Executor, "a member"), f.Target, f.Attempt)
+		text := fmt.Sprintf("%s makes %s writable, attempt %d", cmp.Or(f.Executor, "a member"), f.SiteName(f.Target), f.Attempt)
 		if awaitsClaim(f) {
 			text += ", once its driver is ready"
 		}
 		return text
 	}
-	return f.Target + " is committed; members tell their drivers"
+	return f.SiteName(f.Target) + " is committed; members tell their drivers"
 }
 
 // Progress names the phase of a failover, what happens in it, and what went wrong before.
@@ -119,17 +119,17 @@ func Standing(f client.Failover, m client.FailoverMember) Sentence {
 	down := m.Up != nil && !*m.Up
 	switch {
 	case down && m.State == client.MemberSwitched:
-		return say(Warn, "down").with("it was told of " + f.Target + " before")
+		return say(Warn, "down").with("it was told of " + f.SiteName(f.Target) + " before")
 	case down:
 		return say(Warn, "down")
 	case m.State == client.MemberError:
 		return say(Bad, "error").with(m.Error)
 	case m.State == client.MemberSwitched && (m.At.IsZero() || f.RequestedAt.IsZero()):
-		return say(Good, "told").with("works on " + f.Target)
+		return say(Good, "told").with("active at " + f.SiteName(f.Target))
 	case m.State == client.MemberSwitched:
-		return say(Good, "told").with("works on " + f.Target + " after " + Duration(m.At.Sub(f.RequestedAt)))
+		return say(Good, "told").with("active at " + f.SiteName(f.Target) + " after " + Duration(m.At.Sub(f.RequestedAt)))
 	case f.Phase == client.PhasePromoting && f.Executor == m.Host:
-		return say(Busy, "waiting").with("makes " + f.Target + " writable")
+		return say(Busy, "waiting").with("makes " + f.SiteName(f.Target) + " writable")
 	case m.State == client.MemberDrained:
 		return say(Unknown, "waiting").with("has ended its calls")
 	}

@@ -30,7 +30,7 @@ func protectedCluster() client.Cluster {
 
 func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 	t.Parallel()
-	const allProtected = "good: c works on default, and all 4 volumes are protected."
+	const allProtected = "good: c is active at the primary site, and all 4 volumes are protected."
 	forced := client.FailoverSummary{Phase: client.PhaseDone, Mode: client.Forced, Lag: "600ms"}
 	for name, try := range map[string]struct {
 		change  func(*client.Cluster)
@@ -40,26 +40,26 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		"all is checked": {func(*client.Cluster) {}, allProtected, "lag good: b is 2s behind; within the RPO target of 5m"},
 		"an unreplicated volume": {
 			func(c *client.Cluster) { c.Coverage.Volumes.Unprotected = 1 },
-			"warn: c works on default, but 1 volume is not protected.", "volumes warn: 4 of 5 protected;",
+			"warn: c is active at the primary site, but 1 volume is not protected.", "volumes warn: 4 of 5 protected;",
 		},
 		"one that opts out": {
 			func(c *client.Cluster) { c.Coverage.Volumes.Exempt = 1 },
-			"good: c works on default, and 4 volumes are protected.", "volumes good: 4 of 4 protected; 1 exempt",
+			"good: c is active at the primary site, and 4 volumes are protected.", "volumes good: 4 of 4 protected; 1 exempt",
 		},
 		"a new volume": {
 			func(c *client.Cluster) {
 				c.Coverage.Volumes.Unknown = 1
 				c.Coverage.Unsynced = 1
 			},
-			"good: c works on default, and 4 volumes are protected.", "volumes : 4 of 5 protected; 1 not synced yet",
+			"good: c is active at the primary site, and 4 volumes are protected.", "volumes : 4 of 5 protected; 1 not synced yet",
 		},
 		"a silent driver": {
 			func(c *client.Cluster) { c.Coverage.Volumes = client.ProtectionCount{Unknown: 4} },
-			": c works on default, but it is unknown whether 4 volumes are protected.", "volumes : 0 of 4 protected; 4 unknown",
+			": c is active at the primary site, but it is unknown whether 4 volumes are protected.", "volumes : 0 of 4 protected; 4 unknown",
 		},
 		"no count": {
 			func(c *client.Cluster) { c.Coverage = nil },
-			": c works on default, but it is unknown whether its volumes are protected.", "last drill : coverage unknown",
+			": c is active at the primary site, but it is unknown whether its volumes are protected.", "last drill : coverage unknown",
 		},
 		"an old check": {
 			func(c *client.Cluster) { c.Coverage.ServersAge = "12m0s" },
@@ -71,7 +71,7 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"unselected instances": {
 			func(c *client.Cluster) { c.Coverage.UnselectedServers = 3 },
-			"good: c works on default, and all 4 volumes are protected, but 3 instances are not protected.",
+			"good: c is active at the primary site, and all 4 volumes are protected, but 3 instances are not protected.",
 			"instances : 2 of 2 protected, and 3 more with only Nova's disks not protected;",
 		},
 		"only an unselected instance": {
@@ -83,12 +83,12 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"a blocked instance": {
 			func(c *client.Cluster) { c.Coverage.Servers.Unprotected = 1 },
-			"warn: c works on default, but 1 instance is not protected.", "instances warn: 2 of 3",
+			"warn: c is active at the primary site, but 1 instance is not protected.", "instances warn: 2 of 3",
 		},
 		"no RPO target": {func(c *client.Cluster) { c.Promise.MaxLoss = "" }, allProtected, "lag : b is 2s behind; no RPO target is set"},
 		"a missed target": {
 			func(c *client.Cluster) { c.Promise.Sites[0].Breaches = []client.Breach{{Kind: client.BreachLoss}} },
-			"bad: c works on default, but b misses the RPO target of 5m.", "lag bad: ",
+			"bad: c is active at the primary site, but b misses the RPO target of 5m.", "lag bad: ",
 		},
 		"no drill": {func(c *client.Cluster) { c.Promise.Sites[0].Passed = "" }, allProtected, "last drill : none;"},
 		"a sample": {func(c *client.Cluster) { c.Coverage.Drills[0].Tested = 1 }, allProtected, "last drill : 1 of 4 volumes tested;"},
@@ -104,11 +104,11 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 				c.Coverage.Drills[0].Tested = 1
 				c.Coverage.Drills[0].Newer = 3
 			},
-			"warn: c works on default, but most volumes are newer than the last drill.", "last drill warn: 1 of 4 volumes tested, 3 created since",
+			"warn: c is active at the primary site, but most volumes are newer than the last drill.", "last drill warn: 1 of 4 volumes tested, 3 created since",
 		},
 		"a failed drill": {
 			func(c *client.Cluster) { c.Promise.Sites[0].Failed = "e" },
-			"bad: c works on default, but a drill of b has failed.", "last drill bad: failed at b",
+			"bad: c is active at the primary site, but a drill of b has failed.", "last drill bad: failed at b",
 		},
 		"a past loss": {func(c *client.Cluster) { c.LastFinished = &forced }, allProtected, "last failover : lost up to 600ms of writes;"},
 		"no leader": {func(c *client.Cluster) {

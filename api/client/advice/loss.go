@@ -13,6 +13,8 @@ import (
 // Loss is what the loss of one site would leave of the deployment. Its JSON is the output of
 // lockstep quorum, so its keys never change.
 type Loss struct {
+	client.Naming
+
 	Site     string        `json:"site"`
 	Nodes    []string      `json:"nodes"`  // the nodes at that site
 	Voters   int           `json:"voters"` // of the whole deployment
@@ -27,6 +29,8 @@ type Loss struct {
 
 // ClusterLoss is what the loss of a site would leave of a cluster.
 type ClusterLoss struct {
+	client.Naming
+
 	Name    string   `json:"name"`
 	Members []string `json:"members"` // members that are up and elsewhere
 	Storage []string `json:"storage"` // where the cluster can work
@@ -58,6 +62,7 @@ func (q Quorum) Losses(clusters []client.Cluster) []Loss {
 func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 	votes := q.votes.Without(site)
 	l := Loss{
+		Naming:   q.Naming(),
 		Site:     site,
 		Voters:   q.Voters,
 		Left:     votes.Able(),
@@ -75,7 +80,7 @@ func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 		}
 	}
 	for _, cl := range clusters {
-		left := ClusterLoss{Name: cl.Name, Members: membersWithout(l.Nodes, cl)}
+		left := ClusterLoss{Naming: cl.Naming, Name: cl.Name, Members: membersWithout(l.Nodes, cl)}
 		left.Storage = slices.DeleteFunc(storageOf(cl), func(place string) bool { return named && lostWith(site, place, cl) })
 		left.Problem = left.problem(cl)
 		l.Clusters = append(l.Clusters, left)
@@ -126,11 +131,11 @@ func storageOf(cl client.Cluster) []string {
 }
 
 // lostWith reports whether a storage counts as lost with a site. That is the storage
-// whose backend id is the name of the site. If no storage has that name, the site
+// whose name or backend id is the name of the site. If no storage has that name, the site
 // may be where the active storage is.
 func lostWith(site, place string, cl client.Cluster) bool {
-	if slices.Contains(SiteNames(cl), site) {
-		return place == site
+	if HasSite(cl, site) {
+		return place == cl.SiteID(site)
 	}
 	return place == cl.ActiveBackendID && len(cl.Targets) > 0
 }

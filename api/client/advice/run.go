@@ -15,7 +15,7 @@ func Run(r client.Run) Sentence {
 	if r.Drill != nil {
 		return describeDrill(r)
 	}
-	name := "The run of " + r.Cluster
+	name := runSubject(r)
 	switch r.State {
 	case client.RunRunning:
 		if step, waiting := waitingStep(r); waiting {
@@ -33,13 +33,21 @@ func Run(r client.Run) Sentence {
 	}
 	took := Duration(r.FinishedAt.Sub(r.RequestedAt))
 	if n := Unfollowed(r); n > 0 {
-		return say(Warn, "%s ended after %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
+		return say(Warn, "%s finished in %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
 	}
 	recoversInstances := func(s client.RunStep) bool { return s.Stage == client.StageMove }
 	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), recoversInstances) {
-		return say(Warn, "%s ended after %s, but instance recovery was skipped.", name, took)
+		return say(Warn, "%s finished in %s, but instance recovery was skipped.", name, took)
 	}
-	return say(Good, "%s is done, after %s.", name, took)
+	return say(Good, "%s finished in %s.", name, took)
+}
+
+// runSubject begins a sentence about a run.
+func runSubject(r client.Run) string {
+	if r.Kind == client.KindFollow {
+		return "Instance recovery for " + r.Cluster
+	}
+	return "The failover of " + r.Cluster
 }
 
 func currentActivity(r client.Run) string {
@@ -61,7 +69,7 @@ func stoppedAt(r client.Run) (text string) {
 		text = " at step " + failed.Name
 	}
 	if !Switched(r) {
-		text += ", without a switch to " + r.Target
+		text += ", without a switch to " + r.SiteName(r.Target)
 	}
 	return text
 }
@@ -242,8 +250,8 @@ func Following(cl client.Cluster) []Step {
 		return steps
 	}
 	return slices.Insert(steps, 1, followUp(
-		"or, if you know that all compute hosts of "+cl.PreviousSite+" are powered off",
-		"lockstep failover --site "+cl.PreviousSite+" --instances --hosts-off"+LeaveFlags(r.Asked)+" --enable --wait",
+		"or, if you know that all compute hosts of "+cl.SiteName(cl.PreviousSite)+" are powered off",
+		"lockstep failover --site "+cl.SiteLabel(cl.PreviousSite)+" --instances --hosts-off"+LeaveFlags(r.Asked)+" --enable --wait",
 	))
 }
 
@@ -263,7 +271,7 @@ func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 		Level:   Warn,
 		Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that", cl.Name, strings.Join(stale, " and ")),
 		Command: "lockstep instances recover " + cl.Name + " --wait",
-		Note:    "to connect Nova instances to " + cl.ActiveBackendID,
+		Note:    "to connect Nova instances to " + cl.SiteName(cl.ActiveBackendID),
 		Task:    Task{Kind: TaskServers, Cluster: cl.Name},
 	}}
 }
@@ -328,7 +336,7 @@ func Cancelling(r client.Run) string {
 		return "The failover does not happen. Hosts that the fence has powered off stay off. " +
 			"The policy stays disarmed until 'lockstep auto arm " + r.Policy + "'."
 	case Switched(r):
-		return "The volumes stay at " + r.Target + ". Instances that are not yet recovered stay as they are, and may not work."
+		return "The volumes stay at " + r.SiteName(r.Target) + ". Instances that are not yet recovered stay as they are, and may not work."
 	}
 	return "The failover does not happen. Instances that the run has stopped start where they were."
 }

@@ -9,7 +9,9 @@ import (
 
 // Site is the condition of one site of a cluster.
 type Site struct {
-	Name  string
+	client.Naming
+
+	Name  string // its backend ID
 	InUse bool
 	Lost  bool // it is the active site, and no member reaches it
 	Level Level
@@ -31,6 +33,15 @@ type Site struct {
 	Measured *client.Replication // nil if the answering node knows no measurement
 }
 
+// Label returns the site for a command or a table.
+func (s Site) Label() string { return s.SiteLabel(s.Name) }
+
+// InProse returns the site for a sentence.
+func (s Site) InProse() string { return s.SiteName(s.Name) }
+
+// Phrase is [Site.InProse] with the noun "site".
+func (s Site) Phrase() string { return s.SitePhrase(s.Name) }
+
 // Words for the state of a site that the API does not have.
 const (
 	// This is the active site, and it is working.
@@ -46,7 +57,7 @@ const (
 // Sites returns the sites of a cluster, the primary first.
 func Sites(cl client.Cluster) (sites []Site) {
 	for _, name := range SiteNames(cl) {
-		s := Site{Name: name, InUse: name == cl.ActiveBackendID}
+		s := Site{Naming: cl.Naming, Name: name, InUse: name == cl.ActiveBackendID}
 		if cl.Move != "" {
 			sites = append(sites, s.duringCinderMigration())
 			continue
@@ -66,7 +77,7 @@ func Sites(cl client.Cluster) (sites []Site) {
 	return sites
 }
 
-// SiteNames returns the names of the sites of a cluster, the primary first.
+// SiteNames returns the backend IDs of the sites of a cluster, the primary first.
 func SiteNames(cl client.Cluster) []string {
 	names := []string{fsm.DefaultBackendID}
 	for _, name := range append(slices.Clone(cl.Targets), cl.ActiveBackendID) {
@@ -75,6 +86,22 @@ func SiteNames(cl client.Cluster) []string {
 		}
 	}
 	return names
+}
+
+// SiteLabels returns the sites of a cluster as a user types them, the primary first.
+func SiteLabels(cl client.Cluster) []string { return cl.SiteLabels(SiteNames(cl)) }
+
+// HasSite reports whether a cluster has a site with this name or ID.
+func HasSite(cl client.Cluster, site string) bool {
+	return slices.Contains(SiteNames(cl), cl.SiteID(site))
+}
+
+// CommonNaming returns the naming on which some clusters agree, or else none.
+func CommonNaming(clusters []client.Cluster) client.Naming {
+	if len(clusters) == 0 || slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.Naming != clusters[0].Naming }) {
+		return client.Naming{}
+	}
+	return clusters[0].Naming
 }
 
 // outlook returns the node's assessment of the site's readiness.
@@ -224,4 +251,12 @@ func formerPrimaryLevel(old client.OldSite) Level {
 // isActiveSiteLost reports whether no member reaches the cluster's active site.
 func isActiveSiteLost(cl client.Cluster) bool {
 	return slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.State == client.SiteLost })
+}
+
+// Naming returns the naming for the sites of the nodes.
+func (q Quorum) Naming() client.Naming {
+	if len(q.peers) == 0 {
+		return client.Naming{}
+	}
+	return q.peers[0].Naming
 }

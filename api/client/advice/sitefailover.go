@@ -8,9 +8,10 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// WorksAt reports whether a cluster, or one of its groups, uses a site.
+// WorksAt reports whether a cluster, or one of its groups, uses the site with this name or ID.
 func WorksAt(cl client.Cluster, site string) bool {
-	return cl.ActiveBackendID == site || hasGroupAt(cl.Groups, site)
+	id := cl.SiteID(site)
+	return cl.ActiveBackendID == id || hasGroupAt(cl.Groups, id)
 }
 
 func hasGroupAt(groups []client.GroupSite, site string) bool {
@@ -38,14 +39,14 @@ func WorkingCloud(clusters ...client.Cluster) client.RunOptions {
 	}
 }
 
-// CommonTarget returns the site that is the [Target] of all those clusters that have one. It is empty if they differ.
+// CommonTarget returns the label of the site that is the [Target] of all those clusters that have one. It is empty if they differ.
 func CommonTarget(clusters []client.Cluster) (site string) {
 	for _, cl := range clusters {
 		to, ok := Target(cl)
-		if ok && site != "" && site != to.Name {
+		if ok && site != "" && site != to.Label() {
 			return ""
 		}
-		site = cmp.Or(site, to.Name)
+		site = cmp.Or(site, to.Label())
 	}
 	return site
 }
@@ -55,52 +56,48 @@ func CommonTarget(clusters []client.Cluster) (site string) {
 func LeavingMode(clusters []client.Cluster, site string) string {
 	used := slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return WorksAt(cl, site) })
 	for _, cl := range clusters {
+		id := cl.SiteID(site)
 		to, _ := Target(cl)
 		needsForce := isActiveSiteLost(cl) || (cl.Down() && to.Mode == client.Forced)
-		isDownThere := cl.ActiveBackendID == site && needsForce
-		onlyInstancesRemain := !used && cl.PreviousSite == site && ServersWait(cl)
-		if isDownThere || onlyInstancesRemain || hasGroupAt(cl.Stranded(), site) {
+		isDownThere := cl.ActiveBackendID == id && needsForce
+		onlyInstancesRemain := !used && cl.PreviousSite == id && ServersWait(cl)
+		if isDownThere || onlyInstancesRemain || hasGroupAt(cl.Stranded(), id) {
 			return client.Forced
 		}
 	}
 	return client.Planned
 }
 
-// LostSite says that several clusters have lost the same site. It is zero otherwise, and leaves out
-// those that are failing over.
+// LostSite says that clusters have lost their site. It is zero if none has, or if their sites differ.
 func LostSite(clusters []client.Cluster) Sentence {
-	down := filter(clusters, func(cl client.Cluster) bool { return isActiveSiteLost(cl) && cl.Failover == "" })
-	if len(down) < 2 {
+	down := lostClusters(clusters)
+	if len(down) == 0 || slices.ContainsFunc(down, func(cl client.Cluster) bool { return activeLabel(cl) != activeLabel(down[0]) }) {
 		return Sentence{}
 	}
-	site := down[0].ActiveBackendID
-	allReady := true
-	for _, cl := range down {
-		if cl.ActiveBackendID != site {
-			return Sentence{}
-		}
-		target, _ := Target(cl)
-		allReady = allReady && target.Level == Good
+	if len(down) == 1 {
+		return siteDown(down[0].Name, down...)
 	}
-
-	sentence := say(Bad, "Site %s is lost: %d clusters are down.", site, len(down))
-	if target := CommonTarget(down); target != "" && allReady {
-		sentence.More = target + " has their replicas, and can take over."
-	}
-	return sentence
+	return siteDown(fmt.Sprintf("its %d clusters", len(down)), down...)
 }
+
+// lostClusters returns the clusters that have lost their active site, and are not failing over yet.
+func lostClusters(clusters []client.Cluster) []client.Cluster {
+	return filter(clusters, func(cl client.Cluster) bool { return isActiveSiteLost(cl) && cl.Failover == "" })
+}
+
+func activeLabel(cl client.Cluster) string { return cl.SiteLabel(cl.ActiveBackendID) }
 
 // combineBySite replaces the failovers or failbacks of several clusters by one command for their site.
 // Only that command recovers an instance with volumes in more than one cluster.
 func combineBySite(needs []need, clusters []client.Cluster) []need {
 	seen := map[string]bool{}
 	for _, cl := range clusters {
-		site := cl.ActiveBackendID
+		site := activeLabel(cl)
 		if seen[site] {
 			continue
 		}
 		seen[site] = true
-		atSite := filter(clusters, func(c client.Cluster) bool { return c.ActiveBackendID == site && len(c.Targets) > 0 })
+		atSite := filter(clusters, func(c client.Cluster) bool { return c.ActiveBackendID == c.SiteID(site) && len(c.Targets) > 0 })
 		if len(atSite) > 1 {
 			needs = combineFailovers(needs, site, atSite)
 			needs = combineFailbacks(needs, site, atSite)
@@ -111,18 +108,21 @@ func combineBySite(needs []need, clusters []client.Cluster) []need {
 
 // combineFailovers changes nothing unless all clusters of the site need a forced failover to the same target.
 func combineFailovers(needs []need, site string, clusters []client.Cluster) []need {
-	target, _ := Target(clusters[0])
-	siteLost := unreachableCause(site)
+	target := CommonTarget(clusters)
 	others := slices.DeleteFunc(slices.Clone(needs), func(n need) bool {
 		f := n.steps[0].Failover
-		return n.cause == siteLost && f != nil && f.BackendID == target.Name && f.Mode == client.Forced
+		return f != nil && f.Mode == client.Forced && slices.ContainsFunc(clusters, func(cl client.Cluster) bool {
+			return cl.Name == f.Cluster && n.cause == outageCause(cl) && f.BackendID == cl.SiteID(target)
+		})
 	})
 	if len(needs)-len(others) != len(clusters) {
 		return needs
 	}
-	combined := need{rank: rankOutage, steps: siteFailoverSteps(site, target.Name, clusters), cause: siteLost}
+	combined := need{rank: rankOutage, steps: siteFailoverSteps(site, target, clusters), cause: outageCause(clusters[0])}
 	return slices.Insert(others, 0, combined)
 }
+
+func outageCause(cl client.Cluster) cause { return unreachableCause(cl.ActiveBackendID) }
 
 func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
 	var names []string
@@ -133,8 +133,8 @@ func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
 
 	steps := []Step{{
 		Level:   Bad,
-		Problem: fmt.Sprintf("%s are down: site %s is lost", joinFirstFew(names, ", "), site),
-		Action:  fmt.Sprintf("bring %s back, or fail over", site),
+		Problem: fmt.Sprintf("%s are down: %s is lost", joinFirstFew(names, ", "), client.Naming{}.SitePhrase(site)),
+		Action:  fmt.Sprintf("bring %s back, or fail over", client.Naming{}.SiteName(site)),
 		Command: command + workingCloudFlags(clusters...),
 		Task:    Task{Kind: TaskSiteFailover, Site: site},
 	}}
@@ -146,9 +146,10 @@ func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
 
 // siteFailoverCommand names the target only if some cluster has a choice.
 func siteFailoverCommand(site, target string, clusters ...client.Cluster) string {
-	command := "lockstep failover --site " + site
+	naming := CommonNaming(clusters)
+	command := "lockstep failover --site " + naming.SiteLabel(site)
 	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return len(SiteNames(cl)) > 2 }) {
-		command += " --to " + target
+		command += " --to " + naming.SiteLabel(target)
 	}
 	return command
 }

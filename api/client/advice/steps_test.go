@@ -30,7 +30,7 @@ func outlook(states ...string) (all []client.Outlook) {
 
 func TestWhatAClusterNeedsNext(t *testing.T) {
 	t.Parallel()
-	const down, lost = "c is down: none of its 2 members works at default", "c is down: site default is lost\n"
+	const down, lost = "c is down: none of its 2 members works at the primary site", "c is down: the primary site is lost\n"
 	const maybeLost = down + "\nfix what the members report or, if default is lost: lockstep failover c site-b --enable --wait"
 	const held = "c is held: a failed failover may have promoted another site, so no member serves\n" +
 		"lockstep failover c SITE --enable --wait, with the site whose data you want to keep, such as "
@@ -136,7 +136,7 @@ func TestMembersWithTheSameErrorShareAFault(t *testing.T) {
 	t.Parallel()
 	cl := client.Cluster{ActiveBackendID: "default", Members: members(client.StateError, client.StateError, client.StateError)}
 	cl.Members[0].Error, cl.Members[1].Error, cl.Members[2].Error = "full", "denied", "full"
-	want := []advice.Fault{{Text: "n1@f, n3@f cannot work at site default.", Raw: "full"}, {Text: "n2@f cannot work at site default.", Raw: "denied"}}
+	want := []advice.Fault{{Text: "n1@f, n3@f cannot work at the primary site.", Raw: "full"}, {Text: "n2@f cannot work at the primary site.", Raw: "denied"}}
 	if got := advice.Faults(cl); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

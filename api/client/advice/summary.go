@@ -24,11 +24,13 @@ func Summary(clusters []client.Cluster, states []Sentence) Sentence {
 	case len(states) == 1:
 		return states[0]
 	case len(troubled) == 0:
-		allWork := say(Good, "All %d clusters work.", len(states))
+		allWork := say(Good, "All %d clusters are up.", len(states))
 		return withUnselectedServers(withProtectedVolumes(allWork, clusters...), clusters...)
+	case len(troubled) == 1 && len(lostClusters(clusters)) == 1 && troubled[0].Level == Bad:
+		return LostSite(clusters)
 	case len(troubled) == 1:
 		return troubled[0]
 	}
 	worst := slices.MinFunc(troubled, func(a, b Sentence) int { return CompareUrgency(a.Level, b.Level) })
-	return cmp.Or(LostSite(clusters), say(worst.Level, "%d of %d clusters need a look.", len(troubled), len(states)))
+	return cmp.Or(LostSite(clusters), say(worst.Level, "%d of %d clusters need attention.", len(troubled), len(states)))
 }

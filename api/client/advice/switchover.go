@@ -17,9 +17,9 @@ func CanSwitchOver(cl client.Cluster, target string) bool {
 
 // SwitchoverOffer returns the lines that precede the confirmation of a forced failover from a healthy site.
 // The arguments are those of the switchover.
-func SwitchoverOffer(site, arguments string) []string {
+func SwitchoverOffer(sitePhrase, arguments string) []string {
 	return []string{
-		"Site " + site + " is healthy, by the members' last report. A switchover would lose no data.",
+		Capitalize(sitePhrase) + " is healthy, by the members' last report. A switchover would lose no data.",
 		"To switch over instead, press Ctrl-C and type: lockstep switchover " + arguments,
 		"",
 	}

@@ -22,7 +22,7 @@ import (
 type Order struct {
 	client.RunOptions
 
-	Site     string // to leave
+	Site     string // to leave; like Target, a name or an ID, which each cluster resolves for itself
 	Target   string // empty: the only other site of each cluster
 	Mode     string
 	Reason   string
@@ -65,7 +65,8 @@ func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cl
 		if o.mayConcern(cl) {
 			moves = append(moves, &Move{
 				Cluster: cl.Name,
-				From:    o.Site,
+				Naming:  cl.Naming,
+				From:    cl.SiteID(o.Site),
 				Mode:    o.Mode,
 				Options: o.RunOptions,
 				Before:  cl,
@@ -73,11 +74,11 @@ func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cl
 			})
 		}
 	}
-	moves.inParallel(plansAtOnce, func(m *Move) { m.chooseTarget(ctx, c, o.Target) })
+	moves.inParallel(plansAtOnce, func(m *Move) { m.chooseTarget(ctx, c, m.SiteID(o.Target)) })
 
 	// Drop the clusters that are active elsewhere, and have nothing left to do for this site.
 	moves = slices.DeleteFunc(moves, func(m *Move) bool {
-		return !m.hasBegun() && !m.serversOnly && m.Before.ActiveBackendID != o.Site
+		return !m.hasBegun() && !m.serversOnly && m.Before.ActiveBackendID != m.From
 	})
 	moves.linkRuns()
 
@@ -91,11 +92,18 @@ func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cl
 
 // mayConcern reports whether a cluster is active at the site, or may still be leaving it.
 func (o Order) mayConcern(cl client.Cluster) bool {
-	if slices.Contains(o.Except, cl.Name) {
+	if o.leavesAlone(cl) {
 		return false
 	}
 	serversPending := o.Servers && advice.ServersWait(cl)
-	return cl.ActiveBackendID == o.Site || unfinishedFailover(cl) != "" || serversPending
+	return cl.ActiveBackendID == cl.SiteID(o.Site) || unfinishedFailover(cl) != "" || serversPending
+}
+
+// leavesAlone reports whether a cluster is an exception. So is one whose primary site is the site that others
+// leave in a failback.
+func (o Order) leavesAlone(cl client.Cluster) bool {
+	isHome := o.Site != o.Target && cl.SiteID(o.Site) == o.Target
+	return isHome || slices.Contains(o.Except, cl.Name)
 }
 
 // groupMoves returns the failovers of the groups that are active at a site without their cluster. They
@@ -103,16 +111,17 @@ func (o Order) mayConcern(cl client.Cluster) bool {
 func (o Order) groupMoves(clusters []client.Cluster, whole Moves) (moves Moves) {
 	for _, cl := range clusters {
 		movesWhole := slices.ContainsFunc(whole, func(m *Move) bool { return m.Cluster == cl.Name })
-		if slices.Contains(o.Except, cl.Name) || movesWhole {
+		if o.leavesAlone(cl) || movesWhole {
 			continue
 		}
 		for _, g := range cl.Groups {
-			if g.Site == o.Site { //mutant:site-failover-overlooks-groups
+			if g.Site == cl.SiteID(o.Site) { //mutant:site-failover-overlooks-groups
 				moves = append(moves, &Move{
 					Cluster: cl.Name,
 					Group:   g.ID,
-					From:    o.Site,
-					To:      cmp.Or(o.Target, cl.ActiveBackendID),
+					Naming:  cl.Naming,
+					From:    g.Site,
+					To:      cmp.Or(cl.SiteID(o.Target), cl.ActiveBackendID),
 					Mode:    o.Mode,
 					Before:  cl,
 					order:   o,
@@ -125,8 +134,11 @@ func (o Order) groupMoves(clusters []client.Cluster, whole Moves) (moves Moves) 
 
 // Validate returns a [NameError] for a site or a cluster that the deployment does not have.
 func (o Order) Validate(clusters []client.Cluster) error {
-	if sites := Sites(clusters); !slices.Contains(sites, o.Site) {
-		return &NameError{Field: "site", Value: o.Site, Kind: "the site of a cluster", Known: sites}
+	if !HasSite(clusters, o.Site) {
+		return &NameError{Field: "site", Value: o.Site, Kind: "the site of a cluster", Known: Sites(clusters)}
+	}
+	if places := o.namedPlaces(clusters); len(places) > 1 {
+		return &NameError{Field: "site", Value: o.Site, Kind: "a name, because these clusters have different primary sites", Known: places}
 	}
 	var known []string
 	for _, cl := range clusters {
@@ -142,10 +154,27 @@ func (o Order) Validate(clusters []client.Cluster) error {
 	return nil
 }
 
-// Sites returns the names of the sites of some clusters, sorted.
+// namedPlaces returns the names that the clusters of an order have for its site, sorted. Only "default" can have several.
+func (o Order) namedPlaces(clusters []client.Cluster) (names []string) {
+	for _, cl := range clusters {
+		isConcerned := advice.WorksAt(cl, o.Site) || (o.Servers && cl.PreviousSite == o.Site && advice.ServersWait(cl))
+		if name := cl.SiteLabel(o.Site); name != o.Site && isConcerned && !o.leavesAlone(cl) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// HasSite reports whether some cluster has a site with this name or ID.
+func HasSite(clusters []client.Cluster, site string) bool {
+	return slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return advice.HasSite(cl, site) })
+}
+
+// Sites returns the labels of the sites of some clusters, sorted.
 func Sites(clusters []client.Cluster) (sites []string) {
 	for _, cl := range clusters {
-		sites = append(sites, advice.SiteNames(cl)...)
+		sites = append(sites, advice.SiteLabels(cl)...)
 	}
 	slices.Sort(sites)
 	return slices.Compact(sites)
@@ -170,11 +199,20 @@ func (o Order) Stakes(moves Moves) []string {
 	}
 	if o.Mode == client.Forced && switching > 0 {
 		lines = append(lines, advice.PointStakes(o.Recovery, o.Point)...)
-		lines = append(lines, fmt.Sprintf("A forced failover of %s presumes site %s lost:",
-			explain.Count(switching, "cluster"), o.Site),
+		lines = append(lines, fmt.Sprintf("A forced failover of %s presumes %s lost:",
+			explain.Count(switching, "cluster"), moves.CommonNaming().SitePhrase(o.Site)),
 			"what has not been replicated yet stays behind.")
 	}
 	return lines
+}
+
+// CommonNaming returns the naming on which the clusters of the moves agree, or else none.
+func (moves Moves) CommonNaming() client.Naming {
+	var clusters []client.Cluster
+	for _, m := range moves {
+		clusters = append(clusters, m.Before)
+	}
+	return advice.CommonNaming(clusters)
 }
 
 // AttachedClients sums up the clients that the checked moves would not stop.

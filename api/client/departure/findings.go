@@ -88,7 +88,7 @@ func (m *Move) findings() (all []advice.Sentence) {
 	}
 	if working > 0 && m.Mode == client.Forced && m.Group == "" {
 		all = append(all,
-			finding(advice.Warn, "site %s works, by the last report of %s", m.From, explain.Count(working, "member")))
+			finding(advice.Warn, "%s works, by the last report of %s", m.SitePhrase(m.From), explain.Count(working, "member")))
 	}
 
 	for _, c := range m.Checked.Checks {

@@ -13,6 +13,8 @@ import (
 
 // Move is the failover of one cluster or group away from a site.
 type Move struct {
+	client.Naming
+
 	Cluster string `json:"cluster"`
 	Group   string `json:"group,omitempty"` // set if only this group is at the site
 	From    string `json:"from"`
@@ -79,18 +81,18 @@ func unfinishedFailover(cl client.Cluster) string {
 // the active site for the target.
 func targetOf(cl client.Cluster, to string) (string, error) {
 	others := slices.DeleteFunc(advice.SiteNames(cl), func(site string) bool { return site == cl.ActiveBackendID })
-	list := strings.Join(others, ", ")
+	list := strings.Join(cl.SiteLabels(others), ", ")
 	var problem string
 	switch {
 	case len(others) == 0:
 		problem = "it has no other site"
 	case to != "" && !slices.Contains(others, to):
-		problem = fmt.Sprintf("it has no site %s, only %s", to, list)
+		problem = fmt.Sprintf("it has no site %s, only %s", cl.SiteLabel(to), list)
 	case to == "" && len(others) > 1:
 		problem = "it has several other sites, name one with --to: " + list
 		for _, s := range advice.Sites(cl) {
 			if s.Newer != "" {
-				problem += fmt.Sprintf("; %s has newer data than %s", s.Newer, s.Name)
+				problem += fmt.Sprintf("; %s has newer data than %s", cl.SiteName(s.Newer), s.InProse())
 			}
 		}
 	default:

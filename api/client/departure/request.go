@@ -72,9 +72,9 @@ func (m *Move) request(ctx context.Context, c *client.Client) {
 	case err != nil:
 		m.Err = err
 	case m.Group != "" && !isGroupAt(now, m.Group, m.From):
-		m.Err = RefusedError(fmt.Sprintf("it has left %s in the meantime", m.From))
+		m.Err = RefusedError(fmt.Sprintf("it has left %s in the meantime", m.SiteName(m.From)))
 	case m.Group == "" && now.Epoch != m.Before.Epoch: //mutant:site-failover-of-a-cluster-that-left
-		m.Err = RefusedError(fmt.Sprintf("it has switched to %s in the meantime", now.ActiveBackendID))
+		m.Err = RefusedError(fmt.Sprintf("it has switched to %s in the meantime", now.SiteName(now.ActiveBackendID)))
 	default:
 		m.Begun, m.Err = c.RequestRun(ctx, m.runRequest(), m.idempotencyKey(now.Index)) //mutant:site-failover-repeated-as-new
 	}

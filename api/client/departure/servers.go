@@ -102,6 +102,7 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			return client.ServerPlan{}
 		}
 		if p := m.Checked.Servers; len(p.AssumedLost) > 0 {
+			all.Naming = p.Naming
 			all.Cluster = p.Cluster
 			all.From = p.From
 			all.Target = p.Target

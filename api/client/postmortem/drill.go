@@ -23,7 +23,7 @@ type DrillReport struct {
 func NewDrill(r client.Run) DrillReport {
 	asked := fmt.Sprintf("%s asked for it at %s, for %s", requester(r), r.RequestedAt.UTC().Format(time.DateTime+" UTC"), advice.DrillScope(r.Drill.Asked))
 	return DrillReport{
-		Title: fmt.Sprintf("Drill of %s at %s on %s", r.Cluster, r.Target, r.RequestedAt.UTC().Format(time.DateOnly)),
+		Title: fmt.Sprintf("Drill of %s at %s on %s", r.Cluster, r.SiteName(r.Target), r.RequestedAt.UTC().Format(time.DateOnly)),
 		Summary: slices.DeleteFunc([]string{
 			sentence(advice.Run(r)), strings.TrimRight(because(asked, r.Reason), ".") + ".",
 			oldest(r.Drill), advice.Booted(r), forecast(r), sentence(advice.Leftovers(r)), abridgement(r.Drill),

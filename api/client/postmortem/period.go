@@ -38,7 +38,7 @@ func NewPeriod(q client.DrillQuery, drills []client.Run) PeriodReport {
 	slices.SortStableFunc(p.Drills, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
 	sites := map[string][]client.Run{}
 	for _, r := range p.Drills {
-		site := r.Cluster + " at " + r.Target
+		site := r.Cluster + " at " + r.SiteName(r.Target)
 		sites[site] = append(sites[site], r)
 	}
 	for _, site := range slices.Sorted(maps.Keys(sites)) {
@@ -80,7 +80,7 @@ func (p PeriodReport) WriteMarkdown(w io.Writer) error {
 	}
 	for _, r := range p.Drills {
 		said := advice.DrillVerdict(r)
-		writeRow(&page, r.RequestedAt.UTC().Format(time.DateTime), r.Cluster, r.Target, said.Text, fmt.Sprint(r.Drill.Tested),
+		writeRow(&page, r.RequestedAt.UTC().Format(time.DateTime), r.Cluster, r.SiteLabel(r.Target), said.Text, fmt.Sprint(r.Drill.Tested),
 			r.Drill.Oldest, r.Drill.MaxLoss, requester(r), said.More, r.ID)
 		blocks.WriteString(block(runFence, r.Record))
 	}

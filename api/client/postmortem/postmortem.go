@@ -36,7 +36,7 @@ func New(f client.Failover) Report {
 	r := record{f}
 	servers := r.servers()
 	return Report{
-		Title:    fmt.Sprintf("Failover of %s to %s on %s", f.Subject(), f.Target, f.RequestedAt.UTC().Format(time.DateOnly)),
+		Title:    fmt.Sprintf("Failover of %s to %s on %s", f.Subject(), f.SiteName(f.Target), f.RequestedAt.UTC().Format(time.DateOnly)),
 		Summary:  append([]string{r.requested(), r.ended(), r.followed()}, r.ran(servers)...),
 		Timeline: r.timeline(),
 		Lost:     append(r.lost(servers), r.lostByServers(servers)...),
@@ -50,7 +50,7 @@ type record struct{ client.Failover }
 
 func (r record) requested() string {
 	text := fmt.Sprintf("%s requested a %s failover of %s from %s to %s at %s UTC",
-		cmp.Or(r.RequestedBy, "A user without a name"), r.Mode, r.Subject(), r.From, r.Target, r.began().UTC().Format(time.DateTime))
+		cmp.Or(r.RequestedBy, "A user without a name"), r.Mode, r.Subject(), r.SiteName(r.From), r.SiteName(r.Target), r.began().UTC().Format(time.DateTime))
 	if r.Reason != "" {
 		text += fmt.Sprintf(", with the reason %q", r.Reason)
 	}
@@ -60,9 +60,9 @@ func (r record) requested() string {
 func (r record) ended() string {
 	switch {
 	case r.unneeded():
-		return r.Target + " was already in use, so nothing changed."
+		return r.Subject() + " was already active at " + r.SiteName(r.Target) + ", so nothing changed."
 	case r.Phase == client.PhaseDone:
-		return fmt.Sprintf("%s promoted %s in attempt %d, and the failover was done after %s.", r.Executor, r.Target, r.Attempt, r.after(r.FinishedAt))
+		return fmt.Sprintf("%s promoted %s in attempt %d, and the failover was done after %s.", r.Executor, r.SiteName(r.Target), r.Attempt, r.after(r.FinishedAt))
 	case r.Phase == client.PhaseFailed:
 		return fmt.Sprintf("It failed after %s: %s.", r.after(r.FinishedAt), cmp.Or(strings.TrimRight(r.Error, "."), "no reason was given"))
 	case r.Phase == client.PhasePreparing:
@@ -78,9 +78,9 @@ func (r record) followed() string {
 	case r.unneeded():
 		return "No member had to switch."
 	case r.Phase == client.PhaseFailed && r.Unknown:
-		return fmt.Sprintf("An attempt may have promoted %s, so no member serves either site until another failover succeeds.", r.Target)
+		return fmt.Sprintf("An attempt may have promoted %s, so no member serves either site until another failover succeeds.", r.SiteName(r.Target))
 	case r.Phase == client.PhaseFailed, r.Phase == client.PhaseAborted:
-		return fmt.Sprintf("%s stayed at %s.", r.Subject(), r.From)
+		return fmt.Sprintf("%s stayed at %s.", r.Subject(), r.SiteName(r.From))
 	}
 	switched := 0
 	for _, m := range r.Members {
@@ -123,29 +123,29 @@ func (r record) lost(servers []client.RunServer) []string {
 	switch {
 	case r.unneeded():
 		return []string{fmt.Sprintf("This request switched no site, so it does not show what an earlier failover to %s has lost. "+
-			"To find that failover, type: lockstep history failovers list", r.Target)}
+			"To find that failover, type: lockstep history failovers list", r.SiteName(r.Target))}
 	case r.Phase == client.PhaseFailed && r.Unknown:
-		return []string{fmt.Sprintf("That depends on the next failover: it decides whether the data of %s or that of %s counts.", r.From, r.Target)}
+		return []string{fmt.Sprintf("That depends on the next failover: it decides whether the data of %s or that of %s counts.", r.SiteName(r.From), r.SiteName(r.Target))}
 	case r.SwitchedAt.IsZero():
 		return []string{"No data: no switch was committed."}
 	case r.Mode == client.Planned && behind(servers) > 0:
-		lost = append(lost, fmt.Sprintf("What instances that stayed behind have written to %s after it was demoted. The storage copied all earlier writes.", r.From))
+		lost = append(lost, fmt.Sprintf("What instances that stayed behind have written to %s after it was demoted. The storage copied all earlier writes.", r.SiteName(r.From)))
 	case r.AttachedClients > 0:
-		lost = append(lost, fmt.Sprintf("What attached clients have written to %s during the switch, or since. The storage copied all earlier writes.", r.From))
+		lost = append(lost, fmt.Sprintf("What attached clients have written to %s during the switch, or since. The storage copied all earlier writes.", r.SiteName(r.From)))
 	case r.Mode == client.Planned:
-		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.From))
+		lost = append(lost, fmt.Sprintf("No data: the storage copied the last writes before it closed %s.", r.SiteName(r.From)))
 	case lag != "":
 		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s: at the last contact, at %s UTC, those of at most %s.",
-			r.From, r.Target, measuredAt.UTC().Format(time.DateTime), lag))
+			r.SiteName(r.From), r.SiteName(r.Target), measuredAt.UTC().Format(time.DateTime), lag))
 	default:
 		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s. This record does not know how many: "+
-			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.From, r.Target))
+			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.SiteName(r.From), r.SiteName(r.Target)))
 	}
 	for _, note := range advice.RecoveryNotes(r.Failover) {
 		lost = append(lost, strings.ToUpper(note[:1])+note[1:]+".")
 	}
 	if r.Results.Failed > 0 {
-		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", r.countLeftBehind(r.Results.Failed), r.Target))
+		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", r.countLeftBehind(r.Results.Failed), r.SiteName(r.Target)))
 	}
 	if r.Results.Unreplicated > 0 {
 		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", r.countLeftBehind(r.Results.Unreplicated)))

@@ -75,7 +75,7 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 		says []string
 	}{
 		"planned": {func(f *client.Failover) { f.Mode, f.Results = client.Planned, client.FailoverResults{} }, []string{
-			"promoted site-b in attempt 2", "so did every replicated volume", "No data: the storage copied the last writes before it closed default", "management calls for 7.31s",
+			"promoted site-b in attempt 2", "so did every replicated volume", "No data: the storage copied the last writes before it closed the primary site", "management calls for 7.31s",
 		}},
 		"with failed disks": {func(f *client.Failover) { f.Results = client.FailoverResults{Failed: 2, Disks: 2} }, []string{
 			"and 2 disks did not.", "2 disks did not fail over",
@@ -88,17 +88,17 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 		}},
 		"refused": {func(f *client.Failover) {
 			f.Phase, f.Error, f.SwitchedAt, f.Attempts[1].End, f.Attempts[1].Error = client.PhaseFailed, "array says no", time.Time{}, client.AttemptRefused, "array says no"
-		}, []string{"It failed after 7.5s: array says no.", "prod@files stayed at default", "promoted nothing: array says no", "No data"}},
+		}, []string{"It failed after 7.5s: array says no.", "prod@files stayed at the primary site", "promoted nothing: array says no", "No data"}},
 		"unknown": {func(f *client.Failover) { f.Phase, f.Unknown, f.SwitchedAt = client.PhaseFailed, true, time.Time{} }, []string{
 			"may have promoted site-b, so no member serves", "depends on the next failover",
 		}},
-		"aborted": {func(f *client.Failover) { f.Phase, f.SwitchedAt = client.PhaseAborted, time.Time{} }, []string{"aborted after 7.5s", "stayed at default", "No data"}},
+		"aborted": {func(f *client.Failover) { f.Phase, f.SwitchedAt = client.PhaseAborted, time.Time{} }, []string{"aborted after 7.5s", "stayed at the primary site", "No data"}},
 		"under way": {func(f *client.Failover) {
 			f.Phase, f.SwitchedAt, f.FinishedAt = client.PhasePromoting, time.Time{}, time.Time{}
 		}, []string{"still promoting, in attempt 2", "| member | state |"}},
 		"unneeded": {func(f *client.Failover) {
 			*f = client.Failover{From: "site-b", Target: "site-b", Phase: client.PhaseDone, RequestedAt: at(0), FinishedAt: at(0)}
-		}, []string{"site-b was already in use", "No member took part", "does not show what an earlier failover to site-b has lost"}},
+		}, []string{"was already active at site-b", "No member took part", "does not show what an earlier failover to site-b has lost"}},
 	} {
 		f := lossy()
 		tc.edit(&f)

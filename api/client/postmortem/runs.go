@@ -83,9 +83,9 @@ func (r record) downtime(servers []client.RunServer) []string {
 	switch {
 	case r.Mode == client.Planned:
 	case r.Contact.At.IsZero():
-		text += fmt.Sprintf("; this record does not know when %s was lost", r.From)
+		text += fmt.Sprintf("; this record does not know when %s was lost", r.SiteName(r.From))
 	default:
-		text += fmt.Sprintf(", and %s after the loss of %s, counted from the last contact", since(r.Contact.At), r.From)
+		text += fmt.Sprintf(", and %s after the loss of %s, counted from the last contact", since(r.Contact.At), r.SiteName(r.From))
 	}
 	return []string{text + "."}
 }

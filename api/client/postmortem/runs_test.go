@@ -34,16 +34,16 @@ func TestTheReportSaysWhenTheLastServerRan(t *testing.T) {
 		says []string
 	}{
 		"two runs": {func(*client.Failover) {}, []string{
-			"Instances: 3 followed. The last instance ran 40s after the request, and 1m40s after the loss of default",
+			"Instances: 3 followed. The last instance ran 40s after the request, and 1m40s after the loss of the primary site",
 			"| 8000 | step dns, attempt 1: lost on n1 |", "attempt 2: failed on n2: no zone", "step dns: skipped by bob", "Hosts fenced: c0.",
 			"There were 2 runs", `- a\|db: failed`,
 			`| a\|web | web | c1 | shelve | followed | 20000 | runs on c2 |`,
 		}},
 		"one is behind": {func(f *client.Failover) { f.Runs = f.Runs[:1] }, []string{"The last of the recovered instances ran 20s", "1 instance could not be recovered"}},
 		"planned, and one is behind": {func(f *client.Failover) { f.Mode, f.Runs = client.Planned, f.Runs[:1] }, []string{
-			"What instances that stayed behind have written to default",
+			"What instances that stayed behind have written to the primary site",
 		}},
-		"no contact": {func(f *client.Failover) { f.Contact = client.Contact{} }, []string{"does not know when default was lost"}},
+		"no contact": {func(f *client.Failover) { f.Contact = client.Contact{} }, []string{"does not know when the primary site was lost"}},
 		"planned": {func(f *client.Failover) { f.Mode, f.Runs[0].RequestedAt = client.Planned, at(-5000) }, []string{
 			"The last instance ran 45s after the request.", "| 0 | alice requests", "management calls for 7.31s",
 		}},

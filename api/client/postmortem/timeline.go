@@ -20,17 +20,17 @@ func (r record) timeline() []Event {
 	add(r.began(), "%s requests the failover", cmp.Or(r.RequestedBy, "a user"))
 	for _, m := range r.Members {
 		for _, report := range m.Reports {
-			add(report.At, "%s", reported(r.Target, m.Host, report))
+			add(report.At, "%s", reported(r.SiteName(r.Target), m.Host, report))
 		}
 	}
 	for _, a := range r.Attempts {
-		add(a.AssignedAt, "attempt %d: %s is to promote %s", a.Number, a.Executor, r.Target)
+		add(a.AssignedAt, "attempt %d: %s is to promote %s", a.Number, a.Executor, r.SiteName(r.Target))
 		add(a.ClaimedAt, "attempt %d: %s calls its driver", a.Number, a.Executor)
 		if a.End != client.AttemptSwitched {
 			add(a.EndedAt, "attempt %d: %s", a.Number, because(endOf(a), a.Error))
 		}
 	}
-	add(r.SwitchedAt, "the switch is committed: %s is in use, with epoch %d", r.Target, r.Epoch)
+	add(r.SwitchedAt, "the switch is committed: %s is in use, with epoch %d", r.SiteName(r.Target), r.Epoch)
 	add(r.FinishedAt, "%s", because("the failover is "+r.Phase, r.Error))
 	for _, run := range r.Runs {
 		if run.Kind == client.KindFollow {
@@ -47,7 +47,7 @@ func reported(target, host string, report client.MemberReport) string {
 	case client.MemberDrained:
 		return host + " has ended its calls"
 	case client.MemberSwitched:
-		return host + " works at " + target
+		return host + " has switched to " + target
 	}
 	return because(host+" does not switch", report.Error)
 }

@@ -61,7 +61,7 @@ func TestALostSiteLooksLost(t *testing.T) {
 	page := b.open(cluster, nil)
 	wantFacts(t, page, map[string]string{
 		"site default": "lost", "site site-b": "away", "ready site-b": "not ready", "site site-c": "standby", "ready site-c": "forced only",
-		"fault": "None of the 3 members can reach site default.",
+		"fault": "None of the 3 members can reach the primary site.",
 	})
 	wantText(t, page, `class="site bad active lost"`, `class="site good"`, "A forced failover loses", cluster+"/failover?mode=forced&target=site-c")
 	if got := bytes.Count(page.Body, []byte(raw)); got != 1 {

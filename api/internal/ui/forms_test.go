@@ -116,11 +116,11 @@ func TestFormsRefuseBadInputAndKeepWhatWasTyped(t *testing.T) {
 func TestEachFormIsGuardedRecordedAndSafeToRepeat(t *testing.T) {
 	t.Parallel()
 	for path, tc := range map[string]struct{ typed, request, says string }{
-		siteForm:                      {forcedSite + "&except=solo@bb", "/v1/failovers", "solo@bb still uses default"},
-		clusterPage + "/enable":       {"", "/clusters/enable", "works on default"},
-		"/ui/clusters/solo@bb/enable": {"", "/os-services/enable", "works on default"},
+		siteForm:                      {forcedSite + "&except=solo@bb", "/v1/failovers", "solo@bb still uses the primary site"},
+		clusterPage + "/enable":       {"", "/clusters/enable", "is active at the primary site"},
+		"/ui/clusters/solo@bb/enable": {"", "/os-services/enable", "is active at the primary site"},
 		clusterPage + "/lost-writes":  {chosenCopy + "&name=saved", "/sites/site-c/lost-writes", "Copying 1 GiB into saved"},
-		clusterPage + "/reprotect":    {confirmed, "/reprotect", "works on default"},
+		clusterPage + "/reprotect":    {confirmed, "/reprotect", "is active at the primary site"},
 		clusterPage + "/drill":        {confirmed + "&site=site-b&sample=3", "/v1/drills", "a sample of 3"},
 		clusterPage + "/promise":      {"max_loss=5m", "/promise", "lose at most 5m"},
 	} {

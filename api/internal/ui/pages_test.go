@@ -82,15 +82,15 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 	n.SetUp("vol3@aa", false)
 	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "Empty the data directory of vol3") // it is no peer, as after a recovery
 	n.PeerList = []api.Peer{{ID: "vol1", Voter: true, Leader: true, Alive: true}, {ID: "vol2"}, {ID: "vol3"}}
-	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), apitest.ClusterAA+" works on default, with 2 of 3 members.", "Start the agent of vol3")
+	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), apitest.ClusterAA+" is active at the primary site, with 2 of 3 members.", "Start the agent of vol3")
 
 	const hostile = `<script>alert("1")</script>`
 	n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced, Reason: hostile})
-	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "is leaving default", "draining")
+	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "is leaving the primary site", "draining")
 	n.Claim(t)
 	wantText(t, b.open("/ui/failovers/f1", nil), "vol1@aa makes site-b writable", "Too late to abort")
 	n.Finish(t, fsm.OldSiteClosed)
-	wantText(t, b.open("/ui/failovers/f1", nil), apitest.ClusterAA+" switched to site-b in", "works on site-b after", "lockstep cluster enable")
+	wantText(t, b.open("/ui/failovers/f1", nil), apitest.ClusterAA+" switched to site-b in", "active at site-b after", "lockstep cluster enable")
 	wantText(t, b.open("/ui/failovers/f1/postmortem.md", nil), "# Failover of "+apitest.ClusterAA, "## Timeline")
 
 	inline := regexp.MustCompile(`(?i)<script>|<script [^>]*>[^<]|<style| style=| on[a-z]+=|https?://`)
@@ -124,9 +124,9 @@ func TestManyClustersFitOnAPage(t *testing.T) {
 	if got := pictures(); got != 3 {
 		t.Errorf("3 clusters that need a look have %d pictures", got)
 	}
-	wantText(t, b.open("/ui", nil), "3 of 22 clusters need a look.", "Other clusters", "works on default, with 2 of 3 members")
+	wantText(t, b.open("/ui", nil), "3 of 22 clusters need attention.", "Other clusters", "is active at the primary site, with 2 of 3 members")
 	n.Do(t, fsm.AbortFailover{ID: "f2"})
-	wantText(t, b.open("/ui", nil), "prod@pool7 is leaving default", "1 other cluster of 22 needs a look, too.")
+	wantText(t, b.open("/ui", nil), "prod@pool7 is leaving the primary site", "1 other cluster of 22 needs a look, too.")
 	for i := range 20 {
 		n.SetUp(fmt.Sprintf("vol1@pool%d", i), false)
 	}
@@ -283,7 +283,7 @@ func TestFailoverFromThePage(t *testing.T) {
 	if page := b.open("/ui/failovers/"+f.ID+"/abort", url.Values{}); page.Status != http.StatusSeeOther {
 		t.Errorf("abort: %d %s", page.Status, page.Body)
 	}
-	wantText(t, b.open("/ui/failovers/"+f.ID, nil), "was aborted: "+apitest.ClusterAA+" stayed on default")
+	wantText(t, b.open("/ui/failovers/"+f.ID, nil), "was aborted: "+apitest.ClusterAA+" stayed at the primary site")
 }
 
 // event reads the next server-sent event.
@@ -329,11 +329,11 @@ func TestLivePages(t *testing.T) {
 	at, stop := apitest.Listen(t, apitest.NewServer(t, n))
 	_, body := apitest.Get(t, at+"/ui/live/clusters/"+apitest.ClusterAA)
 	page := bufio.NewReader(body)
-	if text := event(t, page); !strings.Contains(text, "works on default") {
+	if text := event(t, page); !strings.Contains(text, "is active at the primary site") {
 		t.Errorf("first: %s", text)
 	}
 	n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-b", Mode: fsm.Forced})
-	for !strings.Contains(event(t, page), "is leaving default") { // a look may have begun before the change
+	for !strings.Contains(event(t, page), "is leaving the primary site") { // a look may have begun before the change
 		continue
 	}
 	if head := apitest.NewClient(t, apitest.NewServer(t, n)).Do(http.MethodHead, "/ui/live", nil); head.Status != http.StatusOK || len(head.Body) > 0 {

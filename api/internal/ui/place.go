@@ -37,7 +37,7 @@ func (m siteMap) Others() []place {
 type place struct {
 	advice.Site
 
-	Title   string // the name of the physical site, if that is known
+	Title   string // its name, or else that of its physical site
 	Details []string
 	Faults  []advice.Fault // only at the active site
 	Nodes   []chip
@@ -75,12 +75,15 @@ func (l *look) mapOf(cl client.Cluster) siteMap {
 	for _, s := range advice.Sites(cl) {
 		p := placeOf(cl, s)
 		if location := locationOf(cl, s.Name); location != "" {
-			p.Title = location
+			p.Title = titleOf(s, location)
 			p.Nodes = nodes[location]
 			delete(nodes, location)
 		}
-		if p.Title != p.Name {
-			p.Details = slices.Insert(p.Details, 0, "backend "+p.Name)
+		if p.Title != p.Label() && p.Title != unnamedTitle {
+			p.Details = slices.Insert(p.Details, 0, "backend "+p.Label())
+		}
+		if p.Name == fsm.DefaultBackendID && p.Title != unnamedTitle {
+			p.Details = slices.Insert(p.Details, 0, "primary site")
 		}
 		if f, running := l.running[cl.Name]; running {
 			p.during(f)
@@ -99,6 +102,20 @@ func (l *look) mapOf(cl client.Cluster) siteMap {
 		m.Elsewhere = append(m.Elsewhere, l.outpostAt(site, nodes[site]))
 	}
 	return m
+}
+
+// unnamedTitle heads a primary site without a name.
+const unnamedTitle = "Primary site"
+
+// titleOf prefers the name that an operator has given a site to that of its physical site.
+func titleOf(s advice.Site, location string) string {
+	if s.Label() != s.Name {
+		return s.Label()
+	}
+	if location == fsm.DefaultBackendID {
+		return unnamedTitle
+	}
+	return location
 }
 
 func locationOf(cl client.Cluster, backendID string) string {
@@ -121,7 +138,7 @@ func (l *look) nodesBySite(cl client.Cluster) map[string][]chip {
 	for _, m := range cl.Members {
 		node := chip{Name: m.Node, Sentence: advice.Member(m), IsMember: true}
 		if isLost && m.State == client.StateError { // the node itself is well
-			node.Sentence = advice.Sentence{Level: advice.Warn, Text: "cannot reach " + cl.ActiveBackendID}
+			node.Sentence = advice.Sentence{Level: advice.Warn, Text: "cannot reach " + cl.SiteName(cl.ActiveBackendID)}
 		}
 		nodes[sites[m.Node]] = append(nodes[sites[m.Node]], node)
 	}
@@ -141,13 +158,19 @@ func (l *look) outpostAt(site string, nodes []chip) outpost {
 	if site == "" {
 		return outpost{Title: "Nodes", Role: "without a configured site", Nodes: nodes}
 	}
+	title := site
+	for _, p := range l.peers {
+		if p.Site == site {
+			title = p.SiteLabel(site)
+		}
+	}
 	servesStorage := func(node chip) bool {
 		return slices.ContainsFunc(l.clusters, func(cl client.Cluster) bool { return hasMemberOn(cl, node.Name) })
 	}
 	if slices.ContainsFunc(nodes, servesStorage) {
-		return outpost{Title: site, Role: "nodes", Nodes: nodes}
+		return outpost{Title: title, Role: "nodes", Nodes: nodes}
 	}
-	return outpost{Title: site, Role: "witness", Nodes: nodes}
+	return outpost{Title: title, Role: "witness", Nodes: nodes}
 }
 
 // arrowBetween describes the replication to a target, or from it to the primary while the target is active.
@@ -158,21 +181,18 @@ func arrowBetween(primary, target, active place) arrow {
 	}
 	a := arrow{Label: to.Lag, Level: to.Level, Reversed: target.InUse, Broken: active.Lost || to.Level == advice.Warn || to.Level == advice.Bad}
 	if !primary.InUse && !target.InUse {
-		a.Label = "from " + active.Title + ": " + a.Label
+		a.Label = "from " + active.InProse() + ": " + a.Label
 	}
 	return a
 }
 
 func placeOf(cl client.Cluster, s advice.Site) place {
-	p := place{Site: s, Title: s.Name, Lag: "lag unknown"}
+	p := place{Site: s, Title: titleOf(s, s.Name), Lag: "lag unknown"}
 	if lag, err := time.ParseDuration(advice.ShownLag(s.Lag)); err == nil {
 		p.Lag = rounded(lag) + " behind"
 		if s.State == client.SiteStandby {
 			p.Lag = "was " + p.Lag
 		}
-	}
-	if s.Name == fsm.DefaultBackendID {
-		p.Details = append(p.Details, "primary site")
 	}
 	if s.InUse {
 		p.Faults = advice.Faults(cl)

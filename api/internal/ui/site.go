@@ -22,7 +22,7 @@ type departed struct {
 }
 
 func (l *look) knownSite(site string) error {
-	if sites := departure.Sites(l.clusters); !slices.Contains(sites, site) {
+	if sites := departure.Sites(l.clusters); !departure.HasSite(l.clusters, site) {
 		return web.NewFault(http.StatusNotFound, "There is no site %s. The sites are: %s.", web.Cut(site), strings.Join(sites, ", "))
 	}
 	return nil
@@ -50,6 +50,7 @@ func (l *look) lastFailovers(ctx context.Context) (map[string]client.Failover, e
 
 // departureOf says how far a cluster has left a site. It is zero for one that has nothing to do with the site.
 func departureOf(cl client.Cluster, site string, last client.Failover) departed {
+	site = cl.SiteID(site)
 	here, r := advice.WorksAt(cl, site), cl.Run
 	switch running := last.From == site && !last.Finished(); {
 	case !here && last.From != site:
@@ -59,7 +60,7 @@ func departureOf(cl client.Cluster, site string, last client.Failover) departed 
 	case last.From == site && (!here || last.Phase != client.PhaseDone):
 		return departed{Say: advice.Failover(last), Link: root + "/failovers/" + url.PathEscape(last.ID)}
 	}
-	return departed{Say: advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s still uses %s.", cl.Name, site)}, Link: clusterPath(cl.Name)}
+	return departed{Say: advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s still uses %s.", cl.Name, cl.SiteName(site))}, Link: clusterPath(cl.Name)}
 }
 
 // showSite follows the failover of a site. It needs only the state, so every node can show it.
@@ -80,7 +81,8 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 	}
 	slices.SortStableFunc(rows, func(a, b departed) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
 	staying := len(l.clustersAt(site))
-	s := sheet{Title: "Site " + site, Here: root + "/failovers", Say: departures(site, rows, staying), Next: l.next(l.clusters...), Body: rows}
+	naming := advice.CommonNaming(l.clusters)
+	s := sheet{Title: capital(naming.SitePhrase(site)), Here: root + "/failovers", Say: departures(naming.SiteName(site), rows, staying), Next: l.next(l.clusters...), Body: rows}
 	if staying > 0 && s.Say.Level != advice.Busy {
 		s.offer(l.leaveButton(site))
 	}
@@ -93,7 +95,7 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 // departures sums up the rows of a site. The most urgent one must be the first.
 func departures(site string, rows []departed, staying int) advice.Sentence {
 	if len(rows) == 0 {
-		return advice.Sentence{Level: advice.Good, Text: fmt.Sprintf("No cluster works at %s.", site)}
+		return advice.Sentence{Level: advice.Good, Text: fmt.Sprintf("No cluster is active at %s.", site)}
 	}
 	left, worst := len(rows)-staying, rows[0].Say
 	s := advice.Sentence{Level: worst.Level, Text: fmt.Sprintf("%d of %s %s left %s.", left, explain.Count(len(rows), "cluster"), verb(left, "has", "have"), site)}

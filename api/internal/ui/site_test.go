@@ -79,7 +79,7 @@ func TestAnOldFormOfASiteMovesNothing(t *testing.T) {
 	b := newBrowser(t, apitest.NewServer(t, n).Handler())
 	form := b.fill(siteForm, forcedSite)
 	failOver(t, n, "away", "site-b")
-	wantText(t, b.open("/ui/sites/default", nil), "1 of 2 clusters has left default.", "solo@bb still uses default.", siteForm)
+	wantText(t, b.open("/ui/sites/default", nil), "1 of 2 clusters has left the primary site.", "solo@bb still uses the primary site.", siteForm)
 	failOver(t, n, "back", "default")
 	wantText(t, b.open(siteForm, form), apitest.ClusterAA+" is not as the plan showed it")
 	if f, begun := n.Failover(); begun {
@@ -111,7 +111,7 @@ func TestTheServersOfASiteFollow(t *testing.T) {
 		first := b.open(siteForm+"?"+asked, nil)
 		wantText(t, first, `name="servers" checked`, `name="enable" checked`, `name="hosts_off">`, "1 of 2 instances would be recovered")
 		wantText(t, b.open(siteForm+"?chosen&servers&hosts_off&"+asked, nil), "must be powered off, or their instances run twice")
-		wantText(t, b.submit(siteForm, b.fill(siteForm, asked+"&confirm=default&servers&enable&lost_hosts=c1")), "is leaving default")
+		wantText(t, b.submit(siteForm, b.fill(siteForm, asked+"&confirm=default&servers&enable&lost_hosts=c1")), "is leaving the primary site")
 		if o := lastRun(n).Options; !o.Servers || !o.Enable || len(o.LostHosts) != 1 {
 			t.Errorf("the run has the options %+v", o)
 		}

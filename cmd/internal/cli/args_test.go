@@ -137,7 +137,7 @@ func TestWatchingAFinishedFailover(t *testing.T) {
 	if strings.Contains(stdout, "is on") || !strings.Contains(stdout, "switched to site-b, epoch 2, at 2026-11-22 12:00:01Z") {
 		t.Error(stdout)
 	}
-	if _, _, stderr := run(t, node(t), "failovers", "watch", "old"); !strings.Contains(stderr, "stayed on default") {
+	if _, _, stderr := run(t, node(t), "failovers", "watch", "old"); !strings.Contains(stderr, "stayed at the primary site") {
 		t.Error(stderr)
 	}
 }

@@ -166,7 +166,7 @@ func nodeNames(ctx context.Context, c *client.Client, _ []string) []string {
 
 func nodeSites(ctx context.Context, c *client.Client, _ []string) []string {
 	peers, err := c.Peers(ctx)
-	all := each(peers, err, advice.SiteOf)
+	all := each(peers, err, func(p client.Peer) string { return p.SiteLabel(advice.SiteOf(p)) })
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -179,7 +179,7 @@ func storageNames(ctx context.Context, c *client.Client, args []string) (all []s
 	}
 	for _, cl := range clusters {
 		if len(args) == 0 || args[0] == cl.Name || !strings.Contains(args[0], "@") {
-			all = append(all, advice.SiteNames(cl)...)
+			all = append(all, advice.SiteLabels(cl)...)
 		}
 	}
 	slices.Sort(all)
@@ -222,7 +222,7 @@ func failoverNames(ctx context.Context, c *client.Client, _ []string) []string {
 func runNames(list func(*client.Client, context.Context, string) iter.Seq2[client.Run, error]) func(context.Context, *client.Client, []string) []string {
 	return func(ctx context.Context, c *client.Client, _ []string) []string {
 		return eachOf(list(c, ctx, ""), func(r client.Run) string {
-			return fmt.Sprintf("%s\t%s to %s, %s %s", r.ID, r.Cluster, r.Target, r.State, term.Clock(r.RequestedAt))
+			return fmt.Sprintf("%s\t%s to %s, %s %s", r.ID, r.Cluster, r.SiteLabel(r.Target), r.State, term.Clock(r.RequestedAt))
 		})
 	}
 }
@@ -242,7 +242,7 @@ func openFailovers(ctx context.Context, c *client.Client, _ []string) (all []str
 }
 
 func failoverName(f client.Failover) string {
-	return fmt.Sprintf("%s\t%s to %s, %s %s", f.ID, f.Subject(), f.Target, f.Phase, term.Clock(f.RequestedAt))
+	return fmt.Sprintf("%s\t%s to %s, %s %s", f.ID, f.Subject(), f.SiteLabel(f.Target), f.Phase, term.Clock(f.RequestedAt))
 }
 
 func each[T any](items []T, err error, name func(T) string) (all []string) {

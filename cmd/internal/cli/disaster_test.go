@@ -74,7 +74,7 @@ func TestOnlyATargetThatReplicatesIsReady(t *testing.T) {
 
 func TestALostSiteLooksLost(t *testing.T) {
 	t.Parallel()
-	const raw, next = "open /mnt/a: no such directory", "c is down: site default is lost next: bring default back, or fail over: lockstep failover c site-b"
+	const raw, next = "open /mnt/a: no such directory", "c is down: the primary site is lost next: bring default back, or fail over: lockstep failover c site-b"
 	cl := client.Cluster{
 		Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, NotReady: []string{"site-b"},
 		Sites:       []client.StorageSite{{BackendID: "default", InUse: true}, {BackendID: "site-b"}},
@@ -88,7 +88,7 @@ func TestALostSiteLooksLost(t *testing.T) {
 		cl.Members = append(cl.Members, client.ClusterMember{Host: p.ID + "@f", Node: p.ID, Up: new(true), State: client.StateError, Error: raw})
 	}
 	show := showing(t, client.Status{Node: "n1", Leader: "n1", NotReady: "member n1@f: " + raw}, threeVoters(), cl)
-	whole := []string{next, raw, "None of the 3 members can reach site default.", "default - lost", "site-b forced only standby 2s", "site-b: a forced failover loses the writes of the last 2s"}
+	whole := []string{next, raw, "None of the 3 members can reach the primary site.", "default - lost", "site-b forced only standby 2s", "site-b: a forced failover loses the writes of the last 2s"}
 	for line, wants := range map[string][]string{
 		"status --verbose": whole, "cluster show c": whole,
 		"status":      {next, raw, whole[2], whole[5], "lag ! site-b was 2s behind"},

@@ -19,11 +19,11 @@ func TestExitCodes(t *testing.T) {
 		code int
 		says string // on either stream
 	}{
-		"status":                               {term.ExitDone, "dev@files on site-b"},
+		"status":                               {term.ExitDone, "dev@files at site-b"},
 		"status --verbose":                     {term.ExitDone, "dev-1"},
 		"failover done@b site-b -y":            {term.ExitDone, "failovers watch f1"},
 		"failback done@b --wait":               {term.ExitDone, "node2@files is down; it switches"},
-		"failover home@b site-b -y":            {term.ExitDone, "home@b already worked at site-b: nothing has changed"},
+		"failover home@b site-b -y":            {term.ExitDone, "home@b was already active at site-b: nothing has changed"},
 		"failover n@b site-b -y":               {term.ExitDone, "failover f1 of n@b to site-b"},
 		"failovers watch f1":                   {term.ExitDone, "switched to site-b, epoch 2, at 2026-11-22 12:00:01Z, after 1.5s"},
 		"failovers watch f2":                   {term.ExitError, "the array is on fire"},

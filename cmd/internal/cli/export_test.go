@@ -55,7 +55,7 @@ func TestAFailoverIsExportedFromANodeOrASnapshot(t *testing.T) {
 	}
 	const noNode = "127.0.0.1:1"
 	code, stdout, stderr = run(t, noNode, "failovers", "export", "f1", "--backup", path)
-	if code != term.ExitDone || !strings.Contains(stdout, "alice requested a forced failover of dev@files from default to site-b") ||
+	if code != term.ExitDone || !strings.Contains(stdout, "alice requested a forced failover of dev@files from the primary site to site-b") ||
 		!strings.Contains(stdout, "attempt 1: node1@files is to promote site-b") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
@@ -75,6 +75,6 @@ func TestTheLatestFailoverOfAnExportIsNoRepeat(t *testing.T) {
 		answers := map[string]any{"/v1/failovers": jsonObject{"failovers": history}, "/v1/failovers/f1": switched, "/v1/failovers/f3": repeat}
 		newScreens(t, nil, answers).expect("history failovers export latest", term.ExitDone, want)
 	}
-	export(map[string]int{"failover of c from default to site-b": 1, "history failovers export f3": 1}, repeat, ofAnother, switched)
+	export(map[string]int{"failover of c from the primary site to site-b": 1, "history failovers export f3": 1}, repeat, ofAnother, switched)
 	export(map[string]int{"This request switched no site": 1}, repeat, ofAnother)
 }

@@ -104,7 +104,7 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{ended, "failover dev@files -y --wait -o json", "/v1/failovers", `"phase": "done"`, 0},
 		{ended, "failover dev@files -y --lost-host a", "", "need --instances", term.ExitUsage},
 		{ended, "servers follow dev@files", "", "needs --yes", term.ExitUsage},
-		{ended, "servers follow dev@files -y --lost-host a --leave s", `"lost_hosts":["a"],"leave":["s"]`, "is done", 0},
+		{ended, "servers follow dev@files -y --lost-host a --leave s", `"lost_hosts":["a"],"leave":["s"]`, "finished in", 0},
 		{stopped, "status", "", "next: fix the cause, then try again: lockstep history runs retry f1 --wait", 0},
 		{runOf("running", "failover:done move:running"), "status", "", "is at step move\nnext: lockstep history runs watch f1", 0},
 		{stopped, "run retry f1", "/f1/retry", "", 0},

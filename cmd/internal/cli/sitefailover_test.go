@@ -159,7 +159,7 @@ func TestFailoverOfASite(t *testing.T) {
 	}{
 		"all done":        {"away good", "-y --wait", term.ExitDone, "good", []string{"done", "lockstep cluster enable good"}},
 		"accepted":        {"good slow", "-y", term.ExitDone, "good slow", []string{"running", "lockstep history failovers watch slow"}},
-		"partly":          {"good half", "-y --wait", term.ExitPartly, "good half", []string{"site default works, by the last report of 1 member", "node2@half (no answer)", "lockstep history failovers show half", "1 of 2 clusters not done: 1 partly"}},
+		"partly":          {"good half", "-y --wait", term.ExitPartly, "good half", []string{"the primary site works, by the last report of 1 member", "node2@half (no answer)", "lockstep history failovers show half", "1 of 2 clusters not done: 1 partly"}},
 		"too slow":        {"half slow", "-y --wait --timeout 1s", term.ExitRunning, "half slow", []string{"promoting: ", "lockstep history failovers watch slow"}},
 		"refused":         {"ahead good half", "-y --wait", term.ExitRefused, "ahead good half", []string{"the storage is ahead", "lockstep failover ahead site-b --dry-run"}},
 		"failed":          {"ahead broken good", "-y --wait", term.ExitError, "ahead broken good", []string{"the array is on fire", "lockstep failover broken site-b --wait", "1 failed, 1 refused"}},
@@ -171,7 +171,7 @@ func TestFailoverOfASite(t *testing.T) {
 		"possible plan":   {"good", "--dry-run", term.ExitDone, "", []string{"good", "the writes of the last 200ms may be lost"}},
 		"unconfirmed":     {"good", "--wait", term.ExitUsage, "", []string{"without node1@good", "--yes"}},
 		"planned":         {"good", "--mode planned --wait", term.ExitDone, "good", []string{"done"}},
-		"nothing there":   {"away", "-y", term.ExitDone, "", []string{"no cluster works at default"}},
+		"nothing there":   {"away", "-y", term.ExitDone, "", []string{"no cluster is active at the primary site"}},
 		"misspelled site": {"good", "-y --site north", term.ExitUsage, "", []string{`--site "north": must be the site of a cluster, one of default, site-b`}},
 		"misspelled name": {"good", "-y --priority god", term.ExitUsage, "", []string{`--priority "god": must be a cluster, one of good`}},
 	} {
@@ -341,7 +341,7 @@ func TestARealSiteFailsOverWithOneCommand(t *testing.T) {
 			t.Errorf("exit code %d, %s is not done:\n%s%s", code, cluster, report, said)
 		}
 	}
-	if code, report, said := runs(t, command...); code != term.ExitDone || !strings.Contains(report, "no cluster works at default") {
+	if code, report, said := runs(t, command...); code != term.ExitDone || !strings.Contains(report, "no cluster is active at the primary site") {
 		t.Errorf("repeated: exit code %d\n%s%s", code, report, said)
 	}
 }

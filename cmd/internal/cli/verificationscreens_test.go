@@ -114,7 +114,7 @@ func TestVerificationSaysWhatItHasRepairedAndWhatItCannot(t *testing.T) {
 
 	verified(nil).expect(start, term.ExitDone, map[string]int{"repaired nothing": 1})
 	verified(jsonObject{"repaired": []jsonObject{{"volume_id": "v1", "site": "default", "bytes": 4096}}}).
-		expect(start, term.ExitDone, map[string]int{"repaired the replica of volume v1 at default: 4096 bytes": 1})
+		expect(start, term.ExitDone, map[string]int{"repaired the replica of volume v1 at the primary site: 4096 bytes": 1})
 	withSnapshot(client.ChangedSnapshot{ID: "s1", VolumeID: "v1", Site: "default"}).
 		expect(start, term.ExitUnprotected, map[string]int{"create a volume from": 1, "a snapshot differs, and cannot be repaired": 1})
 	withSnapshot(client.ChangedSnapshot{ID: "s1", VolumeID: "v1", Promoted: true}).

@@ -78,7 +78,7 @@ func TestVolumeListSaysThatTheActiveSiteIsLost(t *testing.T) {
 		s := httptest.NewServer(mux)
 		code, out, errs := run(t, s.URL, "volume", "list")
 		s.Close()
-		if code != term.ExitDone || strings.Contains(out, "site default is lost") != warns || strings.Contains(out, "lockstep status") != warns {
+		if code != term.ExitDone || strings.Contains(out, "the primary site is lost") != warns || strings.Contains(out, "lockstep status") != warns {
 			t.Errorf("%s: exit code %d, %s%s", state, code, out, errs)
 		}
 	}

@@ -139,7 +139,7 @@ func TestATimeoutOfARunBlamesNoNode(t *testing.T) {
 // end it. Storage that is ahead of the log refuses every failover until it is adopted.
 func TestFailedFailoverSaysWhatToDo(t *testing.T) {
 	t.Parallel()
-	const again, adopt = "to use default again, type: lockstep failover dev@files default", "next: lockstep cluster adopt dev@files"
+	const again, adopt = "to use the primary site again, type: lockstep failover dev@files default", "next: lockstep cluster adopt dev@files"
 	for _, tc := range []struct {
 		held         bool
 		shown        string
@@ -147,7 +147,7 @@ func TestFailedFailoverSaysWhatToDo(t *testing.T) {
 	}{
 		{held: true, says: again, silent: adopt},
 		{held: true, shown: "site-b 7 1", says: adopt, silent: again},
-		{says: "works at default as before", silent: again},
+		{says: "is still active at the primary site", silent: again},
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			var body any = client.Cluster{Name: "dev@files", ActiveBackendID: "default", Held: tc.held, Shown: tc.shown}

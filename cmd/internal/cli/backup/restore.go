@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
@@ -184,11 +185,12 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 		if !known {
 			was.ActiveBackendID = "-"
 		}
-		is := cl.ActiveBackendID
+		naming := client.Naming{PrimaryName: now.PrimaryName(cl.Name)}
+		is := naming.SiteLabel(cl.ActiveBackendID)
 		if then.Origin() == now.Origin() {
 			is += ", " + explain.Count(failoversSince(now, cl.Name, about.Index), "failover") + " since"
 		}
-		t.Add("site of "+cl.Name, was.ActiveBackendID, is)
+		t.Add("site of "+cl.Name, naming.SiteLabel(was.ActiveBackendID), is)
 		if fsm.SwitchedSince(then, now, cl.Name) {
 			outdated = append(outdated, cl.Name)
 		}

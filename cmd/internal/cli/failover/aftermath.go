@@ -79,17 +79,18 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 		site, only = f.From, " --group "+f.Group
 	}
 	if cl.Held {
-		w.Printf("%s is held: site %s may have been promoted, so no member serves\n", cl.Name, f.Target)
+		w.Printf("%s is held: %s may have been promoted, so no member serves\n", cl.Name, cl.SitePhrase(f.Target))
 		leaves := f.Mode == client.Forced && f.Target != site
 		if leaves {
-			w.Printf("to finish the failover, type: lockstep failover %s %s%s\n", cl.Name, f.Target, only)
+			w.Printf("to finish the failover, type: lockstep failover %s %s%s\n", cl.Name, cl.SiteLabel(f.Target), only)
 		}
 		if !leaves || !slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Name == site && s.Lost }) {
-			w.Printf("to use %[2]s again, type: lockstep failover %[1]s %[2]s%[3]s\n", cl.Name, site, only)
+			w.Printf("to use %s again, type: lockstep failover %s %s%s\n", cl.SiteName(site), cl.Name, cl.SiteLabel(site), only)
 		}
 		return
 	}
-	w.Printf("%s works at %s as before\nto check %s again, type: lockstep failover %s %[3]s%[5]s --dry-run\n", f.Subject(), site, f.Target, cl.Name, only)
+	w.Printf("%s is still active at %s\n", f.Subject(), cl.SiteName(site))
+	w.Printf("to check %s again, type: lockstep failover %s %s%s --dry-run\n", cl.SiteName(f.Target), cl.Name, cl.SiteLabel(f.Target), only)
 }
 
 // describeLeftBehind counts the volumes that did not fail over, as the heading of their list.

@@ -145,13 +145,13 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 		w.Say("Its run is held up at " + p.WaitsFor)
 	}
 	w.Blank()
-	hasFailedOver := p.Site == p.Target
-	fences := cmp.Or(p.Site, "unknown")
+	hasFailedOver := p.SiteLabel(p.Site) == p.SiteLabel(p.Target)
+	fences := cmp.Or(p.SiteLabel(p.Site), "unknown")
 	if hasFailedOver {
 		fences = ""
 	}
 	terms := term.Table{Header: []string{"STATE", "MODE", "TO", "AFTER", "INSTANCES", "ENABLE", "CLUSTERS", "FENCES", "TOLERATE"}}
-	terms.Add(p.State, p.Mode, p.Target, p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "),
+	terms.Add(p.State, p.Mode, p.SiteLabel(p.Target), p.After, term.YesNo(p.Servers), term.YesNo(p.Enable), strings.Join(p.Clusters, ", "),
 		fences, cmp.Or(p.Tolerate, "0"))
 	w.Table(terms)
 	if len(p.AcceptedClusters) > 0 && !hasFailedOver {

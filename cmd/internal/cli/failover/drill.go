@@ -113,7 +113,7 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 	if !f.wait {
 		return showAccepted(a, r)
 	}
-	a.Err.Printf("drill %s of %s at %s is accepted\n", r.ID, r.Cluster, r.Target)
+	a.Err.Printf("drill %s of %s at %s is accepted\n", r.ID, r.Cluster, r.SiteName(r.Target))
 	return watchDrill(ctx, a, c, r.ID)
 }
 

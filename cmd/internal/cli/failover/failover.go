@@ -19,8 +19,8 @@ func failoverCommand(a *term.App) *cobra.Command {
 		Use:   "failover [CLUSTER|MEMBER] [SITE]",
 		Short: "Switch to another site after the active site is lost",
 		Long: `Switch a cluster, or a standalone member, to another site. SITE is a
-replication target, or "default" for the primary site. You can omit SITE if there is
-only one target.
+replication target, or the primary site by its name or as "default". You can omit SITE
+if there is only one target.
 
 A forced failover assumes that the active site is lost, and loses writes that were not
 yet replicated. If both sites work, use 'lockstep switchover', which loses no data.
@@ -34,8 +34,9 @@ a fence hook are evacuated.
 
 With --site, every cluster that is active at that site fails over, either to its only
 other site or to the site in --to. Use a storage site from the SITE column of
-"lockstep cluster list", not a node's location. If "default" means different locations
-for different clusters, exclude the healthy clusters with --except.
+"lockstep cluster list", not a node's location. "default" selects every cluster that is
+at its primary site. If those sites differ, name them with 'lockstep cluster site name',
+or exclude the healthy clusters with --except.
 
 The command shows failed preflight checks, and asks for confirmation once. If one
 cluster is refused, the others continue, unless a planned failover would split an
@@ -98,11 +99,11 @@ func (f *failoverFlags) readArguments(a *term.App, cmd *cobra.Command, args []st
 // refuseActiveSite refuses a command that names the site to leave in place of the target.
 func refuseActiveSite(a *term.App, cmd *cobra.Command, cluster, site string) error {
 	clusters, err := readClusters(a, cmd, func(cl client.Cluster) bool {
-		return cl.Name == cluster && cl.ActiveBackendID == site && !cl.Held && len(cl.Pending) == 0
+		return cl.Name == cluster && cl.ActiveBackendID == cl.SiteID(site) && !cl.Held && len(cl.Pending) == 0
 	})
 	if err != nil || len(clusters) == 0 {
 		return err
 	}
-	return term.Exit(term.ExitRefused, fmt.Errorf("%s is already active at %s: name the site to switch to, or leave this one with '%s --site %[2]s'",
-		cluster, site, cmd.CommandPath()))
+	return term.Exit(term.ExitRefused, fmt.Errorf("%s is already active at %s: name the site to switch to, or leave this one with '%s --site %s'",
+		cluster, clusters[0].SiteName(site), cmd.CommandPath(), clusters[0].SiteLabel(site)))
 }

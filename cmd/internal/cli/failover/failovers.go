@@ -115,7 +115,7 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 	return a.Show(list, func(w *term.Screen) {
 		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK"}}
 		for _, f := range list {
-			t.Add(f.ID, f.Subject(), f.From, f.Target, f.Mode, f.Phase, term.Clock(f.RequestedAt), lasted(f.RequestedAt, f.FinishedAt))
+			t.Add(f.ID, f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, f.Phase, term.Clock(f.RequestedAt), lasted(f.RequestedAt, f.FinishedAt))
 		}
 		term.PrintWithErrors(w, t, list, func(f client.Failover) (string, string) { return f.ID, f.Error })
 	})
@@ -135,7 +135,7 @@ func printFailover(w *term.Screen, f client.Failover) {
 	var t term.Table
 	t.Add("failover", f.ID)
 	t.Add("cluster", f.Subject())
-	t.Add("sites", f.From+" -> "+f.Target)
+	t.Add("sites", f.SiteLabel(f.From)+" -> "+f.SiteLabel(f.Target))
 	t.Add("mode", f.Mode)
 	t.Add("phase", f.Phase)
 	t.Add("attempt", fmt.Sprint(f.Attempt))
@@ -164,7 +164,7 @@ func printFailover(w *term.Screen, f client.Failover) {
 	w.Blank()
 	members := term.Table{Header: []string{"MEMBER", "UP", "STATE", "REPORTED", "AT"}}
 	for _, m := range f.Members {
-		members.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Epoch, m.ActiveBackendID), term.Clock(m.At))
+		members.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Epoch, f.SiteLabel(m.ActiveBackendID)), term.Clock(m.At))
 	}
 	term.PrintWithErrors(w, members, f.Members, func(m client.FailoverMember) (string, string) { return m.Host, m.Error })
 }
@@ -195,7 +195,7 @@ func failoverAbort(ctx context.Context, a *term.App, c *client.Client, id string
 		return err
 	}
 	return a.Show(f, func(w *term.Screen) {
-		w.Printf("aborted %s of %s: it stays on %s\n", f.ID, f.Subject(), f.From)
+		w.Printf("aborted %s of %s: it stays at %s\n", f.ID, f.Subject(), f.SiteName(f.From))
 	})
 }
 

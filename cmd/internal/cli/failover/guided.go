@@ -90,7 +90,8 @@ func (g *guidedFailback) clusters() ([]client.Cluster, error) {
 			return term.Names(g.name, cl)
 		}
 		mayHaveReturned := isAtPrimary(cl) && cl.LastFailover != "" && slices.Contains(cl.Targets, g.site.site)
-		return g.site.selects(cl) || (mayHaveReturned && !slices.Contains(g.site.except, cl.Name))
+		hasFailedOverThere := g.site.selects(cl) && !isAtPrimary(cl)
+		return hasFailedOverThere || (mayHaveReturned && !slices.Contains(g.site.except, cl.Name))
 	})
 	switch {
 	case err != nil:

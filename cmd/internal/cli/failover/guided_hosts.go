@@ -175,7 +175,7 @@ func (r *hostReturn) awaitNeededHosts(ctx context.Context, waits []hostWait) (aw
 		r.sayOnce("waiting: " + r.blocker)
 		return r.blocker, nil
 	}
-	r.sayOnce("the failback needs a further compute host at site " + primary)
+	r.sayOnce("the failback needs a further compute host at the primary site")
 	return r.announce(waits), nil
 }
 

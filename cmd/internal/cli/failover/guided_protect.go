@@ -128,11 +128,11 @@ func (g *guidedFailback) armPolicy(p client.AutoPolicy) error {
 		return err
 	}
 	if len(atTarget) > 0 {
-		g.Err.Printf("policy %s stays disarmed, because its target %s is the active site of %s\n", p.Name, p.Target, clusterNames(atTarget))
+		g.Err.Printf("policy %s stays disarmed, because its target %s is the active site of %s\n", p.Name, p.SiteLabel(p.Target), clusterNames(atTarget))
 		return nil
 	}
 
-	accepted, err := g.Offer(g.flags.consent, fmt.Sprintf("Arm policy %s, so that it may fail over to %s again?", p.Name, p.Target))
+	accepted, err := g.Offer(g.flags.consent, fmt.Sprintf("Arm policy %s, so that it may fail over to %s again?", p.Name, p.SiteName(p.Target)))
 	if err != nil {
 		return err
 	}

@@ -28,8 +28,8 @@ func (g *guidedFailback) remindOfStoppedInstances() {
 		for _, s := range now.Servers {
 			if stayed[s.ID] && s.Status == "SHUTOFF" && !reminded[s.ID] {
 				reminded[s.ID] = true
-				g.Err.Say(fmt.Sprintf("instance %s had stayed at site %s, and is stopped; to start it, type: openstack server start %s",
-					cmp.Or(s.Name, s.ID), primary, s.ID))
+				g.Err.Say(fmt.Sprintf("instance %s had stayed at %s, and is stopped; to start it, type: openstack server start %s",
+					cmp.Or(s.Name, s.ID), cl.SitePhrase(primary), s.ID))
 			}
 		}
 	}

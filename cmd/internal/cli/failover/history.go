@@ -14,6 +14,8 @@ import (
 
 // historyEntry is a failover or a drill, in the output of lockstep history.
 type historyEntry struct {
+	client.Naming
+
 	ID          string    `json:"id"`
 	Kind        string    `json:"kind"` // failover, switchover or drill
 	Cluster     string    `json:"cluster"`
@@ -64,7 +66,7 @@ func readHistory(ctx context.Context, c *client.Client, cluster string, limit in
 	}
 	for _, r := range drills {
 		entries = append(entries, historyEntry{
-			ID: r.ID, Kind: client.KindDrill, Cluster: r.Cluster, Target: r.Target, Result: advice.DrillVerdict(r).Text,
+			ID: r.ID, Kind: client.KindDrill, Cluster: r.Cluster, Target: r.Target, Naming: r.Naming, Result: advice.DrillVerdict(r).Text,
 			RequestedAt: r.RequestedAt, FinishedAt: r.FinishedAt,
 		})
 	}
@@ -75,7 +77,7 @@ func readHistory(ctx context.Context, c *client.Client, cluster string, limit in
 
 func failoverEntry(f client.Failover) historyEntry {
 	entry := historyEntry{
-		ID: f.ID, Kind: client.KindFailover, Cluster: f.Subject(), Target: f.Target, Result: f.Phase,
+		ID: f.ID, Kind: client.KindFailover, Cluster: f.Subject(), Target: f.Target, Naming: f.Naming, Result: f.Phase,
 		RequestedAt: f.RequestedAt, FinishedAt: f.FinishedAt,
 	}
 	if f.Mode == client.Planned {
@@ -101,7 +103,7 @@ func printHistory(w *term.Screen, entries []historyEntry) {
 	t := term.Table{Header: []string{"ID", "REQUESTED", "KIND", "CLUSTER", "TO", "TOOK", "RESULT"}}
 	for _, e := range entries {
 		shortID := e.ID[:min(len(e.ID), term.ToChange)]
-		t.Add(shortID, term.Clock(e.RequestedAt), e.Kind, e.Cluster, e.Target, lasted(e.RequestedAt, e.FinishedAt), e.Result)
+		t.Add(shortID, term.Clock(e.RequestedAt), e.Kind, e.Cluster, e.SiteLabel(e.Target), lasted(e.RequestedAt, e.FinishedAt), e.Result)
 	}
 	w.Table(t)
 	w.Blank()

@@ -93,7 +93,7 @@ func (m *move) settle() {
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
 	case m.Run != nil && m.Run.Asked.Enable:
-	case !advice.Unneeded(f) && !f.Completes && f.Target != "default" && m.Group == "": // the first site enables the cluster again
+	case !advice.Unneeded(f) && !f.Completes && f.Target != primary && m.Group == "": // the first site enables the cluster again
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
@@ -121,7 +121,7 @@ func (m *move) settleWithout() {
 
 // siteCommand begins a repeated command, which must spare the same clusters.
 func (m *move) siteCommand() string {
-	command := "lockstep failover --site " + m.From
+	command := "lockstep failover --site " + m.SiteLabel(m.From)
 	if len(m.except) > 0 {
 		command += " --except " + strings.Join(m.except, ",")
 	}
@@ -130,9 +130,9 @@ func (m *move) siteCommand() string {
 
 // alone returns the command that fails over only this cluster, unless its servers move with those of others.
 func (m *move) alone() string {
-	command := "lockstep failover " + m.Cluster + " " + m.To
+	command := "lockstep failover " + m.Cluster + " " + m.SiteLabel(m.To)
 	if len(m.Options.With) > 0 {
-		command = m.siteCommand() + " --to " + m.To
+		command = m.siteCommand() + " --to " + m.SiteLabel(m.To)
 	}
 	if m.Group != "" {
 		command += " --group " + m.Group + " --allow-attached"

@@ -40,7 +40,7 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 	if !f.Now.At.Equal(p.seen.At) {
 		p.seen, p.at = f.Now, elapsed
 	}
-	rows := []term.Row{{Before: fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.From, f.Target, f.Mode, advice.Duration(elapsed))}, {}}
+	rows := []term.Row{{Before: fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, advice.Duration(elapsed))}, {}}
 	rows = append(rows, p.phases(f, elapsed-p.at)...)
 	if why := advice.Trouble(f); why != "" && !f.Finished() {
 		for _, line := range term.Wrap("before: "+why, p.canvas.Width()-3) {

@@ -48,22 +48,22 @@ func planOf(ctx context.Context, c *client.Client, name string, f failoverFlags)
 // confirmForced shows what is at stake, and asks the user to confirm a forced failover.
 func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
 	subject := cmp.Or(f.group, name)
-	warning := []string{
-		fmt.Sprintf("A forced failover of %s to %s presumes the active site lost:", subject, cmp.Or(f.target, "its replication target")),
-		"what has not been replicated yet stays behind.",
-	}
 	p, err := stakes(a, cmd, name, f)
 	if err != nil {
 		return err
 	}
+	warning := []string{
+		fmt.Sprintf("A forced failover of %s to %s presumes the active site lost:", subject, p.SiteName(cmp.Or(f.target, "its replication target"))),
+		"what has not been replicated yet stays behind.",
+	}
 	showStakes(a, p)
 	switch {
 	case p.Completes:
-		warning = []string{fmt.Sprintf("This promotes the pending volumes of %s at %s:", subject, p.Target), warning[1]}
+		warning = []string{fmt.Sprintf("This promotes the pending volumes of %s at %s:", subject, p.SiteName(p.Target)), warning[1]}
 	case switchesNothing(p):
-		warning = []string{fmt.Sprintf("%s is already active at %s, so no volume changes its site.", subject, p.Target)}
+		warning = []string{fmt.Sprintf("%s is already active at %s, so no volume changes its site.", subject, p.SiteName(p.Target))}
 	case p.Version != "" && p.From == p.Target: // the cluster is held
-		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.Target), "What only another site has stays behind."}
+		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.SiteName(p.Target)), "What only another site has stays behind."}
 	}
 	warning = slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run), advice.PointStakes(f.recovery, f.point), warning)
 	return a.Confirm(f.consent, subject, "a forced failover", warning...)
@@ -91,7 +91,7 @@ func switchoverOffer(a *term.App, cmd *cobra.Command, p client.Plan) []string {
 	if err != nil || !advice.CanSwitchOver(cl, p.Target) {
 		return nil
 	}
-	return advice.SwitchoverOffer(p.From, cl.Name+" "+p.Target)
+	return advice.SwitchoverOffer(p.SitePhrase(p.From), cl.Name+" "+p.SiteLabel(p.Target))
 }
 
 // confirmPlanned does the same for a planned failover, but only if volumes stay behind, servers stop, or
@@ -130,7 +130,7 @@ func plannedWarning(p client.Plan, name string, f failoverFlags) []string {
 	if !f.alwaysAsk {
 		return warning
 	}
-	action := fmt.Sprintf("This switches %s to %s", cmp.Or(f.group, name), cmp.Or(p.Target, f.target, "its replication target"))
+	action := fmt.Sprintf("This switches %s to %s", cmp.Or(f.group, name), p.SiteName(cmp.Or(p.Target, f.target, "its replication target")))
 	if p.AttachedClients > 0 || f.attached {
 		return append(warning, action+".")
 	}
@@ -182,7 +182,7 @@ func showStakes(a *term.App, p client.Plan) {
 }
 
 func printPlan(w *term.Screen, p client.Plan) {
-	w.Printf("%s: %s -> %s, %s\n", cmp.Or(p.Group, p.Cluster), p.From, cmp.Or(p.Target, "?"), p.Mode)
+	w.Printf("%s: %s -> %s, %s\n", cmp.Or(p.Group, p.Cluster), p.SiteLabel(p.From), cmp.Or(p.SiteLabel(p.Target), "?"), p.Mode)
 	if p.Expected != "" {
 		w.Printf("the volumes usually switch in %s; instances and hooks take extra time\n", p.Expected)
 	}

@@ -110,7 +110,7 @@ func TestLinesShowOnlyChanges(t *testing.T) {
 	l.show(f, time.Second)
 	f.Phase, f.Members = client.PhaseDone, []client.FailoverMember{{Host: "a@b", State: client.MemberSwitched, Up: new(true)}}
 	l.show(f, 1500*time.Millisecond)
-	want := "  0.000s  dev@files  draining: members end their running calls on default\n" +
+	want := "  0.000s  dev@files  draining: members end their running calls at the primary site\n" +
 		"  0.000s  a@b  waiting\n" +
 		"  1.500s  dev@files  done\n" +
 		"  1.500s  a@b  switched\n"

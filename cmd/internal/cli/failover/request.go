@@ -148,7 +148,7 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 		return f.explainRefusal(a, cmd, err, name)
 	}
 	if f.wait {
-		a.Err.Printf("failover %s of %s to %s is accepted\n", record.ID, record.Subject(), record.Target)
+		a.Err.Printf("failover %s of %s to %s is accepted\n", record.ID, record.Subject(), record.SiteName(record.Target))
 	}
 	return f.report(ctx, a, c, record)
 }
@@ -182,7 +182,7 @@ func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Clien
 			printEnd(w, record)
 			return
 		}
-		w.Printf("failover %s of %s to %s: %s\nwatch it with: %s\n", record.ID, record.Subject(), record.Target, record.Phase, watchCommand(record))
+		w.Printf("failover %s of %s to %s: %s\nwatch it with: %s\n", record.ID, record.Subject(), record.SiteName(record.Target), record.Phase, watchCommand(record))
 	})
 }
 

@@ -120,7 +120,7 @@ func promiseOf(cl client.Cluster) client.Promise {
 func showPromise(a *term.App, cl client.Cluster) error {
 	p := promiseOf(cl)
 	return a.Show(p, func(w *term.Screen) {
-		health.PrintPromise(w, &p)
+		health.PrintPromise(w, cl.Naming, &p)
 		health.PrintSteps(w, slices.Concat(advice.ReplicationFaults(cl), advice.Drilling(cl)))
 	})
 }

@@ -61,7 +61,7 @@ func runListCommand(a *term.App) *cobra.Command {
 func printRuns(w *term.Screen, list []client.Run) {
 	t := term.Table{Header: []string{"ID", "CLUSTER", "KIND", "TO", "STATE", "REQUESTED", "TOOK", "INSTANCES"}}
 	for _, r := range list {
-		t.Add(r.ID, r.Cluster, r.Kind, r.Target, r.State, term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt), advice.Servers(r))
+		t.Add(r.ID, r.Cluster, r.Kind, r.SiteLabel(r.Target), r.State, term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt), advice.Servers(r))
 	}
 	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, r.Error })
 }
@@ -78,7 +78,7 @@ func printRun(w *term.Screen, r client.Run) {
 	for _, row := range [][]string{
 		{"run", r.ID},
 		{"cluster", r.Cluster},
-		{"kind", kind + " to " + r.Target},
+		{"kind", kind + " to " + r.SiteName(r.Target)},
 		{"state", r.State},
 		{"failover", r.Failover},
 		{"instances", advice.Servers(r)},

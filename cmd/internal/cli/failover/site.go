@@ -32,7 +32,7 @@ func (s *siteFlags) register(cmd *cobra.Command) {
 
 // selects reports whether a cluster is active at the site, and is no exception.
 func (s *siteFlags) selects(cl client.Cluster) bool {
-	return cl.ActiveBackendID == s.site && !slices.Contains(s.except, cl.Name)
+	return cl.ActiveBackendID == cl.SiteID(s.site) && !slices.Contains(s.except, cl.Name)
 }
 
 // siteOr checks the arguments of a failover. Without --site they name the cluster.
@@ -88,7 +88,7 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	switch {
 	case len(moves) == 0:
 		return a.Show(report, func(w *term.Screen) {
-			w.Printf("no cluster works at %s: there is nothing to fail over\n", s.site)
+			w.Printf("no cluster is active at %s: there is nothing to fail over\n", client.Naming{}.SiteName(s.site))
 			if f.run.Enable {
 				w.Line("--enable has had no effect; to see which clusters need it, type: lockstep status")
 			}
@@ -165,7 +165,7 @@ func siteSwitchoverOffer(o departure.Order, moves departure.Moves) []string {
 	if len(o.Except) > 0 {
 		arguments += " --except " + strings.Join(o.Except, ",")
 	}
-	return advice.SwitchoverOffer(o.Site, arguments)
+	return advice.SwitchoverOffer(moves.CommonNaming().SitePhrase(o.Site), arguments)
 }
 
 // carryOut requests the failovers and, with --wait, follows them to their end. All are

@@ -26,7 +26,7 @@ func printMoves(w *term.Screen, moves departure.Moves) {
 		} else if _, refused := m.Obstacle(); refused {
 			first = seeBelow
 		}
-		t.Add(m.Subject(), m.From, m.To, m.Mode, first)
+		t.Add(m.Subject(), m.SiteLabel(m.From), m.SiteLabel(m.To), m.Mode, first)
 		for _, s := range own {
 			t.Add(" ", " ", " ", " ", s.Text)
 		}
@@ -60,7 +60,7 @@ func printResults(w *term.Screen, moves []*move) {
 		if causes.Has(m.Move, why) {
 			why = seeBelow
 		}
-		t.Add(m.Subject(), m.To, m.Result, m.Next, why)
+		t.Add(m.Subject(), m.SiteLabel(m.To), m.Result, m.Next, why)
 	}
 	printSiteOutcome(w, moves)
 	w.Table(t)

@@ -30,11 +30,11 @@ func checkTargetSite(a *term.App, cmd *cobra.Command, cluster, site string) erro
 	}
 
 	inactive := inactiveSites(cl)
-	choices := strings.Join(inactive, " or ")
+	choices := strings.Join(cl.SiteLabels(inactive), " or ")
 	switch {
 	case site == "" && len(inactive) > 1:
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has several standby sites: add %s to the command", cluster, choices))
-	case site != "" && len(inactive) > 0 && !slices.Contains(advice.SiteNames(cl), site):
+	case site != "" && len(inactive) > 0 && !advice.HasSite(cl, site):
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name %s", cluster, site, choices))
 	}
 	return nil

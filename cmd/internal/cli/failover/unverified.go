@@ -62,5 +62,5 @@ func printUnverified(w *term.Screen, f client.Failover, volumes []client.Unverif
 	}
 	w.Table(t)
 	w.Blank()
-	w.Printf("%s has their intact copies until you reprotect it; once it is back, type: lockstep lost-writes list %s\n", f.From, cmp.Or(f.Cluster, f.Host))
+	w.Printf("%s has their intact copies until you reprotect it; once it is back, type: lockstep lost-writes list %s\n", f.SiteName(f.From), cmp.Or(f.Cluster, f.Host))
 }

@@ -63,7 +63,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 		return
 	}
 	if advice.Unneeded(f) {
-		w.Printf("%s already worked at %s: nothing has changed\n", f.Subject(), f.Target)
+		w.Printf("%s was already active at %s: nothing has changed\n", f.Subject(), f.SiteName(f.Target))
 		return
 	}
 	when := ""
@@ -72,11 +72,11 @@ func printEnd(w *term.Screen, f client.Failover) {
 	}
 	switch {
 	case f.Completes && f.Results.Failed > 0:
-		w.Printf("%s tried its pending volumes at %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+		w.Printf("%s tried its pending volumes at %s, epoch %d%s\n", f.Subject(), f.SiteName(f.Target), f.Epoch, when)
 	case f.Completes:
-		w.Printf("%s promoted its pending volumes at %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+		w.Printf("%s promoted its pending volumes at %s, epoch %d%s\n", f.Subject(), f.SiteName(f.Target), f.Epoch, when)
 	default:
-		w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.Target, f.Epoch, when)
+		w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.SiteName(f.Target), f.Epoch, when)
 	}
 	printLoss(w, f)
 	for _, m := range f.Members {
@@ -92,15 +92,15 @@ func printLoss(w *term.Screen, f client.Failover) {
 	switch {
 	case !leavesWrites(f):
 	case lag == "":
-		w.Printf("lost: the writes that %s had not replicated; the amount is unknown\n", f.From)
+		w.Printf("lost: the writes that %s had not replicated; the amount is unknown\n", f.SiteName(f.From))
 	default:
-		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", advice.ShownLag(lag), term.Clock(measuredAt), f.From)
+		w.Printf("lost: up to %s of writes before %s, and any since at %s\n", advice.ShownLag(lag), term.Clock(measuredAt), f.SiteName(f.From))
 	}
 	for _, note := range advice.RecoveryNotes(f) {
 		w.Say(note)
 	}
 	if leavesWrites(f) {
-		w.Printf("once %s is back, list the affected volumes with: lockstep lost-writes list %s\n", f.From, cmp.Or(f.Cluster, f.Host))
+		w.Printf("once %s is back, list the affected volumes with: lockstep lost-writes list %s\n", f.SiteName(f.From), cmp.Or(f.Cluster, f.Host))
 	}
 }
 
@@ -110,7 +110,7 @@ func leavesWrites(f client.Failover) bool { return f.Mode == client.Forced && f.
 func verdict(f client.Failover) error {
 	switch {
 	case f.Phase == client.PhaseAborted:
-		stayed := fmt.Errorf("failover %s was aborted: %s stayed on %s", f.ID, f.Subject(), f.From)
+		stayed := fmt.Errorf("failover %s was aborted: %s stayed at %s", f.ID, f.Subject(), f.SiteName(f.From))
 		if f.Error != "" {
 			return fmt.Errorf("%w: %s", stayed, f.Error)
 		}

@@ -49,7 +49,7 @@ func printGuards(w *term.Screen, list client.Guards, summary string) {
 	w.Say(summary)
 	guards := term.Table{Header: []string{"HOST", "SITE", "MODE", "CONFIRMED", "ENFORCING", "PROBLEM"}}
 	for _, g := range list.Guards {
-		guards.Add(g.Host, g.Site, g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), problemOf(g))
+		guards.Add(g.Host, g.SiteLabel(g.Site), g.Mode, term.YesNo(g.Confirmed), term.YesNo(g.Enforcing), problemOf(g))
 	}
 	w.Blank()
 	w.Table(guards)

@@ -72,13 +72,13 @@ func PrintOldSites(w *term.Screen, clusters ...client.Cluster) {
 }
 
 // PrintPromise prints what a cluster promises, and what the drills of its sites have shown.
-func PrintPromise(w *term.Screen, p *client.Promise) {
+func PrintPromise(w *term.Screen, naming client.Naming, p *client.Promise) {
 	if p == nil {
 		return
 	}
 	w.Say("rpo: " + advice.Terms(p.Terms))
 	for _, site := range p.Sites {
 		said := advice.Drilled(site)
-		w.Say(site.BackendID + ": " + term.WithReason(said.Text, said.More))
+		w.Say(naming.SiteLabel(site.BackendID) + ": " + term.WithReason(said.Text, said.More))
 	}
 }

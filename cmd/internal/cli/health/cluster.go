@@ -54,9 +54,10 @@ func clusterList(ctx context.Context, a *term.App, c *client.Client) error {
 		return err
 	}
 	return a.Show(term.NotNil(clusters), func(w *term.Screen) {
+		namings := term.ReadNamings(ctx, c)
 		t := term.Table{Header: []string{"CLUSTER", "SITE", "REPLICATION", "STATUS", "STATE", "MEMBERS", "DOWN", "FROZEN"}}
 		for _, cl := range clusters {
-			t.Add(cl.Name, cmp.Or(cl.ActiveBackendID, "default"), cl.ReplicationStatus, term.WithReason(cl.Status, cl.DisabledReason),
+			t.Add(cl.Name, namings.ActiveSite(cl.Name, cl.ActiveBackendID), cl.ReplicationStatus, term.WithReason(cl.Status, cl.DisabledReason),
 				cl.State, strconv.Itoa(cl.NumHosts), strconv.Itoa(cl.NumDownHosts), term.YesNo(cl.Frozen))
 		}
 		w.Table(t)
@@ -90,9 +91,9 @@ func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
 	}
 	var t term.Table
 	t.Add("cluster", cl.Name)
-	t.Add("site", fmt.Sprintf("%s (epoch %d)", cl.ActiveBackendID, cl.Epoch))
+	t.Add("site", fmt.Sprintf("%s (epoch %d)", cl.SiteLabel(cl.ActiveBackendID), cl.Epoch))
 	for _, g := range cl.Groups {
-		t.Add("group", cmp.Or(g.Name, g.ID)+" at "+g.Site)
+		t.Add("group", cmp.Or(g.Name, g.ID)+" at "+cl.SiteName(g.Site))
 	}
 	t.Add("targets", strings.Join(cl.Targets, ", "))
 	t.Add("replication", cl.ReplicationStatus)
@@ -105,7 +106,7 @@ func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
 	w.Blank()
 	printMembers(w, cl)
 	printSites(w, cl)
-	PrintPromise(w, cl.Promise)
+	PrintPromise(w, cl.Naming, cl.Promise)
 }
 
 func printMembers(w *term.Screen, cl client.Cluster) {
@@ -116,13 +117,13 @@ func printMembers(w *term.Screen, cl client.Cluster) {
 			since = m.Age + " ago"
 		}
 		if m.Reported.ActiveBackendID != "" {
-			reported = term.EpochAt(m.Reported.Epoch, m.Reported.ActiveBackendID)
+			reported = term.EpochAt(m.Reported.Epoch, cl.SiteLabel(m.Reported.ActiveBackendID))
 		}
 		status := "enabled"
 		if m.Disabled {
 			status = term.WithReason("disabled", m.DisabledReason)
 		}
-		t.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Committed.Epoch, m.Committed.ActiveBackendID), reported, since, status)
+		t.Add(m.Host, term.Known(m.Up), m.State, term.EpochAt(m.Committed.Epoch, cl.SiteLabel(m.Committed.ActiveBackendID)), reported, since, status)
 	}
 	w.Table(t)
 	printFaults(w, cl)
@@ -175,14 +176,14 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 		if s.InUse || s.Volumes > 0 { // the copies at a site that follows do not count as volumes
 			found = fmt.Sprintf(", volumes found: %d", s.Volumes)
 		}
-		a.Err.Printf("site %s: storage %s, epoch %d claim %d, in use: %s%s\n", s.BackendID, s.Identity, s.Epoch, s.Claim, term.YesNo(s.InUse), found)
+		a.Err.Printf("site %s: storage %s, epoch %d claim %d, in use: %s%s\n", cl.SiteLabel(s.BackendID), s.Identity, s.Epoch, s.Claim, term.YesNo(s.InUse), found)
 	}
 	a.Err.Printf("volumes known to the Raft log: %d\n", cl.Volumes)
 	if warning := advice.BeforeAdoption(cl); warning != "" {
 		a.Err.Say("warning: " + warning)
 	}
 	for _, id := range cl.Unreached {
-		a.Err.Printf("warning: no live member has found site %s, which may be the active site: unless it is lost, make it reachable and start again\n", id)
+		a.Err.Printf("warning: no live member has found %s, which may be the active site: unless it is lost, make it reachable and start again\n", cl.SitePhrase(id))
 	}
 	if err := a.Confirm(ok, name, "adopting the state of the storage", "Lockstep will record the active site that the storage reports."); err != nil {
 		return err
@@ -202,12 +203,12 @@ func adoptSite(ctx context.Context, a *term.App, c *client.Client, name, site st
 	if !cl.SiteUnknown {
 		return term.Exit(term.ExitRefused, fmt.Errorf("the active site of %s is not in doubt: leave out --site", name))
 	}
-	warning := fmt.Sprintf("Instances will be connected to site %s. If another site is active, they get outdated data.", site)
+	warning := fmt.Sprintf("Instances will be connected to %s. If another site is active, they get outdated data.", cl.SitePhrase(site))
 	if err := a.Confirm(ok, name, "naming the active site", warning); err != nil {
 		return err
 	}
 	if err := c.AdoptSite(ctx, name, site, cl.Shown); err != nil {
 		return err
 	}
-	return a.Done("adopted %s at site %s", name, site)
+	return a.Done("adopted %s at %s", name, cl.SitePhrase(site))
 }

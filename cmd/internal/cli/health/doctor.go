@@ -233,7 +233,7 @@ func sitesOf(cl client.Cluster) (all []doctor.Finding) {
 		all = append(all, doctor.Finding{Check: "site", Result: doctor.Broken, Message: s.Problem + "; type: " + s.Command})
 	}
 	for _, s := range advice.Sites(cl) {
-		f := doctor.Finding{Check: "site", Result: doctor.Sound, Message: term.WithReason(fmt.Sprintf("%s of %s is %s", s.Name, cl.Name, s.State), s.Error)}
+		f := doctor.Finding{Check: "site", Result: doctor.Sound, Message: term.WithReason(fmt.Sprintf("%s of %s is %s", s.InProse(), cl.Name, s.State), s.Error)}
 		if s.Level != advice.Good {
 			f.Result, f.Message = doctor.Warning, f.Message+": see 'lockstep cluster show "+cl.Name+"'"
 		}

@@ -25,7 +25,7 @@ func TestDoctorFindsSitesThatDoNotAnswer(t *testing.T) {
 		Replication: []client.Replication{{BackendID: "site-b", Error: "no route"}},
 	}}}
 	for _, want := range []doctor.Finding{
-		{Check: "site", Result: doctor.Broken, Message: "default of c is lost: see 'lockstep cluster show c'"},
+		{Check: "site", Result: doctor.Broken, Message: "the primary site of c is lost: see 'lockstep cluster show c'"},
 		{Check: "site", Result: doctor.Warning, Message: "site-b of c is away (no route): see 'lockstep cluster show c'"},
 	} {
 		if got := diagnosis("n1", h, nil); !slices.Contains(got, want) {

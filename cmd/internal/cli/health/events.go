@@ -129,7 +129,7 @@ func (e changed) String() string {
 	case "failover":
 		var f client.Failover
 		if json.Unmarshal(e.Record, &f) == nil {
-			return strings.TrimSpace(fmt.Sprintf("failover %s  %s: %s -> %s, %s  %s", f.ID, f.Subject(), f.From, f.Target, f.Phase, f.Error))
+			return strings.TrimSpace(fmt.Sprintf("failover %s  %s: %s -> %s, %s  %s", f.ID, f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Phase, f.Error))
 		}
 	case "run":
 		var r client.Run
@@ -156,7 +156,7 @@ func (e changed) String() string {
 }
 
 func clusterLine(cl client.Cluster) string {
-	text := fmt.Sprintf("cluster %s  on %s, epoch %d, %s", cl.Name, cl.ActiveBackendID, cl.Epoch, remarks(cl))
+	text := fmt.Sprintf("cluster %s  at %s, epoch %d, %s", cl.Name, cl.SiteName(cl.ActiveBackendID), cl.Epoch, remarks(cl))
 	if len(cl.NotReady) > 0 {
 		text += ", cannot fail over to " + strings.Join(cl.NotReady, ", ")
 	}

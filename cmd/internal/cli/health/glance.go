@@ -70,7 +70,7 @@ func printDeployment(w *term.Screen, h health, q advice.Quorum) {
 }
 
 func printFacts(w *term.Screen, cl client.Cluster, glance advice.Glance) {
-	w.Printf("\n%s on %s\n", cl.Name, cl.ActiveBackendID)
+	w.Printf("\n%s at %s\n", cl.Name, cl.SiteName(cl.ActiveBackendID))
 	for i, fact := range glance.Facts {
 		w.Hang(factRow("  "+fact.Name, fact.Sentence))
 		comesAgain := slices.ContainsFunc(glance.Facts[i+1:], func(later advice.Fact) bool { return later.Command == fact.Command })

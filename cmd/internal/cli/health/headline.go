@@ -48,7 +48,7 @@ func headline(h health, steps []advice.Step) string {
 func clusterState(cl client.Cluster, unfinished []client.Failover) advice.Sentence {
 	for _, f := range unfinished {
 		if f.ID == cl.Failover {
-			return advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("%s is failing over to %s.", f.Subject(), f.Target)}
+			return advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("%s is failing over to %s.", f.Subject(), f.SiteName(f.Target))}
 		}
 	}
 	return advice.Cluster(cl)

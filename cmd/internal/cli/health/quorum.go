@@ -65,7 +65,7 @@ func quorumShow(ctx context.Context, a *term.App, c *client.Client) error {
 		PrintSteps(w, q.Next(clusters...))
 		t := term.Table{Header: []string{"SITE", "NODES", "VOTERS LEFT", "IF IT IS LOST"}}
 		for _, l := range losses {
-			t.Add(l.Site, strings.Join(l.Nodes, ","), fmt.Sprintf("%d of %d", l.Left, l.Voters), l.Verdict().Text)
+			t.Add(l.SiteLabel(l.Site), strings.Join(l.Nodes, ","), fmt.Sprintf("%d of %d", l.Left, l.Voters), l.Verdict().Text)
 		}
 		w.Blank()
 		w.Table(t)
@@ -86,14 +86,15 @@ func simulateLoss(ctx context.Context, a *term.App, c *client.Client, site strin
 		peers[i].Site = "" // only this node is lost, and not its site
 	}
 	q := advice.QuorumOf(client.Status{}, peers)
-	if known := q.Sites(); !slices.Contains(known, site) {
-		return term.Usage("--lose %q: must be a node, or the key site of one: %s", site, strings.Join(known, ", "))
+	naming := q.Naming()
+	if known := q.Sites(); !slices.Contains(known, naming.SiteID(site)) {
+		return term.Usage("--lose %q: must be a node, or the key site of one: %s", site, strings.Join(naming.SiteLabels(known), ", "))
 	}
-	l := q.Lose(site, clusters)
+	l := q.Lose(naming.SiteID(site), clusters)
 	err = a.Show(l, func(w *term.Screen) {
 		t := term.Table{Header: []string{"CLUSTER", "MEMBERS LEFT", "STORAGE LEFT", "PROBLEM"}}
 		for _, cl := range l.Clusters {
-			t.Add(cl.Name, strings.Join(cl.Members, ","), strings.Join(cl.Storage, ","), cl.Problem)
+			t.Add(cl.Name, strings.Join(cl.Members, ","), strings.Join(cl.SiteLabels(cl.Storage), ","), cl.Problem)
 		}
 		w.Printf("%d of %s left without %s, and a leader needs %d.\n\n", l.Left, explain.Count(l.Voters, "voter"), site, q.Needed)
 		w.Table(t)

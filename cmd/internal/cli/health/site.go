@@ -13,11 +13,12 @@ import (
 )
 
 func siteCommand(a *term.App) *cobra.Command {
-	return term.Parent("site", "List and forget the storage of each site",
+	return term.Parent("site", "Name the primary site, and list or forget the storage of each site",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the storage bound to each site", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return siteList(ctx, a, c) }),
 		}),
+		siteNameCommand(a),
 		siteForgetCommand(a),
 	)
 }
@@ -58,7 +59,7 @@ func siteList(ctx context.Context, a *term.App, c *client.Client) error {
 				byName[s.Name] = s
 			}
 			for _, s := range cl.Sites {
-				t.Add(cl.Name, s.BackendID, term.YesNo(s.InUse), s.Identity, s.BoundBy, byName[s.BackendID].State, byName[s.BackendID].Ready.Text)
+				t.Add(cl.Name, cl.SiteLabel(s.BackendID), term.YesNo(s.InUse), s.Identity, s.BoundBy, byName[s.BackendID].State, byName[s.BackendID].Ready.Text)
 			}
 		}
 		w.Table(t)
@@ -79,7 +80,7 @@ func printSites(w *term.Screen, cl client.Cluster) {
 		} else if !s.InUse {
 			measured = "not yet, or no member is reachable from this node"
 		}
-		t.Add(s.Name, advice.ReadyWord(cl, s), s.State, lag, measured)
+		t.Add(s.Label(), advice.ReadyWord(cl, s), s.State, lag, measured)
 	}
 	w.Blank()
 	w.Table(t)
@@ -91,14 +92,14 @@ func printSiteNotes(w *term.Screen, cl client.Cluster) {
 	type note struct{ site, text string }
 	var notes []note
 	for _, s := range advice.Sites(cl) {
-		notes = append(notes, note{s.Name, cmp.Or(s.Error, s.WhyNot)}, note{s.Name, s.Replicas()})
+		notes = append(notes, note{s.Label(), cmp.Or(s.Error, s.WhyNot)}, note{s.Label(), s.Replicas()})
 		if s.Mode == client.Forced || s.State == client.SiteBehind {
-			notes = append(notes, note{s.Name, s.Ready.More})
+			notes = append(notes, note{s.Label(), s.Ready.More})
 		}
 	}
 	term.PrintErrors(w, notes, func(n note) (string, string) { return n.site, n.text })
 	for _, j := range cl.Journals {
-		w.Say("At site " + j.BackendID + ", " + advice.Journals(j) + ".")
+		w.Say("At " + cl.SitePhrase(j.BackendID) + ", " + advice.Journals(j) + ".")
 	}
 	for _, r := range cl.GroupReplication {
 		sentence := advice.Group(r)

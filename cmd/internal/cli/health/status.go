@@ -232,10 +232,10 @@ func printVerbose(w *term.Screen, h health) {
 		printVoters(w, q.NoLeader(), q)
 	}
 	for _, cl := range h.Membership {
-		w.Printf("\n%s on %s, epoch %d, %s\n", cl.Name, cl.ActiveBackendID, cl.Epoch, remarks(cl))
+		w.Printf("\n%s at %s, epoch %d, %s\n", cl.Name, cl.SiteName(cl.ActiveBackendID), cl.Epoch, remarks(cl))
 		printMembers(w, cl)
 		printSites(w, cl)
-		PrintPromise(w, cl.Promise)
+		PrintPromise(w, cl.Naming, cl.Promise)
 	}
 	printUnfinished(w, h)
 	printAgenda(w, steps) // last, because long tables scroll away
@@ -247,7 +247,7 @@ func printUnfinished(w *term.Screen, h health) {
 		seen = "last seen "
 	}
 	for _, f := range h.Failovers {
-		w.Printf("\nfailover of %s, %s -> %s, requested %s\n%s%s\n", f.Subject(), f.From, f.Target, term.Clock(f.RequestedAt), seen, advice.Progress(f))
+		w.Printf("\nfailover of %s, %s -> %s, requested %s\n%s%s\n", f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), term.Clock(f.RequestedAt), seen, advice.Progress(f))
 		for _, m := range f.Now.WaitsFor {
 			w.Printf("waits for %s, which is given up in %s\n", m.Host, advice.Duration(m.Left()))
 		}

@@ -39,12 +39,13 @@ func memberList(ctx context.Context, a *term.App, c *client.Client) error {
 		return err
 	}
 	return a.Show(term.NotNil(services), func(w *term.Screen) {
+		namings := term.ReadNamings(ctx, c)
 		t := term.Table{Header: []string{"MEMBER", "CLUSTER", "SITE", "REPLICATION", "STATUS", "STATE", "FROZEN"}}
 		for _, s := range services {
 			if a.Outdated != nil {
 				s.State = client.StateUnknown // only a leader knows, and Cinder's API has no word for that
 			}
-			t.Add(s.Host, s.Cluster, cmp.Or(s.ActiveBackendID, "default"), s.ReplicationStatus,
+			t.Add(s.Host, s.Cluster, namings.ActiveSite(cmp.Or(s.Cluster, s.Host), s.ActiveBackendID), s.ReplicationStatus,
 				term.WithReason(s.Status, s.DisabledReason), s.State, term.YesNo(s.Frozen))
 		}
 		w.Table(t)

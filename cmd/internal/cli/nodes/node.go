@@ -71,7 +71,7 @@ func nodeList(ctx context.Context, a *term.App, c *client.Client) error {
 func printPeers(w *term.Screen, peers []client.Peer) {
 	t := term.Table{Header: []string{"NODE", "ROLE", "NO VOTE", "SITE", "ALIVE", "API", "DIALLED", "GOSSIP", "VERSION"}}
 	for _, p := range peers {
-		t.Add(p.ID, role(p), noVote(p), p.Site, term.YesNo(p.Alive), p.API, cmp.Or(p.Dialled, p.Raft), p.Gossip, p.Version)
+		t.Add(p.ID, role(p), noVote(p), p.SiteLabel(p.Site), term.YesNo(p.Alive), p.API, cmp.Or(p.Dialled, p.Raft), p.Gossip, p.Version)
 	}
 	term.PrintWithErrors(w, t, peers, peerError)
 }
@@ -80,7 +80,7 @@ func printPeers(w *term.Screen, peers []client.Peer) {
 func PrintNodes(w *term.Screen, peers []client.Peer) {
 	t := term.Table{Header: []string{"NODE", "ROLE", "NO VOTE", "SITE", "ALIVE", "API", "VERSION"}}
 	for _, p := range peers {
-		t.Add(p.ID, role(p), noVote(p), p.Site, term.YesNo(p.Alive), p.API, p.Version)
+		t.Add(p.ID, role(p), noVote(p), p.SiteLabel(p.Site), term.YesNo(p.Alive), p.API, p.Version)
 	}
 	term.PrintWithErrors(w, t, peers, peerError)
 }

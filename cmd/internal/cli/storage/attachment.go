@@ -46,11 +46,11 @@ func attachmentList(a *term.App, cmd *cobra.Command, stale bool) error {
 	return a.Show(list, func(w *term.Screen) {
 		t := term.Table{Header: []string{"ATTACHMENT", "VOLUME", "INSTANCE", "HOST", "CONNECTED TO", "VOLUME IS AT"}}
 		for _, at := range list {
-			connected := at.Site
+			connected := at.SiteLabel(at.Site)
 			if at.Stale && at.Site == at.VolumeSite {
 				connected += ", before a failover"
 			}
-			t.Add(at.ID, at.VolumeID, at.Server, at.Host, connected, at.VolumeSite)
+			t.Add(at.ID, at.VolumeID, at.Server, at.Host, connected, at.SiteLabel(at.VolumeSite))
 		}
 		w.Table(t)
 	})

@@ -258,7 +258,7 @@ func printBackups(w *term.Screen, list []listedBackup) {
 	}}
 	for _, b := range list {
 		t.Add(b.ID, b.Name, b.Status, strconv.FormatInt(b.Size, 10), term.YesNo(b.Incremental), fmt.Sprintf("%.19s", b.DataAt),
-			b.VolumeID, b.Project, b.VolumeName, b.Store, b.Site)
+			b.VolumeID, b.Project, b.VolumeName, b.Store, b.SiteLabel(b.Site))
 	}
 	term.PrintWithErrors(w, t, list, func(b listedBackup) (string, string) { return strconv.Quote(cmp.Or(b.Name, b.ID)), b.FailReason })
 }
@@ -288,7 +288,7 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 			{"has increments", term.YesNo(b.Needed)},
 			{"builds on", cmp.Or(chain.Parents...)},
 			{"store", chain.Store},
-			{"site", chain.Site},
+			{"site", chain.SiteLabel(chain.Site)},
 			{"location", chain.Location},
 			{"container", b.Container},
 			{"data of", b.DataAt},
@@ -299,7 +299,7 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 		}
 		w.Table(t)
 		if chain.SameSite {
-			w.Say(fmt.Sprintf("The backup is stored at its volume's own site: losing site %s would lose both.", chain.Site))
+			w.Say(fmt.Sprintf("The backup is stored at its volume's own site: losing %s would lose both.", chain.SitePhrase(chain.Site)))
 		}
 		if b.Status != "available" {
 			printJobs(ctx, w, c, b.ID)

@@ -40,7 +40,7 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 	t := term.Table{Header: []string{"STORE", "STATUS", "SITE", "FOR", "BACKUPS", "OWNER", "LOCATION"}}
 	var notes []string
 	for _, s := range stores {
-		t.Add(s.Name, storeStatus(s), s.Site, strings.Join(s.For, ","), storeBackups(s), storeOwner(s), s.Location)
+		t.Add(s.Name, storeStatus(s), s.SiteLabel(s.Site), strings.Join(s.SiteLabels(s.For), ","), storeBackups(s), storeOwner(s), s.Location)
 		if s.UncheckedBackups > 0 {
 			notes = append(notes, fmt.Sprintf("%s has %s that the nodes have not checked yet. They do that automatically.",
 				s.Name, explain.Count(s.UncheckedBackups, "backup")))
@@ -50,8 +50,8 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 				s.Name, outage.Member, term.Clock(outage.Since), outage.Error))
 		}
 		if s.SameSiteBackups > 0 {
-			notes = append(notes, fmt.Sprintf("%s has %s of volumes at its own site: losing site %s would lose both.",
-				s.Name, explain.Count(s.SameSiteBackups, "backup"), s.Site))
+			notes = append(notes, fmt.Sprintf("%s has %s of volumes at its own site: losing %s would lose both.",
+				s.Name, explain.Count(s.SameSiteBackups, "backup"), s.SitePhrase(s.Site)))
 		}
 	}
 	w.Table(t)
@@ -137,6 +137,7 @@ func withStoreConsent(a *term.App, cmd *cobra.Command, action, warning string) *
 // listedBackup is a row of the list of backups. Only operators see stores.
 type listedBackup struct {
 	client.VolumeBackup
+	client.Naming
 
 	VolumeName string `json:"volume_name"`
 	Store      string `json:"store,omitempty"`
@@ -166,7 +167,7 @@ func withPlacements(ctx context.Context, c *client.Client, backups []client.Volu
 	for i, b := range backups {
 		p := byBackup[b.ID]
 		name := cmp.Or(p.VolumeName, volumeNames[b.VolumeID])
-		rows[i] = listedBackup{VolumeBackup: b, VolumeName: name, Store: p.Store, Site: p.Site}
+		rows[i] = listedBackup{VolumeBackup: b, VolumeName: name, Store: p.Store, Site: p.Site, Naming: p.Naming}
 	}
 	return rows, nil
 }

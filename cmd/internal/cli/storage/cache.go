@@ -21,7 +21,7 @@ func cacheCommand(a *term.App) *cobra.Command {
 			return a.Show(images, func(w *term.Screen) {
 				t := term.Table{Header: []string{"IMAGE", "CLUSTER", "SITE", "SIZE", "USABLE"}}
 				for _, i := range images {
-					t.Add(i.ImageID, i.Cluster, i.Site, fmt.Sprintf("%d GiB", i.Size), term.YesNo(i.Usable))
+					t.Add(i.ImageID, i.Cluster, i.SiteLabel(i.Site), fmt.Sprintf("%d GiB", i.Size), term.YesNo(i.Usable))
 				}
 				w.Table(t)
 			})

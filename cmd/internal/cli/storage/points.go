@@ -62,7 +62,7 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 	if len(s.Sites) > 0 {
 		t := term.Table{Header: []string{"TARGET", "COVERED", "WAITING", "NOT COVERED", "NEWEST WRITES", "NEED NO POINT", "OLDEST POINT"}}
 		for _, site := range s.Sites {
-			t.Add(site.BackendID, strconv.Itoa(site.Covered), strconv.Itoa(site.Waiting), strconv.Itoa(site.Uncovered),
+			t.Add(s.SiteLabel(site.BackendID), strconv.Itoa(site.Covered), strconv.Itoa(site.Waiting), strconv.Itoa(site.Uncovered),
 				strconv.Itoa(site.Newest), strconv.Itoa(site.Needless), ago(site.OldestAt))
 		}
 		w.Blank()

@@ -40,7 +40,7 @@ func pointsListCommand(a *term.App) *cobra.Command {
 }
 
 func printPointHistory(w *term.Screen, h client.PointHistory) {
-	w.Printf("%s in %s, at %s\n", h.Set, h.Cluster, h.Site)
+	w.Printf("%s in %s, at %s\n", h.Set, h.Cluster, h.SiteName(h.Site))
 	if len(h.Instances) > 1 {
 		w.Say("These instances share volumes, and return together: " + strings.Join(h.Instances, ", "))
 	}
@@ -50,7 +50,7 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	var kept []string
 	for _, p := range slices.Backward(h.Points) {
 		t.Add(shortPointID(p.ID), term.Clock(p.At), strings.TrimSuffix(ago(p.At), " ago"), strconv.Itoa(len(p.Disks)),
-			strings.Join(p.Sites, ", "), pointNote(p, h.Site))
+			strings.Join(h.SiteLabels(p.Sites), ", "), pointNote(p, h))
 		if p.Kept {
 			kept = append(kept, shortPointID(p.ID))
 		}
@@ -77,7 +77,7 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	}
 }
 
-func pointNote(p client.Point, site string) string {
+func pointNote(p client.Point, h client.PointHistory) string {
 	var notes []string
 	if p.Kept {
 		notes = append(notes, "kept writes")
@@ -85,8 +85,8 @@ func pointNote(p client.Point, site string) string {
 	switch {
 	case len(p.Sites) == 0:
 		notes = append(notes, "not replicated before the site loss; can only be discarded")
-	case !slices.Contains(p.Sites, site):
-		notes = append(notes, "has not reached "+site)
+	case !slices.Contains(p.Sites, h.Site):
+		notes = append(notes, "has not reached "+h.SiteName(h.Site))
 	case len(p.Restores) == 0:
 		notes = append(notes, "can only be copied")
 	case len(p.Lacks) > 0:

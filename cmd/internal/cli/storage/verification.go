@@ -185,7 +185,7 @@ func printRepaired(w *term.Screen, v client.Verification) {
 		w.Line("this verification has repaired nothing")
 	}
 	for _, r := range v.Repaired {
-		w.Printf("repaired the replica of volume %s at %s: %d bytes\n", term.WithReason(r.VolumeID, r.Disk), r.Site, r.Bytes)
+		w.Printf("repaired the replica of volume %s at %s: %d bytes\n", term.WithReason(r.VolumeID, r.Disk), v.SiteName(r.Site), r.Bytes)
 	}
 }
 
@@ -219,13 +219,14 @@ func changeIntervals(c client.ComparedChanges) string {
 	return fmt.Sprintf("every %s, and with snapshot mirroring every %s", advice.LongSpan(c.Interval), advice.LongSpan(c.AtRiskInterval))
 }
 
-func printLateChanges(w *term.Screen, c *client.ComparedChanges) {
+func printLateChanges(w *term.Screen, v client.Verification) {
+	c := v.Changes
 	if c == nil || len(c.LateReplicas) == 0 {
 		return
 	}
 	t := term.Table{Header: []string{"LATE VOLUME", "SITE", "CHANGES COMPARED"}}
 	for _, r := range c.LateReplicas {
-		t.Add(term.WithReason(r.VolumeID, r.Disk), r.Site, term.Clock(r.ComparedAt))
+		t.Add(term.WithReason(r.VolumeID, r.Disk), v.SiteLabel(r.Site), term.Clock(r.ComparedAt))
 	}
 	w.Blank()
 	w.Table(t)
@@ -233,11 +234,11 @@ func printLateChanges(w *term.Screen, c *client.ComparedChanges) {
 }
 
 func printVerificationProblems(w *term.Screen, v client.Verification) {
-	printLateChanges(w, v.Changes)
+	printLateChanges(w, v)
 	if len(v.Problems) > 0 {
 		t := term.Table{Header: []string{"VOLUME", "SITE", "RESULT", "VERIFIED", "DETAIL"}}
 		for _, r := range v.Problems {
-			t.Add(term.WithReason(r.VolumeID, r.Disk), r.Site, r.Result, term.Clock(r.VerifiedAt), r.Detail)
+			t.Add(term.WithReason(r.VolumeID, r.Disk), v.SiteLabel(r.Site), r.Result, term.Clock(r.VerifiedAt), r.Detail)
 		}
 		w.Blank()
 		w.Table(t)
@@ -245,7 +246,7 @@ func printVerificationProblems(w *term.Screen, v client.Verification) {
 	if len(v.ChangedSnapshots) > 0 {
 		t := term.Table{Header: []string{"SNAPSHOT", "VOLUME", "DAMAGED"}}
 		for _, c := range v.ChangedSnapshots {
-			damaged := "its replica at " + c.Site
+			damaged := "its replica at " + v.SiteName(c.Site)
 			if c.Promoted {
 				damaged = "the snapshot, since a failover"
 			}

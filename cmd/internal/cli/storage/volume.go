@@ -237,7 +237,7 @@ func lostSiteSteps(cl client.Cluster) []advice.Step {
 		return nil
 	}
 	return []advice.Step{{
-		Problem: fmt.Sprintf("site %s is lost, so the volumes of %s do not work, whatever their status", cl.ActiveBackendID, cl.Name),
+		Problem: fmt.Sprintf("%s is lost, so the volumes of %s do not work, whatever their status", cl.SitePhrase(cl.ActiveBackendID), cl.Name),
 		Action:  "see how to recover",
 		Command: "lockstep status",
 	}}

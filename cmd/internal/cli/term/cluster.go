@@ -108,7 +108,7 @@ func isOnlyASite(name string, clusters []client.Cluster) bool {
 		if Names(name, cl) {
 			return false
 		}
-		isSite = isSite || slices.Contains(advice.SiteNames(cl), name)
+		isSite = isSite || advice.HasSite(cl, name)
 	}
 	return isSite
 }
