@@ -80,7 +80,7 @@ There is no leader.
   promoting    2.0s  ended
   switching    1.0s  site-b is committed; members tell their drivers
 
-  n1@files  told     works on site-b after 2.2s
+  n1@files  told     active at site-b after 2.2s
   n2@files  down     it was told of site-b before
   n3@files  error    the array is on fire, and this text is too long for t…
 `},
