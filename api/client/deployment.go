@@ -249,6 +249,9 @@ type Cluster struct {
 	// [Client.AllClusters] ask for it, and nodes of earlier releases omit it.
 	Outlook []Outlook `json:"outlook,omitempty"`
 
+	// Situation comes with Outlook, and is opaque. See [HeaderSituation].
+	Situation string `json:"situation,omitempty"`
+
 	Run  *Run `json:"run,omitempty"`  // the newest one, without its servers
 	Nova bool `json:"nova,omitempty"` // a member can make servers follow
 

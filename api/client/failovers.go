@@ -250,6 +250,8 @@ type FailoverRequest struct {
 	Reason        string `json:"reason,omitempty"`
 	PlanVersion   string `json:"plan_version,omitempty"` // refuse unless the plan still has this version
 
+	Situation string `json:"-"` // see [HeaderSituation]
+
 	// Only a forced failover takes these two. Recovery is one of the Recover constants, and replaces the choices of
 	// owners and of the cluster. Point returns each instance to its last recovery point up to that time.
 	Recovery string    `json:"recovery,omitempty"`
@@ -270,6 +272,9 @@ type Plan struct {
 	Expected string    `json:"expected"` // median duration of the last failovers like it; empty without one
 	Checks   []Check   `json:"checks"`
 	MadeAt   time.Time `json:"made_at"`
+
+	// Situation is that of the cluster when the plan was begun, see [HeaderSituation].
+	Situation string `json:"situation,omitempty"`
 
 	// Completes is as in [Failover].
 	Completes bool `json:"completes,omitempty"`

@@ -198,6 +198,7 @@ func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
 // RequestRun is [Client.RequestFailover] with the options of a run. [Failover.Run] names the run.
 func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Failover, error) {
 	start := request{method: http.MethodPost, path: "/v1/failovers", body: r, key: key, needs: r.preflightTime()}
+	start.header = situationHeader(r.Situation)
 	if r.Servers && r.planned() {
 		start.wait = novaWait
 	}

@@ -120,6 +120,8 @@ type FollowRequest struct {
 	HostsOff  bool     `json:"hosts_off,omitempty"`
 
 	OldDisksRemoved bool `json:"old_disks_removed,omitempty"`
+
+	Situation string `json:"-"` // see [HeaderSituation]
 }
 
 // PlanServers returns what would happen to the servers in a failover with that target and mode,
@@ -147,5 +149,5 @@ const novaWait = 20 * time.Second
 // works as in [Client.RequestFailover]. If a run is still working on servers, a request that declares
 // lost hosts adds them to that run, and returns it.
 func (c *Client) FollowServers(ctx context.Context, r FollowRequest, key string) (Run, error) {
-	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs", body: r, key: key})
+	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/runs", body: r, key: key, header: situationHeader(r.Situation)})
 }

@@ -61,20 +61,32 @@ const (
 	OldSiteResyncing   = "resyncing"   // it follows the active site again, as an operator asked
 )
 
+// DiscardRequest gives up the data that only one site of a cluster has.
+type DiscardRequest struct {
+	Cluster   string `json:"-"`
+	Site      string `json:"backend_id"`          // empty selects the only old site
+	Mark      string `json:"set_aside,omitempty"` // of the site's [Aside]; empty resyncs an old site
+	Force     bool   `json:"force,omitempty"`     // even if the active site is not known to serve
+	Situation string `json:"-"`                   // see [HeaderSituation]
+}
+
+// Discard is [Client.Reprotect] or, with a mark, [Client.DiscardAside].
+func (c *Client) Discard(ctx context.Context, r DiscardRequest, key string) (Cluster, error) {
+	path := "/v1/clusters/" + segment(r.Cluster) + "/reprotect"
+	return ask[Cluster](ctx, c, request{method: http.MethodPost, path: path, body: r, key: key, header: situationHeader(r.Situation)})
+}
+
 // Reprotect makes a closed old site follow the active one again. What only the old site
-// has is lost. An empty site selects the only old one.
+// has is lost. An empty site selects the only old one. It fails unless the active site serves.
 func (c *Client) Reprotect(ctx context.Context, cluster, site, key string) (Cluster, error) {
-	return ask[Cluster](ctx, c, request{
-		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/reprotect", body: map[string]string{"backend_id": site}, key: key,
-	})
+	return c.Discard(ctx, DiscardRequest{Cluster: cluster, Site: site}, key)
 }
 
 // DiscardAside has a driver delete what a site has set aside. It fails unless mark is still that
-// of the site's [Aside].
+// of the site's [Aside], and the active site serves.
 func (c *Client) DiscardAside(ctx context.Context, cluster, site, mark string) error {
-	return c.do(ctx, request{
-		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/reprotect", body: map[string]string{"backend_id": site, "set_aside": mark},
-	}, nil)
+	_, err := c.Discard(ctx, DiscardRequest{Cluster: cluster, Site: site, Mark: mark}, "")
+	return err
 }
 
 // ForgetSite allows a site of a cluster to bind to a new storage.

@@ -40,8 +40,9 @@ paths:
       description: >-
         Discards what only that site has. The request fails until the cluster has closed the site. Without `backend_id`, it selects the only
         site that was left. The record of the cluster shows the progress. With `set_aside`, it discards what the site has set aside, if
-        that still has this mark.
-      body: {record: {backend_id?: short_text, set_aside?: short_text}}
+        that still has this mark. It fails with `conflict` or `failing_over` unless the cluster serves at its active site.
+      query: [situation]
+      body: {record: {backend_id?: short_text, set_aside?: short_text, force?: {type: [boolean, "null"], description: "Discard even if the cluster does not serve, and these data may be the best that is left."}}}
       answers: {202: cluster_truth}
   /v1/clusters/{name}/settle:
     post:
@@ -492,6 +493,7 @@ components:
         stale_disks?: {is: number, description: Replicated disks of servers that are still on the hosts of an old site. Counted only with `outlook` and `nova`.}
         coverage?: coverage
         last_finished?: {is: failover_summary, description: "The newest failover of the whole cluster that has ended. Only with `outlook=true`."}
+        situation?: {is: text, description: "Opaque, for the header `X-Lockstep-Situation`. Only with `outlook=true`."}
         last_failover?: {is: text, description: "ID of the latest failover, which may have ended."}
         outlook?: {is: [site_outlook], description: "One for each site, the primary first. Only with `outlook=true`."}
         old_sites: {is: [old_site], description: "Sites that failovers have left, and that do not follow the active one yet."}

@@ -7,7 +7,7 @@ paths:
       answers: {200: {record: {failovers: [failover], next: {is: text, description: "Marker of the next page; empty on the last one."}}}}
     post:
       summary: Start a failover, or show what it would do
-      query: [dry_run]
+      query: [dry_run, situation]
       description: The body names either a `cluster` or a `host`. With `group`, only that replication group fails over. By default, a failover to `default` is planned and any other is forced. A planned failover is rejected with `conflict` while no member can reach the target, or while a server that is to follow cannot.
       body: {record: {cluster?: short_text, host?: short_text, group?: short_text, recovery?: {is: short_text, description: "Only if forced: `consistent`, `point` or `newest`, in place of the choices of owners and of the cluster."}, point?: {is: short_text, description: "Only if forced: a time in RFC 3339. Each instance returns to its last recovery point up to then."}, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached, or if a planned failover has attached clients that it does not stop."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, servers?: {type: [boolean, "null"], description: "The servers of Nova follow."}, enable?: {type: [boolean, "null"], description: "Enable the cluster at the end."}, lost_hosts?: {is: name_list, description: "Compute hosts that are surely powered off. Their servers are evacuated."}, hosts_off?: {type: [boolean, "null"], description: "All compute hosts of the site that is left are surely powered off."}, old_disks_removed?: {type: [boolean, "null"], description: "No site still has disks that Nova left there in earlier runs."}, with?: {is: name_list, description: "The other clusters that leave the site now, each by a request of its own."}, leave?: {is: name_list, description: "IDs or names of servers that must not be touched."}, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
       responses:
@@ -51,6 +51,7 @@ components:
         from: text
         target: text
         mode: mode
+        situation?: {is: text, description: "Opaque, for the header `X-Lockstep-Situation`."}
         completes?: {is: boolean, description: The failover would promote only pending volumes.}
         attached_clients?: {is: number, description: 'Clients that a planned failover would not stop. They need `allow_attached_volume`.'}
         possible: {is: boolean, description: No check has failed.}

@@ -58,6 +58,8 @@ components:
       {in: header, name: OpenStack-API-Version, description: "For example `volume 3.70` or `volume latest`. The default is 3.0. The header may also name versions of other services, separated by commas.", schema: {type: string}}
     idempotency_key:
       {in: header, name: Idempotency-Key, description: "Makes a request safe to repeat. All requests with the same key have one effect and get the same answer. The deployment remembers a key for at least ten minutes after it has carried out the request. It rejects the same key with another body, path, query, user or project with 409 (`key_reused`). Use a new UUID for each request.", schema: {type: string, maxLength: 255}}
+    situation:
+      {in: header, name: X-Lockstep-Situation, description: "The `situation` of the plan or cluster that the user has confirmed. The request is rejected with 409 (`stale`, field `situation`) if that consent no longer holds, for example because the cluster has failed over since, or a lost site works again.", schema: {type: string}}
     consistency:
       {in: query, name: consistency, description: "A linearizable answer includes every change that any node has acknowledged. A stale one needs no leader, and its headers say how old it is.", schema: {type: string, enum: ["", linearizable, stale], default: linearizable}}
     wait: {in: query, name: wait, description: "Delay the answer until the record is newer than `index` or has reached its end, but no longer than this duration, for example 30s. The maximum is 5m.", schema: {type: string}}

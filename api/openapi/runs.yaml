@@ -9,6 +9,7 @@ paths:
     post:
       summary: Make servers follow a failover that has happened
       description: If a run is still working on servers, a request with `lost_hosts`, `hosts_off` or `old_disks_removed` adds these to that run, and answers with it.
+      query: [situation]
       body: run_request
       responses:
         "202": &changed

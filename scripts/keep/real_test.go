@@ -249,7 +249,7 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 	case fsm.AdoptCluster:
 		return "", a.client.AdoptCluster(ctx, cluster, cluster, fmt.Sprintf("%s %d %d", c.ActiveBackendID, c.Epoch, c.Claim))
 	case fsm.ReprotectSite:
-		_, err = a.client.Reprotect(ctx, cluster, c.BackendID, "")
+		_, err = a.client.Discard(ctx, client.DiscardRequest{Cluster: cluster, Site: c.BackendID, Force: true}, "") // the log has no rule about serving
 		return "", err
 	case fsm.RequestDrill:
 		r, err := a.client.RequestDrill(ctx, client.DrillRequest{Cluster: cluster, BackendID: c.Target, DrillOptions: client.DrillOptions{Keep: c.Options.Keep.String()}}, "")
@@ -258,7 +258,8 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 		_, err = a.client.CancelRun(ctx, c.ID)
 		return "", err
 	case fsm.DiscardAside:
-		return "", a.client.DiscardAside(ctx, cluster, c.BackendID, c.Mark)
+		_, err = a.client.Discard(ctx, client.DiscardRequest{Cluster: cluster, Site: c.BackendID, Mark: c.Mark, Force: true}, "")
+		return "", err
 	}
 	return "", fmt.Errorf("no request makes %T", cmd)
 }

@@ -110,6 +110,9 @@ func Trouble(f client.Failover) string {
 		if a.Number+1 == f.Attempt && (a.End == client.AttemptLost || a.End == client.AttemptUnclaimed) {
 			return fmt.Sprintf("%s was lost in attempt %d", a.Executor, a.Number)
 		}
+		if a.Number+1 == f.Attempt && a.Error != "" {
+			return a.Error
+		}
 	}
 	return ""
 }

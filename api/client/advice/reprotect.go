@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -38,9 +39,35 @@ func Unclosed(cl client.Cluster, site string) string {
 }
 
 // MayDiscard reports whether a cluster is known to serve. Otherwise a former primary's data may be the
-// best that is left, and no screen advises to discard them.
+// best that is left: no screen offers to discard them, and the nodes refuse it.
 func MayDiscard(cl client.Cluster) bool {
-	return cl.ActiveBackendID != "" && isServing(cl)
+	isSilent := slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.SilentFor != "" })
+	return cl.ActiveBackendID != "" && isServing(cl) && !isSilent
+}
+
+// WhyKeep is empty if [MayDiscard] holds. Otherwise it says why not, and what to do first.
+func WhyKeep(cl client.Cluster) string {
+	switch {
+	case MayDiscard(cl):
+		return ""
+	case cl.Failover != "":
+		return fmt.Sprintf("%s is failing over, so the data of its other sites may still be needed: wait until failover %s has ended",
+			cl.Name, cl.Failover)
+	}
+	return fmt.Sprintf("%s does not serve volumes at its active site, so the data of its other sites may be the best that is left: "+
+		"first repair the active site, or fail over", cl.Name)
+}
+
+// WhyNotReprotect says why a screen does not offer to reprotect one of [DueSites] now. It is empty if it does.
+func WhyNotReprotect(cl client.Cluster, site string) string {
+	if why := cmp.Or(WhyKeep(cl), Unclosed(cl, site)); why != "" {
+		return why
+	}
+	former, _ := findFormerPrimary(cl, site)
+	if former.State == client.OldSiteResyncing {
+		return former.Message
+	}
+	return ""
 }
 
 // Rescued counts the copies of a site that are rescued.
@@ -56,6 +83,22 @@ type Discard struct {
 	Aside *client.Aside
 
 	Stakes []string // what an operator must know before confirming
+}
+
+// AsideMark returns [client.DiscardRequest].Mark.
+func (d Discard) AsideMark() string {
+	if d.Aside == nil {
+		return ""
+	}
+	return d.Aside.Mark
+}
+
+// keptData replaces a node's message about a site's own data, which advises to discard them, while they must be kept.
+func keptData(cl client.Cluster, site, message string) string {
+	if MayDiscard(cl) {
+		return message
+	}
+	return fmt.Sprintf("site %s may have data that no other site has: keep them until %s serves again", site, cl.Name)
 }
 
 // DiscardAt returns what the reprotection of a site would destroy now.

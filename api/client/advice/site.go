@@ -231,11 +231,14 @@ func (s Site) During(f client.Failover) Site {
 // still writable is Bad, because of the risk of split brain.
 func OldSites(cl client.Cluster) (all []Sentence) {
 	for _, old := range cl.OldSites {
+		if old.State == client.OldSiteClosed {
+			old.Message = keptData(cl, old.BackendID, old.Message)
+		}
 		all = append(all, say(formerPrimaryLevel(old), "%s: %s", cl.Name, old.Message))
 	}
 	for _, s := range cl.Sites {
 		if s.Aside.Copies > 0 {
-			all = append(all, say(Warn, "%s: %s", cl.Name, s.Aside.Message))
+			all = append(all, say(Warn, "%s: %s", cl.Name, keptData(cl, s.BackendID, s.Aside.Message)))
 		}
 	}
 	return all

@@ -2,7 +2,8 @@
 // only failovers of single clusters. This package decides which ones to request, to where, and in which order.
 //
 // A caller takes [Order.Moves], runs [Moves.Check], shows [Moves.Findings], and obeys [Moves.Veto].
-// After a confirmation it calls [Moves.Request] and [Moves.RequestRest]. It may repeat all that at any time.
+// After a confirmation it calls [Moves.Consent] if a person has read the plan, then [Moves.Request] and
+// [Moves.RequestRest]. It may repeat all that at any time.
 package departure
 
 import (

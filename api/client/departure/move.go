@@ -28,7 +28,8 @@ type Move struct {
 	Err     error             `json:"-"` // why none has begun
 
 	order       Order
-	serversOnly bool // the cluster has left the site, and only its instances remain to be recovered
+	situation   string // see [Moves.Consent]
+	serversOnly bool   // the cluster has left the site, and only its instances remain to be recovered
 }
 
 // RefusedError says why a failover was not even requested.
@@ -124,6 +125,7 @@ func (m *Move) runRequest() client.RunRequest {
 			AllowAttached: m.order.AllowAttached || (m.Group != "" && m.Mode == client.Forced),
 			Recovery:      m.order.Recovery,
 			Point:         m.order.Point,
+			Situation:     m.situation,
 		},
 	}
 }

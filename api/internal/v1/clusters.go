@@ -90,6 +90,8 @@ type clusterView struct {
 
 	SiteUnknown bool `json:"site_unknown,omitempty"`
 
+	Situation string `json:"situation,omitempty"`
+
 	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"`
 
 	Coverage     *client.Coverage        `json:"coverage,omitempty"`

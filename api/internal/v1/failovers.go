@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -70,7 +71,12 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 		return err
 	}
 	cmd.ID, cmd.RequestedBy = id, x.User
+	cmd.Epoch = consentEpoch(x, cmd.Cluster)
 	before := x.Preflight(cmd)
+	route := advice.Route{From: before.Request().From, To: before.Request().To, Mode: string(cmd.Mode)}
+	if err := h.checkConsent(x, cmd.Cluster, route); err != nil {
+		return err
+	}
 	if err := h.samePlan(x, before, asked.Plan); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -69,10 +70,7 @@ func noteOf(old fsm.OldSite) string {
 // reprotect answers POST /v1/clusters/{name}/reprotect. A site that follows by itself has set
 // its own data aside, and the request then names their mark.
 func (h *Handlers) reprotect(x *web.Exchange) error {
-	var asked struct {
-		BackendID string `json:"backend_id"`
-		SetAside  string `json:"set_aside"`
-	}
+	var asked client.DiscardRequest
 	if err := x.Decode(h.schemas, "cluster_reprotect", &asked); err != nil {
 		return err
 	}
@@ -83,16 +81,29 @@ func (h *Handlers) reprotect(x *web.Exchange) error {
 	if _, ok := x.State.Cluster(name); !ok {
 		return noCluster(x.State, "name", name)
 	}
-	asked.BackendID = x.SiteID(name, asked.BackendID)
-	var cmd fsm.Command = fsm.ReprotectSite{Cluster: name, BackendID: asked.BackendID, AskedBy: x.User}
-	if asked.SetAside != "" {
-		cmd = fsm.DiscardAside{Cluster: name, BackendID: asked.BackendID, Mark: asked.SetAside}
+	asked.Site = x.SiteID(name, asked.Site)
+	if !x.Repeated {
+		if err := h.admitDiscard(x, name, asked); err != nil {
+			return err
+		}
+	}
+	var cmd fsm.Command = fsm.ReprotectSite{Cluster: name, BackendID: asked.Site, AskedBy: x.User, Epoch: consentEpoch(x, name)}
+	if asked.Mark != "" {
+		cmd = fsm.DiscardAside{Cluster: name, BackendID: asked.Site, Mark: asked.Mark}
 	}
 	if err := x.Commit(name, cmd); err != nil {
 		return err
 	}
-	h.Log.Warn("resync of an old site requested", "cluster", name, "site", asked.BackendID, "set_aside", asked.SetAside, "user", x.User)
+	h.Log.Warn("resync of an old site requested", "cluster", name, "site", asked.Site, "set_aside", asked.Mark, "force", asked.Force, "user", x.User)
 	t := h.applied(x)
 	cl, _ := t.Cluster(name)
 	return x.JSON(http.StatusAccepted, t.cluster(&cl))
+}
+
+// admitDiscard checks what the log cannot: the user's consent, and whether the active site serves.
+func (h *Handlers) admitDiscard(x *web.Exchange, cluster string, asked client.DiscardRequest) error {
+	if err := h.checkConsent(x, cluster, advice.Route{}); err != nil || asked.Force {
+		return err
+	}
+	return h.refuseDiscard(x, cluster)
 }

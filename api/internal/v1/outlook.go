@@ -31,15 +31,23 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 		for i, o := range v.Outlook {
 			v.Outlook[i].Location = t.PhysicalSite(cl.Name, o.BackendID)
 			v.Outlook[i].Drillable = preflight.Drillable(t.State, cl.Name, o.BackendID)
-			if o.State == client.SiteWorking {
-				v.Outlook[i].SilentFor = silence(t.State, cl, evidence)
-			}
 		}
+		noteSilence(v.Outlook, t.State, cl, evidence)
+		v.Situation = situationOf(cl, v.Outlook)
 		if v.Nova {
 			v.StaleAttachments = stale()[cl.Name]
 			v.StaleDisks = staleDisks()[cl.Name]
 		}
 	}, nil
+}
+
+// noteSilence sets SilentFor of the site that works by its members' last reports.
+func noteSilence(sites []client.Outlook, state *fsm.State, cl *fsm.Cluster, e preflight.Evidence) {
+	for i, o := range sites {
+		if o.State == client.SiteWorking {
+			sites[i].SilentFor = silence(state, cl, e)
+		}
+	}
 }
 
 // suspiciousSilence is five of a member's measurements.

@@ -30,6 +30,7 @@ type planView struct {
 	Checks   []checkView `json:"checks"`
 	MadeAt   *time.Time  `json:"made_at"`
 
+	Situation string             `json:"situation"`
 	Completes bool               `json:"completes,omitempty"`
 	Servers   *client.ServerPlan `json:"servers,omitempty"`
 
@@ -123,11 +124,16 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 	if err != nil {
 		return err
 	}
+	situation, err := h.currentSituation(x, cmd.Cluster) // first, so that it covers nothing that the plan lacks
+	if err != nil {
+		return err
+	}
 	before := x.Preflight(cmd)
 	p, err := h.plan(x, before)
 	if err != nil {
 		return err
 	}
+	p.Situation = situation
 	if r := before.Request(); movesServers(r) { // outside the version, or a forced request would have to ask Nova
 		c, plan := h.checkServers(x, r)
 		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed

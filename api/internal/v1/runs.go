@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -71,6 +72,10 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 	if err := knownCluster(x, asked.Cluster); err != nil {
 		return err
 	}
+	if err := h.checkConsent(x, asked.Cluster, advice.Route{}); err != nil {
+		return err
+	}
+	epoch := consentEpoch(x, asked.Cluster)
 	o := fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave, HostsOff: asked.HostsOff, OldDisksRemoved: asked.OldDisksRemoved}
 	if o.HostsOff || len(o.LostHosts)+len(o.Leave) > 0 {
 		// If Nova does not answer here, the run checks the names.
@@ -82,7 +87,7 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 	if amend, ok := amendment(x.State, asked.Cluster, o); ok {
 		return commitRun(x, amend.ID, amend)
 	}
-	return commitRun(x, id, fsm.FollowServers{ID: id, Cluster: asked.Cluster, Options: o, Reason: asked.Reason, RequestedBy: x.User})
+	return commitRun(x, id, fsm.FollowServers{ID: id, Cluster: asked.Cluster, Options: o, Reason: asked.Reason, RequestedBy: x.User, Epoch: epoch})
 }
 
 // amendment returns the command that adds a request's declarations to a run that is still at work.

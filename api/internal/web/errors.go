@@ -18,7 +18,10 @@ const (
 	MsgNoResource = "The resource could not be found."
 	MsgInternal   = "The server has either erred or is incapable of performing the requested operation."
 
-	msgNoLeader = "No leader could be reached in time. Whether anything has changed is not known: look, or repeat the request with the same Idempotency-Key."
+	// MsgNoLeader begins each message about a request that no leader has answered.
+	MsgNoLeader = "No leader could be reached in time."
+
+	msgNoLeader = MsgNoLeader + " Whether anything has changed is not known: look, or repeat the request with the same Idempotency-Key."
 	msgBody     = "Malformed request body"
 )
 

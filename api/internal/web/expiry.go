@@ -32,7 +32,7 @@ func (x *Exchange) Fault(err error) Fault {
 		f.ExpiresIn = left.String()
 		when = "until " + time.Now().Add(left).UTC().Format(time.RFC3339) + ", and then the request expires"
 	}
-	f.Message = fmt.Sprintf("No leader could be reached in time. The failover or run may still begin %s. "+
+	f.Message = fmt.Sprintf(MsgNoLeader+" The failover or run may still begin %s. "+
 		"Look with 'lockstep status', or repeat the request with the same Idempotency-Key.", when)
 	return f
 }

@@ -33,3 +33,15 @@
   rule: a forced failover of a site does not wait for a planned run
   new: 'overtaken := false'
   tests: [./cmd/internal/cli WhatWasTypedAndConfirmed]
+
+- name: old-form-discards-new-writes
+  guarantee: G17
+  rule: a consent ends with the next failover
+  new: 'case false:'
+  tests: [./api/internal/ui OnlyWhatWasShown]
+
+- name: old-consent-forces-a-working-site
+  guarantee: G17
+  rule: a consent to force a failover ends when the site works again
+  new: 'case false:'
+  tests: [./api/internal/v1 TestG17_AConsentEnds]

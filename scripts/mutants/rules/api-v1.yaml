@@ -45,3 +45,9 @@
   rule: no report names a record of a project that its caller may not see
   new: 'x.Restrict = nil'
   tests: [./api NoPageOrReportShowsAnotherProject]
+
+- name: last-copy-discarded
+  guarantee: G17
+  rule: no site's own data are discarded while the active site does not serve
+  new: 'if true {'
+  tests: [./api/internal/v1 TestG17_NothingIsDiscarded]

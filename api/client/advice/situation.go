@@ -1,0 +1,104 @@
+package advice
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// situation holds the facts about a cluster on which a consent rests. It has nothing that changes by the second,
+// such as the lag, because an operator in an outage must not be refused for nothing.
+type situation struct {
+	Epoch  uint64 `json:"e"`
+	Active string `json:"a"`
+	Held   bool   `json:"h,omitempty"`
+
+	Working []string `json:"w,omitempty"` // sites that are known to work
+
+	// The targets at which a failover would lose more than the last writes:
+	Overtaken  []string `json:"o,omitempty"` // a third site has newer data
+	Incomplete []string `json:"i,omitempty"` // volumes that work now would stay behind
+}
+
+// Situation returns [client.Cluster].Situation for a cluster with its outlook.
+func Situation(cl client.Cluster) string {
+	s := situation{Epoch: cl.Epoch, Active: cl.ActiveBackendID, Held: cl.Held}
+	activeWorks := ActiveSiteWorks(cl)
+	for _, o := range cl.Outlook {
+		if isKnownToWork(o) {
+			s.Working = append(s.Working, o.BackendID)
+		}
+
+		// While the active site works, the targets overtake each other all the time. Once it is lost, so are
+		// the volumes that would stay.
+		if !activeWorks && o.Loss.Newer != "" {
+			s.Overtaken = append(s.Overtaken, o.BackendID)
+		}
+		if activeWorks && o.Loss.Stay > 0 {
+			s.Incomplete = append(s.Incomplete, o.BackendID)
+		}
+	}
+	encoded, _ := json.Marshal(s) // cannot fail for these types
+	return base64.RawURLEncoding.EncodeToString(encoded)
+}
+
+func parseSituation(text string) (s situation, ok bool) {
+	encoded, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil {
+		return s, false
+	}
+	err = json.Unmarshal(encoded, &s)
+	return s, err == nil && s.Epoch != 0
+}
+
+// ActiveSiteWorks reports whether the active site of a cluster is known to work.
+func ActiveSiteWorks(cl client.Cluster) bool {
+	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == cl.ActiveBackendID })
+	return isKnownToWork(active)
+}
+
+func isKnownToWork(o client.Outlook) bool {
+	answering := []string{client.SiteWorking, client.SiteFollowing, client.SiteStandby, client.SiteBehind}
+	return slices.Contains(answering, o.State) && o.SilentFor == ""
+}
+
+// Route is the way of a failover. It is zero for a request that switches no site.
+type Route struct{ From, To, Mode string }
+
+// WhyOutdated says why a consent that was given in the situation shown does not cover a request now. It is empty if
+// the consent holds, which includes that a site has failed since.
+func WhyOutdated(shown, now string, r Route) string {
+	was, known := parseSituation(shown)
+	is, _ := parseSituation(now)
+	isNew := func(before, after []string, site string) bool {
+		return r.From != r.To && slices.Contains(after, site) && !slices.Contains(before, site)
+	}
+
+	var change string
+	switch {
+	case !known:
+		change = "the situation that the request names is unknown"
+	case was.Epoch != is.Epoch || was.Active != is.Active: //mutant:old-form-discards-new-writes
+		change = "the cluster has failed over in the meantime"
+	case was.Held != is.Held:
+		change = "a failover of the cluster has failed in the meantime"
+	case r.Mode == client.Forced && isNew(was.Working, is.Working, r.From): //mutant:old-consent-forces-a-working-site
+		change = "the site works again"
+	case isNew(was.Overtaken, is.Overtaken, r.To):
+		change = "another site has newer data than the target"
+	case isNew(was.Incomplete, is.Incomplete, r.To):
+		change = "volumes without a replica would now stay behind"
+	default:
+		return ""
+	}
+	return change + "; read the plan again"
+}
+
+// IsHealthy reports whether a cluster serves from a site that is known to work. No screen then proposes
+// a forced failover away from it, even if a planned one is not possible at the moment.
+func IsHealthy(cl client.Cluster) bool { return ActiveSiteWorks(cl) && !cl.Held && !cl.Down() }
+
+// HeldSite returns the site to propose for a held cluster. It may be the active one.
+func HeldSite(cl client.Cluster) string { return heldClusterStep(cl).Failover.BackendID }
