@@ -99,10 +99,11 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	if now.Epoch != cl.Epoch {
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has switched sites in the meantime, and nothing was discarded", cl.Name))
 	}
+	r := client.DiscardRequest{Cluster: cl.Name, Site: primary, Mark: discard.AsideMark(), Situation: cl.Situation}
 	if discard.Aside != nil {
-		return discardAside(g.App, g.cmd, cl.Name, primary, *discard.Aside, true)
+		return discardAside(g.App, g.cmd, r, true)
 	}
-	return requestResync(g.App, g.cmd, cl.Name, primary, true)
+	return requestResync(g.App, g.cmd, r, true)
 }
 
 // discardOldDisks deletes, with the user's consent, what the failback has quarantined in Nova's pool. Such disks have

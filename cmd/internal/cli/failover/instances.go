@@ -99,7 +99,7 @@ func (f *failoverFlags) registerServers(cmd *cobra.Command) {
 func (f *failoverFlags) following(cluster string) client.FollowRequest {
 	return client.FollowRequest{
 		Cluster: cluster, LostHosts: f.run.LostHosts, HostsOff: f.run.HostsOff, Leave: f.run.Leave, Reason: f.reason,
-		OldDisksRemoved: f.run.OldDisksRemoved,
+		OldDisksRemoved: f.run.OldDisksRemoved, Situation: f.situation,
 	}
 }
 
@@ -108,7 +108,13 @@ func recoverInstances(a *term.App, cmd *cobra.Command, cluster string, f failove
 		return listInstances(a, cmd, cluster, "", f)
 	}
 	f.run.Servers = true
+	return untilCurrent(a, f.consent, func() error { return confirmAndRecover(a, cmd, cluster, f) })
+}
+
+// confirmAndRecover is one attempt of [recoverInstances].
+func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
 	if f.asks(a) {
+		f.situation = knownSituation(a, cmd, cluster)
 		c, ctx, cancel, err := a.ClientFor(cmd, listTimeout)
 		if err != nil {
 			return err

@@ -46,12 +46,8 @@ func planOf(ctx context.Context, c *client.Client, name string, f failoverFlags)
 }
 
 // confirmForced shows what is at stake, and asks the user to confirm a forced failover.
-func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags, p client.Plan) error {
 	subject := cmp.Or(f.group, name)
-	p, err := stakes(a, cmd, name, f)
-	if err != nil {
-		return err
-	}
 	warning := []string{
 		fmt.Sprintf("A forced failover of %s to %s presumes the active site lost:", subject, p.SiteName(cmp.Or(f.target, "its replication target"))),
 		"what has not been replicated yet stays behind.",
@@ -97,11 +93,7 @@ func switchoverOffer(a *term.App, cmd *cobra.Command, p client.Plan) []string {
 // confirmPlanned does the same for a planned failover, but only if volumes stay behind, servers stop, or
 // clients keep running. It reports whether the user allows attached clients. Programs are not asked: the
 // nodes refuse what would lose writes, unless a flag allows it.
-func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags) (allowAttached bool, _ error) {
-	p, err := stakes(a, cmd, name, f)
-	if err != nil {
-		return false, err
-	}
+func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlags, p client.Plan) (allowAttached bool, _ error) {
 	if !f.asks(a) {
 		warnOfStrandedVolumes(a, cmd, name, f)
 	}

@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,9 +15,14 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
+// reprotectFlags are the flags of reprotect.
+type reprotectFlags struct {
+	wait, force bool
+	consent     term.Consent
+}
+
 func reprotectCommand(a *term.App) *cobra.Command {
-	var wait bool
-	var ok term.Consent
+	var f reprotectFlags
 	cmd := &cobra.Command{
 		Use:   "reprotect [CLUSTER] [SITE]",
 		Short: "Resume replication to the former primary after a failover",
@@ -30,37 +36,56 @@ over are kept.
 The file driver resumes replication automatically, and quarantines unreplicated writes.
 This command deletes the quarantined copies.
 
+It is refused while the cluster does not serve at its active site, because these data
+may then be the best that is left.
+
 'lockstep failback --guided' includes this step.`,
 		Example: "  lockstep reprotect prod@files default --wait",
 		Args:    term.Arguments("[CLUSTER]", "[SITE]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if wait {
+			if f.wait {
 				if follows, err := awaitReturn(a, cmd, args[0], strings.Join(args[1:], "")); follows || err != nil {
 					return err
 				}
 			}
-			cl, site, err := oldSiteOf(a, cmd, args)
-			if err != nil {
-				return err
-			}
-			discard := advice.DiscardAt(cl, site)
-			warning := slices.Concat(discard.Stakes, rescuesAt(a, cmd, cl.Name, site))
-			asks := ok == (term.Consent{}) && a.CanAsk()
-			if damage := advice.DamageWarning(cl, site); damage != "" && !asks { // otherwise the question has it
-				a.Err.Say("warning: " + damage)
-			}
-			if err := a.Confirm(ok, args[0], "discarding unreplicated writes", warning...); err != nil {
-				return err
-			}
-			if discard.Aside != nil {
-				return discardAside(a, cmd, cl.Name, site, *discard.Aside, wait)
-			}
-			return requestResync(a, cmd, args[0], site, wait)
+			return untilCurrent(a, f.consent, func() error { return confirmAndReprotect(a, cmd, args, f) })
 		},
 	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the site is reachable, demoted and fully synced, and show the progress")
-	ok.Register(cmd)
+	cmd.Flags().BoolVar(&f.wait, "wait", false, "wait until the site is reachable, demoted and fully synced, and show the progress")
+	cmd.Flags().BoolVar(&f.force, "force", false, "discard even if the cluster does not serve at its active site")
+	f.consent.Register(cmd)
 	return a.DefaultToOnlyCluster(a.TakesReason(cmd))
+}
+
+// confirmAndReprotect shows what a site would lose, and discards it with the user's consent.
+func confirmAndReprotect(a *term.App, cmd *cobra.Command, args []string, f reprotectFlags) error {
+	cl, site, err := oldSiteOf(a, cmd, args)
+	if err != nil {
+		return err
+	}
+	asks := isAsked(a, f.consent)
+	whyKeep := advice.WhyKeep(cl)
+	if whyKeep != "" && asks && !f.force { // the node would refuse it after the question
+		return term.Exit(term.ExitRefused, errors.New(whyKeep))
+	}
+
+	discard := advice.DiscardAt(cl, site)
+	warning := slices.Concat(discard.Stakes, rescuesAt(a, cmd, cl.Name, site))
+	if whyKeep != "" {
+		warning = append(warning, "Warning: "+whyKeep+".")
+	}
+	if damage := advice.DamageWarning(cl, site); damage != "" && !asks { // otherwise the question has it
+		a.Err.Say("warning: " + damage)
+	}
+	if err := a.Confirm(f.consent, args[0], "discarding unreplicated writes", warning...); err != nil {
+		return err
+	}
+
+	r := client.DiscardRequest{Cluster: args[0], Site: site, Mark: discard.AsideMark(), Force: f.force, Situation: cl.Situation}
+	if discard.Aside != nil {
+		return discardAside(a, cmd, r, f.wait)
+	}
+	return requestResync(a, cmd, r, f.wait)
 }
 
 // rescuesAt says how to save the copies of a site, and how many are saved if it tells that soon.
@@ -112,19 +137,22 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 // discardAside has a site delete what it has set aside.
 //
 //nolint:revive // wait is the flag
-func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside client.Aside, wait bool) error {
+func discardAside(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wait bool) error {
+	cluster := r.Cluster
+	site := r.Site
 	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	if err := c.DiscardAside(ctx, cluster, site, aside.Mark); err != nil {
+	if _, err := c.Discard(ctx, r, ""); err != nil {
 		return err
 	}
 	if !wait {
 		return a.Done("site %s of %s discards its quarantined data; to see when that is done, type: lockstep cluster show %s", site, cluster, cluster)
 	}
 	const discarding = "discarding"
+	var aside client.Aside
 	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		if aside = advice.AsideAt(cl, site); aside.Discarding {
@@ -144,7 +172,9 @@ func discardAside(a *term.App, cmd *cobra.Command, cluster, site string, aside c
 // requestResync requests the resync of an old site and, with wait, follows it to its end.
 //
 //nolint:revive // wait is the flag
-func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait bool) error {
+func requestResync(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wait bool) error {
+	cluster := r.Cluster
+	site := r.Site
 	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
 	if err != nil {
 		return err
@@ -155,7 +185,7 @@ func requestResync(a *term.App, cmd *cobra.Command, cluster, site string, wait b
 			return err
 		}
 	}
-	if _, err := c.Reprotect(ctx, cluster, site, ""); err != nil {
+	if _, err := c.Discard(ctx, r, ""); err != nil {
 		return err
 	}
 	if !wait {

@@ -27,6 +27,9 @@ type failoverFlags struct {
 	plan        bool
 	planVersion string
 
+	// situation is the one that a person has seen before confirming.
+	situation string
+
 	// alwaysAsk makes a person confirm even a planned failover that stops nothing.
 	alwaysAsk bool
 }
@@ -36,7 +39,7 @@ type failoverFlags struct {
 func (f *failoverFlags) request(cluster, host string) client.RunRequest {
 	return client.RunRequest{RunOptions: f.run, FailoverRequest: client.FailoverRequest{
 		Cluster: cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
-		PlanVersion: f.planVersion, Recovery: f.recovery, Point: f.point,
+		PlanVersion: f.planVersion, Recovery: f.recovery, Point: f.point, Situation: f.situation,
 	}}
 }
 
@@ -57,7 +60,7 @@ func (f *failoverFlags) callLimit() time.Duration {
 }
 
 // asks reports whether a person will confirm the request.
-func (f *failoverFlags) asks(a *term.App) bool { return a.CanAsk() && f.consent == (term.Consent{}) }
+func (f *failoverFlags) asks(a *term.App) bool { return isAsked(a, f.consent) }
 
 func (f *failoverFlags) registerMode(cmd *cobra.Command, mode string) {
 	cmd.Flags().StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
@@ -129,11 +132,23 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 	if f.plan {
 		return planFailover(a, cmd, name, f)
 	}
-	var err error
+	return untilCurrent(a, f.consent, func() error { return confirmAndRequest(a, cmd, name, f) })
+}
+
+// confirmAndRequest is one attempt of [requestFailover].
+func confirmAndRequest(a *term.App, cmd *cobra.Command, name string, f failoverFlags) error {
+	p, err := stakes(a, cmd, name, f)
+	if err != nil {
+		return err
+	}
+	f.situation = p.Situation
+	if f.situation == "" && f.asks(a) { // there is no plan without a leader
+		f.situation = knownSituation(a, cmd, name)
+	}
 	if f.mode == client.Forced {
-		err = confirmForced(a, cmd, name, f)
+		err = confirmForced(a, cmd, name, f, p)
 	} else {
-		f.attached, err = confirmPlanned(a, cmd, name, f)
+		f.attached, err = confirmPlanned(a, cmd, name, f, p)
 	}
 	if err != nil {
 		return err

@@ -72,6 +72,11 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	if err := f.validate(); err != nil {
 		return err
 	}
+	return untilCurrent(a, f.consent, func() error { return confirmAndLeaveSite(a, cmd, s, f) })
+}
+
+// confirmAndLeaveSite is one attempt of [failoverSite].
+func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) error {
 	order := departure.Order{Site: s.site, Target: f.target, Mode: f.mode, Reason: f.reason, RunOptions: f.run, Priority: s.priority, Except: s.except}
 	order.Recovery = f.recovery
 	order.Point = f.point
@@ -104,6 +109,11 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	}
 	if err := confirmMoves(a, order, plan, f); err != nil {
 		return err
+	}
+	if f.asks(a) {
+		if err := consentToMoves(a, cmd, plan); err != nil {
+			return err
+		}
 	}
 	plan.AllowAttached(f.attached || (f.asks(a) && plan.AttachedClients() > 0))
 	if err := carryOut(a, cmd, plan, moves, f); err != nil {

@@ -43,7 +43,13 @@ func steerCommands(a *term.App, kind runKind, steerings ...*steering) (all []*co
 const waitsForRun = "wait until the run ends or stops, and show its progress"
 
 func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
-	r, err := s.confirmed(a, cmd, id)
+	var r client.Run
+	err := untilCurrent(a, s.consent, func() (err error) {
+		if r, err = s.confirmed(a, cmd, id); err != nil {
+			return err
+		}
+		return s.refuseChanged(a, cmd, r)
+	})
 	if err != nil {
 		return err
 	}
@@ -92,6 +98,23 @@ func (s *steering) confirmed(a *term.App, cmd *cobra.Command, id string) (client
 		return r, err
 	}
 	return r, a.Confirm(s.consent, r.Cluster, s.kind.parent+" "+s.verb, advice.Run(r).Text, s.stakes(r))
+}
+
+// refuseChanged keeps a person's answer from applying to a step that the question has not named.
+func (s *steering) refuseChanged(a *term.App, cmd *cobra.Command, shown client.Run) error {
+	if s.stakes == nil || shown.Finished() || !isAsked(a, s.consent) {
+		return nil
+	}
+	c, ctx, cancel, err := a.Client(cmd)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	now, err := s.kind.named(ctx, c, shown.ID, term.ToChange)
+	if err != nil || s.stakes(now) == s.stakes(shown) {
+		return err
+	}
+	return &client.Error{Code: client.CodeStale, Field: client.FieldSituation, Message: "the run has changed in the meantime"}
 }
 
 // showAccepted prints a run for which the user does not wait.
