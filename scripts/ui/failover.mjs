@@ -7,11 +7,12 @@ import { cluster, headline, holdFile, judge, logIn, look, named, nodes, open, pa
 export async function run() {
   const page = await open();
   await ready(page, nodes);
-  await logIn(page, `${nodes[0].api}/ui/clusters/${cluster}/failover?mode=forced`, "operator");
+  await logIn(page, `${nodes[0].api}/ui/clusters/${cluster}/failover`, "operator");
   const state = await page.context().storageState();
   for (const until = Date.now() + patience; !(await page.locator("#plan").textContent()).includes("dns"); await page.reload()) {
     assert.ok(Date.now() < until, "the plan lacks the steps");
   }
+  await page.getByRole("radio", { name: /^Forced/ }).check();
   await page.getByRole("checkbox", { name: "Enable" }).check();
   await page.locator("#plan").getByText(/mail.*enable/).waitFor();
   await page.getByLabel("to confirm").fill(cluster);

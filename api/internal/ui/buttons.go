@@ -94,7 +94,7 @@ func (l *look) failoverButton(f *client.FailoverRequest) *button {
 	}
 	cl, _ := l.cluster(f.Cluster) // the advice is about one of l.clusters
 	for _, s := range advice.Sites(cl) {
-		if s.Name == f.BackendID && !s.InUse {
+		if s.Name == f.BackendID && (!s.InUse || cl.Held) {
 			b := l.button("Fail over to "+s.Name, mayFailOver, clusterPath(cl.Name)+"/failover?"+url.Values{"mode": {s.Mode}, "target": {s.Name}}.Encode())
 			if s.Mode == client.Forced {
 				b.Loses = s.Ready.More

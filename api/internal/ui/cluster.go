@@ -103,7 +103,9 @@ func tasksOf(cl client.Cluster) (all []advice.Task) {
 		add(advice.TaskLostWrites, "")
 	}
 	for _, site := range due {
-		add(advice.TaskReprotect, site)
+		if advice.WhyNotReprotect(cl, site) == "" {
+			add(advice.TaskReprotect, site)
+		}
 	}
 	add(advice.TaskDrill, "")
 	add(advice.TaskPromise, "")

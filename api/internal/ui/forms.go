@@ -1,8 +1,10 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -54,6 +56,48 @@ func (e *entry) Back() string { return clusterPath(e.Cluster.Name) }
 // Text returns the content of a field.
 func (e *entry) Text(field string) string { return strings.TrimSpace(e.Values.Get(field)) }
 
+// shownPrefix begins the name of the hidden field that holds what a field showed when its form was opened.
+const shownPrefix = "shown_"
+
+// prefill gives a new form the present settings. A form that comes back keeps what was typed. The template must
+// include "shown", so that [entry.applyEdits] can tell what the user has changed.
+func (e *entry) prefill(settings url.Values) {
+	if e.Problem != "" {
+		return
+	}
+	e.Values = url.Values{}
+	for field := range settings {
+		e.Values.Set(field, settings.Get(field))
+		e.Values.Set(shownPrefix+field, settings.Get(field))
+	}
+}
+
+// Shown returns the hidden fields of [entry.prefill] by name.
+func (e *entry) Shown() map[string]string {
+	hidden := map[string]string{}
+	for name := range e.Values {
+		if strings.HasPrefix(name, shownPrefix) {
+			hidden[name] = e.Values.Get(name)
+		}
+	}
+	return hidden
+}
+
+// edited reports whether the user has changed a field since [entry.prefill].
+func (e *entry) edited(field string) bool { return e.Text(field) != e.Text(shownPrefix+field) }
+
+// applyEdits returns the present settings with the user's changes. So a form that was left open does not undo
+// what someone else has set meanwhile.
+func (e *entry) applyEdits(settings url.Values) url.Values {
+	merged := maps.Clone(settings)
+	for field := range settings {
+		if e.edited(field) {
+			merged.Set(field, e.Text(field))
+		}
+	}
+	return merged
+}
+
 // sample returns the number of volumes that a drill copies, or 0 for all.
 func (e *entry) sample() (int, error) {
 	text := e.Text("sample")
@@ -87,6 +131,7 @@ func (h *Handlers) ask(x *web.Exchange, f form, e *entry, status int) error {
 	if e.Cluster, err = l.cluster(x.Param("name")); err != nil {
 		return err
 	}
+	e.Situation = cmp.Or(e.Situation, e.Cluster.Situation)
 	s := f.show(x.Context(), l, e)
 	e.Own, s.Body = s.Body, e
 	return h.renderForm(x, l, status, f.template(), s)
@@ -95,16 +140,12 @@ func (h *Handlers) ask(x *web.Exchange, f form, e *entry, status int) error {
 // sendForm returns the handler of POST /ui/clusters/{name}/{form}.
 func (h *Handlers) sendForm(f form) web.Handler {
 	return change(func(x *web.Exchange, values url.Values) error {
-		e := &entry{sending: sending{Key: values.Get("key")}, Values: values}
+		e := &entry{sending: sendingOf(values), Values: values}
 		path, err := h.submit(x, f, e)
 		if err == nil {
 			return redirect(x, path)
 		}
-		status, err := e.refused(err)
-		if err != nil {
-			return err
-		}
-		return h.ask(x, f, e, status)
+		return e.reopen(x, err, func(status int) error { return h.ask(x, f, e, status) })
 	})
 }
 

@@ -80,6 +80,9 @@ func (h *Handlers) connectFor(x *web.Exchange, key, reason string) (*client.Clie
 // faultOf returns the fault behind an error of the client, so that the page repeats what
 // the API has said.
 func faultOf(err error) error {
+	if cause := whyUnanswered(err); cause != "" {
+		return web.NewFault(http.StatusServiceUnavailable, "%s Go back, and reload the page before you try again.", cause)
+	}
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok {
 		return err

@@ -38,7 +38,7 @@ func (l *look) lostAt(ctx context.Context, cluster string, sites []string, find 
 	defer cancel()
 	all, err := l.api.LostWritesAt(ctx, cluster, sites)
 	if err != nil {
-		list.Problem = capital(err.Error())
+		list.Problem = errorInForm(err)
 	}
 	all = slices.DeleteFunc(all, func(c client.LostCopy) bool {
 		return !strings.Contains(strings.ToLower(c.Name+" "+c.ID+" "+c.ProjectID), strings.ToLower(find))

@@ -3,9 +3,7 @@ package ui
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -19,18 +17,10 @@ type discarding struct {
 	advice.Discard
 
 	Site   string
-	Seen   string // see [atStake]
+	Mark   string // of the quarantined copies that the user has seen; empty for a resync
 	Wait   string // why the site cannot be reprotected yet
 	Lost   lostList
 	Rescue *button
-}
-
-// atStake changes whenever the reprotection of a site would discard other data than before.
-func atStake(cl client.Cluster, site string) string {
-	if aside := advice.DiscardAt(cl, site).Aside; aside != nil {
-		return "aside " + url.QueryEscape(aside.Mark)
-	}
-	return fmt.Sprintf("epoch %d, closed %t", cl.Epoch, advice.Unclosed(cl, site) == "")
 }
 
 func askReprotect(ctx context.Context, l *look, e *entry) sheet {
@@ -41,7 +31,11 @@ func askReprotect(ctx context.Context, l *look, e *entry) sheet {
 	if !slices.Contains(due, site) {
 		return question("Reprotect "+cl.Name, "%s is not known to have anything to discard at %s.", cl.Name, cmp.Or(web.Cut(site), "any site"))
 	}
-	d := discarding{Discard: advice.DiscardAt(cl, site), Site: site, Seen: atStake(cl, site), Wait: advice.Unclosed(cl, site)}
+	d := discarding{Discard: advice.DiscardAt(cl, site), Site: site, Wait: advice.WhyNotReprotect(cl, site)}
+	d.Mark = d.AsideMark()
+	if e.Problem != "" && !e.outdated {
+		d.Mark = e.Values.Get("mark")
+	}
 	if d.Wait == "" {
 		d.Lost = l.lostAt(ctx, cl.Name, []string{site}, "")
 		d.Rescue = l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name, Site: site})
@@ -62,12 +56,9 @@ func sendReprotect(ctx context.Context, c *client.Client, e *entry) (string, err
 		}
 		return e.Back(), nil // as when the form is sent twice
 	}
-	if e.Text("seen") != atStake(cl, site) { //mutant:old-form-discards-new-writes
-		return "", objection(http.StatusConflict, "Site %s has changed since the page showed it, so nothing was discarded. Look at it again.", site)
+	if e.Situation == "" {
+		return "", outdatedObjection("This form has not shown what it would discard; read the plan again.")
 	}
-	if aside := advice.DiscardAt(cl, site).Aside; aside != nil {
-		return e.Back(), c.DiscardAside(ctx, cl.Name, site, aside.Mark)
-	}
-	_, err := c.Reprotect(ctx, cl.Name, site, e.Key)
+	_, err := c.Discard(ctx, client.DiscardRequest{Cluster: cl.Name, Site: site, Mark: e.Values.Get("mark"), Situation: e.Situation}, e.Key)
 	return e.Back(), err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -54,8 +55,16 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		return err
 	}
 	r.card = l.card(cl)
+	r.Situation = cmp.Or(r.Situation, cl.Situation)
+	isNew := status == http.StatusOK && !x.Query.Has("chosen")
+	if r.outdated {
+		r.forgetChoices()
+	}
+	if isNew && r.Asked.Mode == client.Forced && advice.IsHealthy(cl) { // the link is from an outage that has ended
+		r.Asked.Mode = ""
+	}
 	r.preselect()
-	if status == http.StatusOK && !x.Query.Has("chosen") { // as the advised command has them
+	if isNew { // as the advised command has them
 		needed := advice.WorkingCloud(cl)
 		r.Asked.Servers = needed.Servers
 		r.Asked.Enable = needed.Enable
@@ -68,22 +77,54 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		}
 	}
 	if err != nil && r.Problem == "" {
-		r.NoPlan = faultOf(err).Error()
+		r.NoPlan = errorInForm(err)
 	}
 	s := sheet{Title: "Fail over " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
 	return h.renderForm(x, l, status, "request", s)
 }
 
-// preselect fills in what the user has not chosen: the best target, and the mode that can work
-// there. If no failover can work, it chooses the planned one, which loses no data.
+// Targets returns the sites that the form offers. A failover to the active site ends a hold, and
+// promotes pending volumes.
+func (r request) Targets() []place {
+	if r.Held || len(r.Pending) > 0 {
+		return r.Map.places()
+	}
+	return r.Map.Others()
+}
+
+// forgetChoices drops what the user has decided in a situation that has passed.
+func (r *request) forgetChoices() {
+	r.Asked.Mode = ""
+	r.Asked.HostsOff = false
+	r.Asked.LostHosts = nil
+	if !slices.ContainsFunc(r.Targets(), func(p place) bool { return p.Name == r.Asked.BackendID }) {
+		r.Asked.BackendID = ""
+	}
+}
+
+// preselect fills in what the user has not chosen.
 func (r *request) preselect() {
-	r.Asked.Cluster, r.Asked.BackendID = r.Name, cmp.Or(r.Asked.BackendID, r.likelyTarget())
+	r.Asked.Cluster = r.Name
+	if r.Held {
+		r.Asked.BackendID = cmp.Or(r.Asked.BackendID, advice.HeldSite(r.Cluster))
+	}
+	r.Asked.BackendID = cmp.Or(r.Asked.BackendID, r.likelyTarget())
+	r.Asked.Mode = cmp.Or(r.Asked.Mode, r.likelyMode())
+}
+
+// likelyMode returns the mode that can work at the chosen target. For a healthy cluster, and if no failover
+// can work, that is the planned one, which loses no data.
+func (r *request) likelyMode() string {
+	completes := len(r.Pending) > 0 && r.Asked.BackendID == r.ActiveBackendID
+	if r.Held || completes {
+		return client.Forced
+	}
 	for _, p := range r.Map.Others() {
-		if p.Name == r.Asked.BackendID {
-			r.Asked.Mode = cmp.Or(r.Asked.Mode, p.Mode)
+		if p.Name == r.Asked.BackendID && p.Mode != "" && !advice.IsHealthy(r.Cluster) {
+			return p.Mode
 		}
 	}
-	r.Asked.Mode = cmp.Or(r.Asked.Mode, client.Planned)
+	return client.Planned
 }
 
 // likelyTarget returns the best target, or the first one if none is ready.
@@ -124,7 +165,8 @@ func overdue(ctx context.Context) bool {
 // sendRequest answers POST /ui/clusters/{name}/failover. Like the command line, it asks for
 // the cluster's name before a forced failover, and before one that stops servers or leaves clients running.
 func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
-	r := request{sending: sending{Key: form.Get("key")}, Asked: runRequest(x, form), Moment: momentFieldsOf(form)}
+	r := request{sending: sendingOf(form), Asked: runRequest(x, form), Moment: momentFieldsOf(form)}
+	r.Asked.Situation = r.Situation
 	if (r.Asked.Mode != client.Planned || r.Asked.Servers || r.Asked.AllowAttached) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
@@ -142,11 +184,8 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	case err == nil:
 		return redirect(x, root+"/failovers/"+url.PathEscape(f.ID))
 	}
-	status, err := r.refused(err)
-	if err != nil {
-		return err
-	}
-	return h.askRequest(x, r, status)
+	r.mayHaveBegun(x)
+	return r.reopen(x, err, func(status int) error { return h.askRequest(x, r, status) })
 }
 
 // abort answers POST /ui/failovers/{id}/abort.

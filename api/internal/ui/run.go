@@ -36,6 +36,9 @@ func showRun(x *web.Exchange, l *look) (sheet, error) {
 	if f, ok := l.running[r.Cluster]; ok && f.ID == r.Failover && f.Phase != client.PhasePreparing {
 		say := advice.Failover(f)
 		s.Say.More, p.MaySteer = say.Text+" "+say.More, false // only an abort stops it now
+		if why := advice.Trouble(f); why != "" {
+			s.Say.More += " The last attempt has failed: " + why
+		}
 	}
 	if cl, err := l.cluster(r.Cluster); err == nil && r.Finished() && cl.Run != nil && cl.Run.ID == r.ID {
 		s.Next = l.next(cl)

@@ -6,10 +6,12 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
 // sending is the state of a form that changes something.
@@ -17,6 +19,18 @@ type sending struct {
 	Key     string // so that a form that is sent twice makes one request
 	Problem string // why the last attempt was refused
 	NoPlan  string // why the plan is missing, or a part of it
+
+	// Situation is that of the cluster when the form was opened. Only a refusal that tells the user
+	// of the change replaces it.
+	Situation string
+
+	outdated bool      // the last attempt was refused because the situation has changed
+	expires  time.Time // until when the last attempt may begin a failover or a run; zero if it cannot, or has no limit
+}
+
+// sendingOf returns the state that a submitted form carries.
+func sendingOf(form url.Values) sending {
+	return sending{Key: form.Get("key"), Situation: form.Get("situation")}
 }
 
 // confirmed reports whether the user has typed a name, and otherwise asks for it.
@@ -41,8 +55,34 @@ func objection(status int, format string, args ...any) error {
 	return &client.Error{Status: status, Message: fmt.Sprintf(format, args...)}
 }
 
+// outdatedObjection is an objection to a form that no longer shows what it would do.
+func outdatedObjection(format string, args ...any) error {
+	return &client.Error{Status: http.StatusConflict, Code: client.CodeStale, Field: client.FieldSituation, Message: fmt.Sprintf(format, args...)}
+}
+
+// mayHaveBegun notes that the request which has just ended can begin a failover or a run (G20).
+func (s *sending) mayHaveBegun(x *web.Exchange) {
+	if left, expires := x.Expiry(); expires {
+		s.expires = time.Now().Add(left)
+	}
+}
+
+// reopen answers a request that has failed with its form, which ask shows. Without a leader the request
+// has used up its time, so the form gets time of its own.
+func (s *sending) reopen(x *web.Exchange, failure error, ask func(status int) error) error {
+	status, err := s.refused(failure)
+	if err != nil {
+		return err
+	}
+	return x.Outlast(patience, func(func() bool) error { return ask(status) })
+}
+
 // refused prepares the form for another attempt, or returns an error if that cannot help.
 func (s *sending) refused(err error) (status int, _ error) {
+	if cause := whyUnanswered(err); cause != "" {
+		s.Problem = cause + s.unknownOutcome()
+		return http.StatusServiceUnavailable, nil
+	}
 	why, ok := errors.AsType[*client.Error](err)
 	if !ok || why.Status == http.StatusForbidden {
 		return 0, faultOf(err)
@@ -50,6 +90,20 @@ func (s *sending) refused(err error) (status int, _ error) {
 	if !why.Temporary() { // the key of a definite refusal is used up
 		s.Key = uuid.NewString()
 	}
-	s.Problem = why.Error()
+	s.Problem = errorInForm(err)
+	s.outdated = client.Outdated(err)
+	if s.outdated {
+		s.Situation = ""
+		s.Problem += " Nothing was done."
+	}
 	return why.Status, nil
+}
+
+// unknownOutcome tells a user what to do about a request that may or may not have been committed.
+func (s *sending) unknownOutcome() string {
+	until := ""
+	if !s.expires.IsZero() {
+		until = " until " + s.expires.UTC().Format(time.TimeOnly) + " UTC"
+	}
+	return " The request may still take effect" + until + ". Your entries are kept, and it is safe to send them again."
 }

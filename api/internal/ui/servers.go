@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -115,6 +116,11 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 	if err != nil {
 		return err
 	}
+	f.Situation = cmp.Or(f.Situation, cl.Situation)
+	if f.outdated { // they were said of another site
+		f.Asked.HostsOff = false
+		f.Asked.LostHosts = nil
+	}
 	target, question := "", fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.ActiveBackendID)
 	if f.Mode != "" {
 		r := request{card: l.card(cl)}
@@ -124,7 +130,7 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 		question = fmt.Sprintf("Which instances of %s would be recovered in a failover to %s?", cl.Name, target)
 	}
 	if f.Plan, err = l.api.PlanServers(x.Context(), f.Asked, target, f.Mode); err != nil {
-		f.NoPlan = faultOf(err).Error()
+		f.NoPlan = errorInForm(err)
 	}
 	f.MayFollow = f.Mode == "" && x.Allowed(mayFollow) == nil
 	s := sheet{Title: "Instances of " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: question}, Body: f}
@@ -134,7 +140,8 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 // sendFollow answers POST /ui/clusters/{name}/servers. It restarts servers, so it asks for the
 // cluster's name.
 func (h *Handlers) sendFollow(x *web.Exchange, form url.Values) error {
-	f := following{sending: sending{Key: form.Get("key")}, Asked: followRequest(x, form)}
+	f := following{sending: sendingOf(form), Asked: followRequest(x, form)}
+	f.Asked.Situation = f.Situation
 	if !f.confirmed(form, f.Asked.Cluster) {
 		return h.askFollow(x, f, http.StatusBadRequest)
 	}
@@ -146,9 +153,6 @@ func (h *Handlers) sendFollow(x *web.Exchange, form url.Values) error {
 	if err == nil {
 		return redirect(x, root+"/runs/"+url.PathEscape(r.ID))
 	}
-	status, err := f.refused(err)
-	if err != nil {
-		return err
-	}
-	return h.askFollow(x, f, status)
+	f.mayHaveBegun(x)
+	return f.reopen(x, err, func(status int) error { return h.askFollow(x, f, status) })
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -38,6 +39,19 @@ type leaving struct {
 	Moves     departure.Moves
 	NoServers bool             // Nova was too slow for the plan
 	Refusals  departure.Causes // of the last attempt
+
+	// Situations is like [sending].Situation, for each cluster by name.
+	Situations map[string]string
+}
+
+// situationsOf reads [leaving].Situations. Each value is a situation, a space, and a cluster.
+func situationsOf(form url.Values) map[string]string {
+	all := map[string]string{}
+	for _, value := range form["situations"] {
+		situation, cluster, _ := strings.Cut(value, " ")
+		all[cluster] = situation
+	}
+	return all
 }
 
 // Back returns the path of the site's page.
@@ -92,19 +106,42 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	if err != nil {
 		return err
 	}
-	if proposed := f.survey(l); status == http.StatusOK && !x.Query.Has("chosen") {
+	isNew := status == http.StatusOK && !x.Query.Has("chosen")
+	if f.outdated {
+		f.forgetChoices()
+	}
+	if isNew && f.Asked.Mode == client.Forced && l.isHealthyAt(site) { // the link is from an outage that has ended
+		f.Asked.Mode = ""
+	}
+	if len(f.Situations) == 0 {
+		f.Situations = departure.Situations(l.clusters)
+	}
+	if proposed := f.survey(l); isNew {
 		f.preselect(l, proposed)
 	}
 	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err == nil {
 		f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters)
 	}
 	if err != nil {
-		f.NoPlan = capital(err.Error())
+		f.NoPlan = errorInForm(err)
 	}
 	f.check(x.Context(), c, l)
 	s := question("Fail over "+site, "Where should the clusters of site %s work?", site)
 	s.Say.More, s.Body = advice.LostSite(f.Clusters).Text, f
 	return h.renderForm(x, l, status, "forms/site", s)
+}
+
+// isHealthyAt reports whether every cluster that is active at a site is healthy.
+func (l *look) isHealthyAt(site string) bool {
+	return !slices.ContainsFunc(l.clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID == site && !advice.IsHealthy(cl) })
+}
+
+// forgetChoices drops what the user has decided in a situation that has passed.
+func (f *leaving) forgetChoices() {
+	f.Situations = nil
+	f.Asked.Mode = ""
+	f.Asked.HostsOff = false
+	f.Asked.LostHosts = nil
 }
 
 // survey finds what the form can offer, and returns the target to propose.
@@ -171,7 +208,7 @@ func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
 // sendSite answers POST /ui/sites/{site}/failover. Once it has begun to request failovers, it
 // requests them all, even if the browser leaves.
 func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
-	f := &leaving{sending: sending{Key: form.Get("key")}, Asked: orderOf(x, form), Moment: momentFieldsOf(form)}
+	f := &leaving{sending: sendingOf(form), Asked: orderOf(x, form), Moment: momentFieldsOf(form), Situations: situationsOf(form)}
 	c, _, err := h.connect(x)
 	if err != nil {
 		return err
@@ -187,11 +224,7 @@ func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
 		if err == nil {
 			return redirect(x, f.Back())
 		}
-		status, err := f.refused(err)
-		if err != nil {
-			return err
-		}
-		return h.askSite(x, f, status)
+		return f.reopen(x, err, func(status int) error { return h.askSite(x, f, status) })
 	})
 }
 
@@ -218,8 +251,11 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 	}
 	for _, m := range f.Moves {
 		if m.Due() && !slices.Contains(form["seen"], f.Seen(m)) { //mutant:old-form-moves-a-site
-			return objection(http.StatusConflict, "%s is not as the plan showed it, so nothing was done. Read the plan again.", m.Subject())
+			return outdatedObjection("%s is not as the plan showed it; read the plan again.", m.Subject())
 		}
+	}
+	if err := f.Moves.Consent(f.Situations, clusters); err != nil {
+		return err
 	}
 	if o.Mode == client.Planned && o.Servers { // nothing else gets a veto, and a forced failover must not wait for Nova
 		f.Moves.Check(ctx, c)
@@ -250,11 +286,14 @@ func (f *leaving) request(ctx context.Context, c *client.Client) error {
 	for _, m := range f.Moves {
 		if m.Err != nil && !hasLeft(ctx, c, m) {
 			begun--
-			f.Refusals.Add(m, m.Err.Error())
+			f.Refusals.Add(m, cmp.Or(whyUnanswered(m.Err), inForm(m.Err.Error())))
 		}
 	}
 	if len(f.Refusals) == 0 {
 		return nil
+	}
+	if begun > 0 { // the user's own failovers change the situations
+		f.Situations = nil
 	}
 	f.Key = uuid.NewString() // the log would repeat its refusals, and a failover that has begun is not requested again
 	return objection(status, "Begun: %d of %s.", begun, explain.Count(len(f.Moves), "failover"))

@@ -70,6 +70,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"seconds":    func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
 		"exact":      exact,
 		"join":       strings.Join,
+		"inForm":     inForm,
 
 		"run":          advice.Run,
 		"runStep":      advice.RunStep,

@@ -52,12 +52,6 @@
   new: 'if err := confirm(e.Values, cl.Name); false {'
   tests: [./api/internal/ui FormsRefuse]
 
-- name: old-form-discards-new-writes
-  guarantee: G17
-  rule: the page discards only what it has shown
-  new: 'if false {'
-  tests: [./api/internal/ui OnlyWhatWasShown]
-
 - name: live-page-outlives-its-session
   guarantee: trust
   rule: a logout ends the live pages of its session
