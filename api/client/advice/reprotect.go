@@ -98,7 +98,7 @@ func keptData(cl client.Cluster, site, message string) string {
 	if MayDiscard(cl) {
 		return message
 	}
-	return fmt.Sprintf("site %s may have data that no other site has: keep them until %s serves again", site, cl.Name)
+	return fmt.Sprintf("%s may have data that no other site has: keep them until %s serves again", cl.SitePhrase(site), cl.Name)
 }
 
 // DiscardAt returns what the reprotection of a site would destroy now.

@@ -133,7 +133,7 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 
 // isHealthyAt reports whether every cluster that is active at a site is healthy.
 func (l *look) isHealthyAt(site string) bool {
-	return !slices.ContainsFunc(l.clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID == site && !advice.IsHealthy(cl) })
+	return !slices.ContainsFunc(l.clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID == cl.SiteID(site) && !advice.IsHealthy(cl) })
 }
 
 // forgetChoices drops what the user has decided in a situation that has passed.
