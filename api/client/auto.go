@@ -45,6 +45,9 @@ type AutoPolicy struct {
 	AcceptedClusters  []string `json:"accepted_clusters,omitempty"`  // its fence may stop their instances
 	UndrilledClusters []string `json:"undrilled_clusters,omitempty"` // they fail over without a drill, by consent
 
+	// Disarmed says that it starts no further failover until it is armed, whatever its State.
+	Disarmed bool `json:"disarmed,omitempty"`
+
 	WaitsFor string `json:"waits_for,omitempty"` // the step that its run retries, and the fault
 
 	// TimeoutIn is the rest of the detection timeout in the state waiting. The policy does not act earlier.
@@ -96,7 +99,7 @@ func (c *Client) RemoveAuto(ctx context.Context, name string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/auto/" + segment(name)}, nil)
 }
 
-// PauseAuto keeps a policy from acting for a duration, such as 2h.
+// PauseAuto keeps a policy from acting for a duration, such as 2h. It is refused if the policy has acted already.
 func (c *Client) PauseAuto(ctx context.Context, name, duration string) error {
 	return c.do(ctx, request{method: http.MethodPost, path: "/v1/auto/" + segment(name) + "/pause", body: map[string]string{"duration": duration}}, nil)
 }

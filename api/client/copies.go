@@ -58,6 +58,9 @@ type LostCopy struct {
 	// The volume into which this very copy was rescued, if that is known.
 	RescuedID   string `json:"rescued_id,omitempty"`
 	RescuedName string `json:"rescued_name,omitempty"`
+
+	// RescuingID is the volume that is still getting the data of this copy. It is empty if RescuedID is set.
+	RescuingID string `json:"rescuing_id,omitempty"`
 }
 
 // LostWrites is a page of the copies at one site.
@@ -111,10 +114,8 @@ func (c *Client) LostWritesAt(ctx context.Context, cluster string, sites []strin
 	return all, err
 }
 
-// Rescue returns the id of the new volume, which is still being created.
+// Rescue is like [Client.RescueCopy], and returns only the id of the volume.
 func (c *Client) Rescue(ctx context.Context, cluster, site string, r RescueRequest) (id string, err error) {
-	made, err := ask[struct {
-		ID string `json:"volume_id"`
-	}](ctx, c, request{method: http.MethodPost, path: lostWritesPath(cluster, site), body: r, wait: LostWritesTime})
-	return made.ID, err
+	outcome, err := c.RescueCopy(ctx, cluster, site, r)
+	return outcome.VolumeID, err
 }

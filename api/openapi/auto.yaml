@@ -17,6 +17,7 @@ paths:
   /v1/auto/{name}/pause:
     post:
       summary: Keep a policy from acting for a while
+      description: Refused if the policy is disarmed, and has nothing left to do.
       body: auto_pause
       answers: {204: }
   /v1/auto/{name}/arm:
@@ -47,6 +48,7 @@ components:
         undrilled_clusters?: [text]
         changed_by: text
         paused_until?: {type: string, format: date-time}
+        disarmed?: {is: boolean, description: "It starts no further failover until it is armed, whatever its state."}
         run?: {is: text, description: The last run that it has opened.}
         fence?: {enum: [failed, in_doubt], description: "Why that run waits for an operator. With `in_doubt`, the site does not count as silent any more."}
         waits_for?: {is: text, description: "The step that this run retries, and the fault."}

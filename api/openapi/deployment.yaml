@@ -58,9 +58,23 @@ paths:
       answers: {200: {record: {copies: [lost_copy], next: {is: text, description: "Marker of the next page; empty at the end."}}}}
     post:
       summary: Turn a listed copy into a new volume
-      description: The volume has the project and the type of the original. If the list knows no project, an administrator must name one.
+      description: >-
+        The volume has the project and the type of the original. If the list knows no project, an administrator must name one. If the
+        copy is rescued already, the answer names that volume, unless the request gives another name.
       body: {record: {reference: short_text, name?: short_text, project_id?: short_text}}
-      answers: {202: {record: {volume_id: uuid}}}
+      answers: {202: {record: {volume_id: uuid, name?: text, existing?: {is: boolean, description: An earlier rescue has made the volume.}}}}
+  /v1/clusters/{name}/sites/{site}/rescues:
+    post:
+      summary: Turn up to 1,000 listed copies into new volumes
+      description: Each copy is rescued as by a request of its own, without a name or a project. One that is refused does not stop the others.
+      body: {record: {references: [short_text]}}
+      answers: {202: {record: {outcomes: [{record: {reference: text, volume_id?: text, name?: text, existing?: boolean, error?: text}}]}}}
+  /v1/clusters/{name}/rescues:
+    get:
+      summary: Show how far the rescues since the last switch are
+      description: Counts the volumes from copies, backups and recovery points, and lists the first 1,000. The failed ones come first.
+      query: [consistency]
+      answers: {200: {record: {copying: number, done: number, failed: number, volumes: [rescued_volume]}}}
   /v1/clusters/{name}/sites/{site}:
     delete:
       summary: Allow a site to bind to a new storage
@@ -385,6 +399,16 @@ components:
         written_at?: instant
         rescued_id?: {is: text, description: "The volume into which this very copy was rescued, if that is known."}
         rescued_name?: text
+        rescuing_id?: {is: text, description: The volume that is still getting the data of this copy.}
+    rescued_volume:
+      record:
+        id: text
+        name: text
+        project_id: text
+        size: number
+        state: {type: string, enum: [failed, copying, done]}
+        replicated: boolean
+        created_at: instant
     old_site:
       record:
         backend_id: text

@@ -98,6 +98,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 		Name:      p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
 	}
 	v.Tolerate = formatTolerance(&t)
+	v.Disarmed = p.Disarmed
 	v.AcceptedClusters = t.AcceptedClusters
 	v.UndrilledClusters = t.UndrilledClusters
 	switch {
@@ -107,6 +108,9 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 		v.State = client.AutoUnknown
 	default:
 		v.AutoVerdict, v.Fence = verdictView(&p.Verdict), fenceView(&p.Verdict)
+	}
+	if v.State == string(fsm.AutoPaused) && p.Disarmed { // the end of its pause changes nothing
+		v.State = string(fsm.AutoDisarmed)
 	}
 	for _, past := range p.History {
 		v.History = append(v.History, verdictView(&past))
@@ -232,7 +236,31 @@ func (h *Handlers) pauseAuto(x *web.Exchange) error {
 	if span == 0 {
 		return web.FieldFault("duration", asked.Duration, "a pause needs a duration, such as 2h: to end one, arm the policy")
 	}
+	if err := x.EnsureFresh(); err != nil {
+		return err
+	}
+	if p, _ := x.State.AutoPolicy(x.Param("name")); !x.Repeated && isSpent(x.State, &p) {
+		return lateForPause(x.State, &p)
+	}
 	return commitAuto(x, fsm.ArmAuto{Name: x.Param("name"), Pause: span, By: x.User})
+}
+
+// isSpent reports whether a policy has nothing left that a pause could stop. After its failover, it still
+// promotes pending volumes.
+func isSpent(state *fsm.State, p *fsm.AutoPolicy) bool {
+	hasPending := func(cluster string) bool { return len(state.PendingVolumes(cluster)) > 0 }
+	return p.Disarmed && state.AutoStage(p.Name) == fsm.AutoIdle && !slices.ContainsFunc(p.Terms.Clusters, hasPending)
+}
+
+// lateForPause tells an operator who wants to stop a policy what it has done already.
+func lateForPause(state *fsm.State, p *fsm.AutoPolicy) error {
+	cause := "it is disarmed, and starts no failover until you arm it"
+	if f := policyFailover(state, p); f != nil {
+		cause = "it has already failed over to " + f.Target + ", and does not act again until you arm it"
+	} else if run, _ := state.Run(p.Run); run.ID != "" && run.Outcome == "" {
+		cause = "it has acted already, and a pause does not stop its run " + run.ID
+	}
+	return &web.Fault{Code: fsm.ErrConflict, Field: "name", Value: p.Name, Message: "policy " + p.Name + " was not paused: " + cause}
 }
 
 // removeAuto answers DELETE /v1/auto/{name}.

@@ -194,6 +194,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/clusters/:name/settle", Access: web.Needs("lockstep:clusters:settle"), Done: gone, Handle: h.settle},
 		{Method: get, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:get"), Waits: true, Handle: shown(h.listLostWrites)},
 		{Method: post, Path: "/v1/clusters/:name/sites/:site/lost-writes", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescue},
+		{Method: post, Path: "/v1/clusters/:name/sites/:site/rescues", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescueMany},
+		{Method: get, Path: "/v1/clusters/:name/rescues", Access: web.Needs("lockstep:lost_writes:get"), Handle: shown(listRescues)},
 		{Method: get, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:get"), Waits: true, Handle: shown(h.listFallbacks)},
 		{Method: post, Path: "/v1/clusters/:name/fallbacks", Access: web.Needs("lockstep:lost_writes:rescue"), Handle: h.rescueFallback},
 		{Method: get, Path: "/v1/backup-schedules", Access: web.Needs("lockstep:jobs:get"), Handle: shown(listBackupSchedules)},

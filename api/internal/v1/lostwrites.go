@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"iter"
 	"net/http"
 	"slices"
 	"time"
@@ -43,49 +44,80 @@ func (h *Handlers) lostAfter(x *web.Exchange, after string) ([]LostCopy, error) 
 func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 	found, err := h.lostAfter(x, x.Request.URL.Query().Get("marker"))
 	page := client.LostWrites{Copies: []client.LostCopy{}}
-	rescues := indexRescues(x.State, x.Param("name"), mayBeFinishedRescue)
+	rescues := indexRescuedCopies(x)
 	for _, c := range found {
 		view, _ := describeLost(x, c)
 		view.BackendID = siteInPath(x)
-		rescued := findRescueOfCopy(x, rescues, view)
-		view.RescuedID = rescued.ID
-		view.RescuedName = rescued.Name
+		noteRescue(&view, rescuesOfCopy(x, rescues, view))
 		page.Copies = append(page.Copies, view)
 		page.Next = c.Reference
 	}
 	return page, err
 }
 
-// sourceOfCopy identifies a copy. A later disaster may use the same reference, so the result changes
-// with each switch and with the last write.
+// sourceOfCopy identifies a copy by its last write, because a later disaster may use the same reference.
 func sourceOfCopy(x *web.Exchange, c client.LostCopy) rescueSource {
 	cl, _ := x.State.Cluster(x.Param("name"))
 	site := siteInPath(x)
-	digest := sha256.Sum256(fmt.Appendln(nil, cl.Name, cl.Epoch, cl.Claim, site, c.Reference, c.Size, c.WrittenAt.UTC()))
+	lasting := sha256.Sum256(fmt.Appendln(nil, cl.Name, site, c.Reference, c.Size, c.WrittenAt.UTC()))
+	ofEpoch := sha256.Sum256(fmt.Appendln(nil, cl.Name, cl.Epoch, cl.Claim, site, c.Reference, c.Size, c.WrittenAt.UTC()))
 	return rescueSource{
-		id:          fmt.Sprintf("copy/%x", digest[:16]),
-		description: fmt.Sprintf("%.100s as site %.100s had it, copy %x", c.ID, site, digest[:8]),
+		id:          fmt.Sprintf("copy/%x", lasting[:16]),
+		formerID:    fmt.Sprintf("copy/%x", ofEpoch[:16]),
+		description: fmt.Sprintf("%.100s as site %.100s had it, copy %x", c.ID, site, ofEpoch[:8]),
 	}
 }
 
-// findRescueOfCopy returns the volume into which a copy was rescued, or a zero volume.
-func findRescueOfCopy(x *web.Exchange, rescues rescueIndex, c client.LostCopy) fsm.Volume {
-	if c.WrittenAt.IsZero() { // the copy may have changed since any rescue
-		return fsm.Volume{}
-	}
-	for _, v := range rescues.volumesFrom(sourceOfCopy(x, c)) {
-		if c.ProjectID == "" || c.ProjectID == v.ProjectID {
-			return v
+// indexRescuedCopies indexes the volumes that may hold a copy at the site of a request, or will. The time of a last
+// write is rough, so a rescue counts only until the next forced failover from that site.
+func indexRescuedCopies(x *web.Exchange) rescueIndex {
+	state := x.State
+	cluster := x.Param("name")
+	for f := range state.Failovers(0) {
+		hasLostSite := f.Cluster == cluster && f.From == siteInPath(x) && f.Target != f.From && f.Mode == fsm.Forced
+		if hasLostSite && f.SwitchedAt != 0 {
+			return indexRescuesAmong(volumesSince(state, &f), mayBeRescue)
 		}
 	}
-	return fsm.Volume{}
+	return indexRescues(state, cluster, mayBeRescue)
 }
 
-// mayBeFinishedRescue reports whether a volume has all its data, and is no clone.
-func mayBeFinishedRescue(v *fsm.Volume) bool {
-	isUsable := v.Status == fsm.StatusAvailable || v.Status == fsm.StatusInUse
-	isComplete := !v.Uncreated && !v.Nominal && !v.Partial
-	return isUsable && isComplete && v.SourceVolumeID == "" && v.SnapshotID == ""
+// volumesSince yields the volumes that were created after a failover, the newest first.
+func volumesSince(state *fsm.State, f *fsm.Failover) iter.Seq[fsm.Volume] {
+	return func(yield func(fsm.Volume) bool) {
+		for v := range state.Volumes(0) {
+			if state.CreatedBefore(&v, f) || !yield(v) {
+				return
+			}
+		}
+	}
+}
+
+// rescuesOfCopy returns the volumes into which a copy was rescued, or is being rescued.
+func rescuesOfCopy(x *web.Exchange, rescues rescueIndex, c client.LostCopy) []fsm.Volume {
+	if c.WrittenAt.IsZero() { // the copy may have changed since any rescue
+		return nil
+	}
+	return slices.DeleteFunc(rescues.volumesFrom(sourceOfCopy(x, c)), func(v fsm.Volume) bool {
+		return c.ProjectID != "" && c.ProjectID != v.ProjectID
+	})
+}
+
+// noteRescue adds to a copy the first of its rescues that has finished, or else one that is under way.
+func noteRescue(c *client.LostCopy, rescues []fsm.Volume) {
+	i := slices.IndexFunc(rescues, func(v fsm.Volume) bool { return rescueState(&v) == client.RescueDone })
+	if i >= 0 {
+		c.RescuedID = rescues[i].ID
+		c.RescuedName = rescues[i].Name
+	} else if len(rescues) > 0 {
+		c.RescuingID = rescues[0].ID
+	}
+}
+
+// mayBeRescue reports whether a volume has all its data or is getting them, and is no clone.
+func mayBeRescue(v *fsm.Volume) bool {
+	state := rescueState(v)
+	return (state == client.RescueDone || state == client.RescueCopying) && v.SourceVolumeID == "" && v.SnapshotID == ""
 }
 
 // describeLost returns what the log knows of a copy, and the record of its volume, which may be zero.
@@ -128,42 +160,91 @@ func (h *Handlers) rescue(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "lost_writes_rescue", &asked); err != nil {
 		return err
 	}
-	id := x.NewID("volume")
-	if !x.Repeated {
-		if err := h.commitRescue(x, id, asked); err != nil {
-			return err
-		}
+	outcome := client.RescueOutcome{VolumeID: x.NewID("volume")}
+	if x.Repeated {
+		return x.JSON(http.StatusAccepted, outcome)
 	}
-	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
-}
 
-// commitRescue finds the lost copy, which may take longer than the request timeout, and commits its rescue.
-func (h *Handlers) commitRescue(x *web.Exchange, id string, asked client.RescueRequest) error {
-	return x.Outlast(client.LostWritesTime+h.Timeout, func(clientLeft func() bool) error {
-		v, err := h.rescued(x, asked)
+	// Finding the copy may take longer than the request timeout.
+	err := x.Outlast(client.LostWritesTime+h.Timeout, func(clientLeft func() bool) error {
+		copies, err := h.findCopies(x, []string{asked.Reference})
 		if err != nil {
 			return err
 		}
 		if clientLeft() {
-			return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was rescued.")
+			return errRescuerLeft()
 		}
-		v.ID = id
-		cmd := fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: siteInPath(x), Reference: asked.Reference}}
-		return x.Within(h.Timeout, func() error { return x.Commit(id, cmd) })
+		outcome, err = h.rescueCopy(x, outcome.VolumeID, asked, copies, indexRescuedCopies(x))
+		return err
 	})
+	if err != nil {
+		return err
+	}
+	return x.JSON(http.StatusAccepted, outcome)
 }
 
-// rescued returns the new volume for a lost copy, which is like its original.
-func (h *Handlers) rescued(x *web.Exchange, asked client.RescueRequest) (fsm.Volume, error) {
-	_, last := utf8.DecodeLastRuneInString(asked.Reference)
-	found, err := h.lostAfter(x, asked.Reference[:len(asked.Reference)-last])
-	i := slices.IndexFunc(found, func(c LostCopy) bool { return c.Reference == asked.Reference })
-	if err != nil || i < 0 {
-		return fsm.Volume{}, cmp.Or(err, notFound("reference", asked.Reference,
-			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", siteInPath(x), web.Cut(asked.Reference), x.Param("name"))))
+func errRescuerLeft() error {
+	return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was rescued.")
+}
+
+// findCopies returns the copies that have some sorted references, by reference. A driver may look at the whole site
+// for each page, so this asks for as few as it can. Afterwards, the state shows the rescues that began meanwhile.
+func (h *Handlers) findCopies(x *web.Exchange, references []string) (map[string]LostCopy, error) {
+	copies := map[string]LostCopy{}
+	listed := "" // the greatest reference that the driver has returned
+	for _, reference := range references {
+		_, last := utf8.DecodeLastRuneInString(reference)
+		for listed < reference {
+			after := max(listed, reference[:len(reference)-last])
+			page, err := h.lostAfter(x, after)
+			if err != nil {
+				return nil, err
+			}
+			if len(page) == 0 || page[len(page)-1].Reference <= after {
+				return copies, x.Within(h.Timeout, x.Refresh)
+			}
+			for _, c := range page {
+				if _, isWanted := slices.BinarySearch(references, c.Reference); isWanted {
+					copies[c.Reference] = c
+				}
+				listed = c.Reference
+			}
+		}
 	}
-	lost, original := describeLost(x, found[i])
-	useKeyOfCopy(x, &original, found[i])
+	return copies, x.Within(h.Timeout, x.Refresh)
+}
+
+// rescueCopy commits the rescue of a copy into a volume with an id, unless an earlier rescue fulfils the request.
+func (h *Handlers) rescueCopy(x *web.Exchange, id string, asked client.RescueRequest, copies map[string]LostCopy, earlier rescueIndex) (client.RescueOutcome, error) {
+	found, isListed := copies[asked.Reference]
+	if !isListed {
+		return client.RescueOutcome{}, notFound("reference", asked.Reference,
+			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", siteInPath(x), web.Cut(asked.Reference), x.Param("name")))
+	}
+	v, err := rescuedVolume(x, asked, found)
+	if err != nil {
+		return client.RescueOutcome{}, err
+	}
+
+	lost, _ := describeLost(x, found)
+	for _, twin := range rescuesOfCopy(x, earlier, lost) {
+		if twin.ProjectID == v.ProjectID && (asked.Name == "" || asked.Name == twin.Name) {
+			return client.RescueOutcome{VolumeID: twin.ID, Name: twin.Name, Existing: twin.ID != id}, nil
+		}
+	}
+
+	v.ID = id
+	cmd := fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: siteInPath(x), Reference: asked.Reference}}
+	if err := x.Within(h.Timeout, func() error { return x.Commit(id, cmd) }); err != nil {
+		return client.RescueOutcome{}, err
+	}
+	return client.RescueOutcome{VolumeID: id, Name: v.Name}, nil
+}
+
+// rescuedVolume returns the new volume for a lost copy, which is like its original.
+func rescuedVolume(x *web.Exchange, asked client.RescueRequest, found LostCopy) (fsm.Volume, error) {
+	lost, original := describeLost(x, found)
+	useKeyOfCopy(x, &original, found)
 	project := cmp.Or(asked.ProjectID, lost.ProjectID)
 	if project == "" {
 		return fsm.Volume{}, web.FieldFault("project_id", "", fmt.Sprintf("%s was deleted or transferred, so an administrator must say whose these data are: add --project", lost.ID))

@@ -13,6 +13,8 @@ import (
 type rescueSource struct {
 	id string // for [fsm.Volume].RescuedFrom
 
+	formerID string // what stored volumes may have in place of id; may be empty
+
 	// description is that of the new volume. Records before log format 5 have no other trace of
 	// their source, so its wording must not change.
 	description string
@@ -55,7 +57,7 @@ func indexRescuesAmong(volumes iter.Seq[fsm.Volume], include func(*fsm.Volume) b
 
 // volumesFrom returns the volumes that were rescued from a source. Those that record it come first.
 func (index rescueIndex) volumesFrom(source rescueSource) []fsm.Volume {
-	found := slices.Concat(index.byDescription[source.description], index.bySourceID[source.id])
+	found := slices.Concat(index.byDescription[source.description], index.bySourceID[source.formerID], index.bySourceID[source.id])
 	slices.Reverse(found) // a repeated rescue must not displace the first one
 	return found
 }

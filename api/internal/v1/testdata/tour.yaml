@@ -58,3 +58,5 @@
 - {request: "POST /v1/clusters/mycluster@aa/settle", body: '{"volumes": ["{broken}"]}'}
 - {request: "GET /v1/clusters/mycluster@aa/sites/site-b/lost-writes"}
 - {request: "POST /v1/clusters/mycluster@aa/sites/site-b/lost-writes", body: '{"reference": "lost", "project_id": "p"}'}
+- {request: "POST /v1/clusters/mycluster@aa/sites/site-b/rescues", body: '{"references": ["lost"]}'}
+- {request: "GET /v1/clusters/mycluster@aa/rescues"}

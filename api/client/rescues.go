@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// MaxRescues is the most copies that one request rescues.
+const MaxRescues = 1000
+
+// RescueOutcome is what a request has done for one [LostCopy].
+type RescueOutcome struct {
+	Reference string `json:"reference,omitempty"`
+	VolumeID  string `json:"volume_id,omitempty"` // empty with an Error
+	Name      string `json:"name,omitempty"`      // of that volume
+
+	// Existing says that an earlier rescue of the copy has made the volume, so this one has made none.
+	Existing bool `json:"existing,omitempty"`
+
+	Error string `json:"error,omitempty"` // why this copy was not rescued; only [Client.RescueCopies] sets it
+}
+
+// RescueCopy starts the rescue of a copy. If the copy is rescued already, only a new name makes a further volume.
+func (c *Client) RescueCopy(ctx context.Context, cluster, site string, r RescueRequest) (RescueOutcome, error) {
+	return ask[RescueOutcome](ctx, c, request{method: http.MethodPost, path: lostWritesPath(cluster, site), body: r, wait: LostWritesTime})
+}
+
+// RescueCopies starts the rescues of some copies at a site. A copy that is refused does not stop the others.
+// With an error, it returns the outcomes of the requests that have succeeded. A repeat continues with the rest.
+func (c *Client) RescueCopies(ctx context.Context, cluster, site string, references []string) (all []RescueOutcome, err error) {
+	for batch := range slices.Chunk(references, MaxRescues) {
+		outcomes, err := askField[[]RescueOutcome](ctx, c, "outcomes", request{
+			method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/sites/" + segment(site) + "/rescues",
+			body: map[string]any{"references": batch}, wait: LostWritesTime,
+		})
+		if err != nil {
+			return all, err
+		}
+		all = append(all, outcomes...)
+	}
+	return all, nil
+}
+
+// Rescues are the volumes that rescues have created in a cluster since its last switch.
+type Rescues struct {
+	Copying int `json:"copying"`
+	Done    int `json:"done"`
+	Failed  int `json:"failed"`
+
+	// Volumes has the first [MaxRescues]: the failed ones, then those that are copying, and in each part the newest first.
+	Volumes []RescuedVolume `json:"volumes"`
+}
+
+// RescuedVolume is one of [Rescues].
+type RescuedVolume struct {
+	ID         string    `json:"id"`
+	Name       string    `json:"name"`
+	ProjectID  string    `json:"project_id"`
+	Size       int64     `json:"size"`  // GiB
+	State      string    `json:"state"` // one of the Rescue constants
+	Replicated bool      `json:"replicated"`
+	CreatedAt  time.Time `json:"created_at"`
+}
+
+// The states of a [RescuedVolume].
+const (
+	RescueFailed  = "failed"
+	RescueCopying = "copying"
+	RescueDone    = "done"
+)
+
+// Rescues returns how far the rescues of a cluster are, from copies, backups and recovery points.
+func (c *Client) Rescues(ctx context.Context, cluster string) (Rescues, error) {
+	return ask[Rescues](ctx, c, request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/rescues"})
+}
