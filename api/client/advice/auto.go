@@ -133,6 +133,12 @@ func AutoSteps(p client.AutoPolicy) []Step {
 		step.Problem = clauseOf(status)
 		step.Action = "when its clusters are protected again, arm the policy"
 		step.Command = "lockstep auto arm " + p.Name
+	case state == fsm.AutoDisarmed:
+		step.Action = "when its clusters are protected, arm the policy"
+		step.Command = "lockstep auto arm " + p.Name
+	case state == fsm.AutoPaused:
+		step.Action = "when the maintenance is over, end the pause"
+		step.Command = "lockstep auto arm " + p.Name
 	case state == fsm.AutoActing:
 		step.Action = ""
 		step.Command = "lockstep history runs watch " + p.Run

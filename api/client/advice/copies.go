@@ -25,6 +25,34 @@ func Strays(cl client.Cluster) []Step {
 	}}
 }
 
+// IsRescued reports whether a copy needs no further rescue, because one has finished or is under way.
+func IsRescued(c client.LostCopy) bool { return c.RescuedID != "" || c.RescuingID != "" }
+
+// AlreadyRescued says why a rescue has made no volume.
+func AlreadyRescued(outcome client.RescueOutcome) string {
+	return "this copy is already rescued as " + cmp.Or(outcome.Name, outcome.VolumeID) + ", so no volume was made"
+}
+
+// Rescues says how far the rescues of a cluster are.
+func Rescues(cluster string, r client.Rescues) Sentence {
+	total := r.Copying + r.Done + r.Failed
+	failures := ""
+	if r.Failed > 0 {
+		failures = "Unless another rescue of its source has succeeded, repeat each failed one before you reprotect a site."
+	}
+	switch {
+	case total == 0:
+		return say(Unknown, "Nothing of %s was rescued since its last switch.", cluster)
+	case r.Copying > 0:
+		return say(Busy, "Rescuing volumes of %s: %d of %d done.", cluster, r.Done, total).
+			with(join(" ", "This continues if you leave the page.", failures))
+	case r.Failed > 0:
+		return say(Bad, "Rescues of %s have failed: %d of %d.", cluster, r.Failed, total).with(failures)
+	}
+	return say(Good, "Rescued %s of %s.", explain.Count(total, "volume"), cluster).
+		with("Their owners can attach them, and compare them with the volumes in use.")
+}
+
 // Group describes the replication of a group that is active at another site than its cluster.
 func Group(r client.GroupReplication) Sentence {
 	group := fmt.Sprintf("group %s at %s", cmp.Or(r.Group.Name, r.Group.ID), r.Group.Site)
