@@ -52,6 +52,7 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) {
 		t.Errorf("the new volume begins with %q", start)
 	}
 	says("db-rescued  admin\n\nEach of these copies is rescued", "lost-writes list prod@files")
+	says("already rescued  db-rescued", "lost-writes rescue --all --wait")
 	says("lockstep reprotect prod@files site-b --wait", "lost-writes list prod@files")
 	says("has discarded", "reprotect prod@files --yes --wait")
 	says("no copy has unreplicated writes", "lost-writes list prod@files")

@@ -112,13 +112,28 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 			return err
 		}
 	}
+	unbegun := countUnbegun(ctx, c, cluster)
 	return a.Show(list, func(w *term.Screen) {
-		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK"}}
+		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK", "LOST"}}
 		for _, f := range list {
-			t.Add(f.ID, f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, f.Phase, term.Clock(f.RequestedAt), lasted(f.RequestedAt, f.FinishedAt))
+			t.Add(f.ID, f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, f.Phase,
+				term.Clock(f.RequestedAt), lasted(f.RequestedAt, f.FinishedAt), advice.BriefLoss(f))
 		}
 		term.PrintWithErrors(w, t, list, func(f client.Failover) (string, string) { return f.ID, f.Error })
+		if unbegun > 0 {
+			w.Say(fmt.Sprintf("requests that have not reached their failover: %d; to see them, type: lockstep history runs list", unbegun))
+		}
 	})
+}
+
+// countUnbegun counts the runs that have no failover to list. It is 0 for a user who may not read runs.
+func countUnbegun(ctx context.Context, c *client.Client, cluster string) (count int) {
+	for r, err := range c.Runs(ctx, cluster) {
+		if err == nil && advice.NeverBegan(r) {
+			count++
+		}
+	}
+	return count
 }
 
 func failoverShow(ctx context.Context, a *term.App, c *client.Client, id string) error {

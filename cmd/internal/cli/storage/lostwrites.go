@@ -69,7 +69,7 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		for _, c := range latestFirst {
 			if c.BackendID == site {
 				t.Add(shortID(c), c.Name, cmp.Or(c.Kind, "no record"), strconv.FormatInt(c.Size, 10), term.Clock(c.WrittenAt),
-					cmp.Or(c.RescuedName, c.RescuedID), cmp.Or(c.ProjectID, "unknown"))
+					rescuedAs(c), cmp.Or(c.ProjectID, "unknown"))
 			}
 		}
 		w.Printf("Site %s has these copies, which may contain writes that no other site has:\n", site)
@@ -85,9 +85,19 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 	if slices.ContainsFunc(all, func(c client.LostCopy) bool { return c.RescuedID == "" }) {
 		w.Line("A rescue saves a copy as a new volume, and leaves the volume in use unchanged.")
 		w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cl.Name)
+		if len(all) > 1 {
+			w.Line("To rescue every copy, type --all in place of NAME.")
+		}
 	} else {
 		w.Line("Each of these copies is rescued.")
 	}
+}
+
+func rescuedAs(c client.LostCopy) string {
+	if c.RescuingID != "" {
+		return "(copying)"
+	}
+	return cmp.Or(c.RescuedName, c.RescuedID)
 }
 
 // hasWriteAfterFailover reports whether a copy at a former primary was written after the cluster had left that site.
@@ -144,15 +154,30 @@ func printWayOn(w *term.Screen, cl client.Cluster, sites ...string) {
 func rescueCommand(a *term.App) *cobra.Command {
 	var r client.RescueRequest
 	var site string
-	var wait bool
+	var wait, all bool
 	cmd := &cobra.Command{
-		Use: "rescue [CLUSTER] VOLUME", Short: "Recover unreplicated writes into a new volume", Args: term.Arguments("[CLUSTER]", "VOLUME"),
+		Use: "rescue [CLUSTER] VOLUME", Short: "Recover unreplicated writes into a new volume",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if all {
+				return term.Arguments("[CLUSTER]")(cmd, args)
+			}
+			return term.Arguments("[CLUSTER]", "VOLUME")(cmd, args)
+		},
 		Long: `Copy the former primary's version of a volume into a new volume of the same project and type.
 VOLUME is a name, an id or a reference from 'lockstep lost-writes list'. The original volume
 is not modified. The new volume counts toward the project's quota, and may exceed it.
-It is replicated, so that it follows the failback. With a vendor's driver, the type decides.`,
-		Example: "  lockstep lost-writes rescue prod@ceph db --wait",
+It is replicated, so that it follows the failback. With a vendor's driver, the type decides.
+
+A copy that is rescued already gets a further volume only with another --name.
+With --all, the exit code is 4 if some copies were not rescued.`,
+		Example: "  lockstep lost-writes rescue prod@ceph db --wait\n  lockstep lost-writes rescue prod@ceph --all --wait",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if all && r != (client.RescueRequest{}) {
+				return term.Usage("--name and --project are for one copy: leave them out, or name a VOLUME in place of --all")
+			}
+			if all {
+				return (&bulkRescue{App: a, site: site, wait: wait}).run(cmd, args)
+			}
 			if len(args) == 1 {
 				cluster, err := a.OnlyCluster(cmd)
 				if err != nil {
@@ -170,16 +195,16 @@ It is replicated, so that it follows the failback. With a vendor's driver, the t
 				return err
 			}
 			r.Reference = lost.Reference
-			id, err := c.Rescue(ctx, args[0], lost.BackendID, r)
+			outcome, err := c.RescueCopy(ctx, args[0], lost.BackendID, r)
 			if err != nil {
 				return err
 			}
-			a.Err.Printf("copying %d GiB from site %s into volume %s\n", lost.Size, lost.BackendID, id)
+			sayRescue(a.Err, lost, outcome)
 			waitWhile := ""
 			if wait {
 				waitWhile = "creating"
 			}
-			v, err := awaitVolume(ctx, c, client.Volume{ID: id}, waitWhile)
+			v, err := awaitVolume(ctx, c, client.Volume{ID: outcome.VolumeID}, waitWhile)
 			if err != nil {
 				return err
 			}
@@ -198,8 +223,21 @@ It is replicated, so that it follows the failback. With a vendor's driver, the t
 	flags.StringVar(&site, "site", "", "the site of the copy, if several have one")
 	flags.StringVar(&r.Name, "name", "", "name of the new volume; default: NAME-rescued")
 	flags.StringVar(&r.ProjectID, "project", "", "id of the project that gets it, if the list knows none; for administrators")
+	flags.BoolVar(&all, "all", false, "rescue every copy that is not rescued yet, in place of VOLUME")
 	flags.BoolVar(&wait, "wait", false, "wait until the new volume is available")
 	return a.TakesReason(cmd)
+}
+
+// sayRescue says whether a rescue makes a volume, and whether the copy has one already.
+func sayRescue(w *term.Screen, lost client.LostCopy, outcome client.RescueOutcome) {
+	if outcome.Existing {
+		w.Say(advice.AlreadyRescued(outcome) + "; for a further volume, add --name with another name")
+		return
+	}
+	if earlier := cmp.Or(lost.RescuedName, lost.RescuedID, lost.RescuingID); earlier != "" {
+		w.Say("this copy is already rescued as " + earlier + ", and gets a further volume")
+	}
+	w.Printf("copying %d GiB from site %s into volume %s\n", lost.Size, lost.BackendID, outcome.VolumeID)
 }
 
 // findLost returns the one copy that a user means.
