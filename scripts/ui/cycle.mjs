@@ -151,14 +151,14 @@ async function loseSite(page) {
 
   const reader = await open();
   await logIn(reader, `${home}/ui`, "reader");
-  assert.ok(await reader.getByRole("button", { name: "Fail over site default" }).first().isDisabled());
+  assert.ok(await reader.getByRole("button", { name: "Move all clusters away from the primary site" }).first().isDisabled());
   await reader.getByText("lockstep:failovers:create").waitFor();
   await reader.screenshot({ path: "cycle-reader.png", fullPage: true });
   await reader.context().close();
 }
 
 async function failOver(page) {
-  await follow(page, "Fail over site default");
+  await follow(page, "Move all clusters away from the primary site");
   await page.getByRole("heading", { name: "The plan: 2 failovers" }).waitFor();
   await shoot(page, "site");
   await page.getByRole("checkbox", { name: "Enable" }).uncheck();
@@ -194,14 +194,21 @@ async function rescue(page) {
   await page.locator('[data-fact="site default"]').filter({ hasText: "following" }).waitFor();
   await page.getByRole("link", { name: "Rescue unreplicated writes" }).waitFor();
   await shoot(page, "returned");
+  await follow(page, "Failback guide for prod@db");
+  await page.locator('[data-fact="stage"]').filter({ hasText: "Rescue the unreplicated writes" }).waitFor();
+  await shoot(page, "guide");
   await follow(page, "Rescue unreplicated writes");
-  await page.getByRole("radio", { name: "db-data" }).check();
+  await page.getByRole("checkbox", { name: "db-data" }).check();
   await shoot(page, "lost-writes");
-  await press(page, "Rescue");
+  await press(page, "Rescue the chosen");
   await headline(page, named("db-data-rescued is available"));
   await shoot(page, "rescued");
   const id = await page.locator('[data-fact="volume"]').textContent();
   assert.equal(read(fileOf(sites["site-b"], "db", id)), "the last order");
+  await follow(page, "Rescue unreplicated writes");
+  await follow(page, "Show the rescues");
+  await headline(page, named("Rescued 1 volume of prod@db"));
+  await shoot(page, "rescues");
   say("The site has returned, and a new volume has the lost bytes.");
   return id;
 }
@@ -226,7 +233,7 @@ async function failBack(page) {
   await follow(page, "Overview");
   await both(page, "ready default", /^ready/);
   await shoot(page, "away");
-  await follow(page, "Fail back from site-b");
+  await follow(page, "Move all clusters back from site-b");
   assert.ok(await page.getByRole("radio", { name: /^Planned/ }).isChecked(), "the form proposes a forced failback");
   await press(page, "Fail back");
   await headline(page, named("2 of 2 clusters have left site-b."));
@@ -237,6 +244,22 @@ async function failBack(page) {
   await both(page, "site default", "in use");
   await both(page, "site site-b", "following");
   await shoot(page, "home");
+}
+
+// rearm pauses a new policy, and ends the pause.
+async function rearm(admin, page) {
+  await changePolicy(admin, "PUT", { clusters: ["prod@db"], target: "site-b", mode: "advise", after: "30s" });
+  await follow(page, "Protection");
+  await follow(page, "Automatic failover");
+  await follow(page, "Pause policy berlin");
+  await page.getByLabel("Duration").fill("2h");
+  await page.keyboard.press("Enter");
+  await follow(page, "End the pause of policy berlin");
+  await shoot(page, "arm");
+  await press(page, "End the pause");
+  await headline(page, /Policy berlin (monitors|could not)/);
+  await changePolicy(admin, "DELETE");
+  say("The operator has paused a policy, and has ended the pause.");
 }
 
 export async function cycle() {
@@ -260,6 +283,7 @@ export async function cycle() {
   await failBack(page);
   for (const name of backends) assert.equal(read(fileOf(sites.default, name)), "written at site-b");
   assert.equal(read(fileOf(sites.default, "db", rescued)), "the last order");
+  await rearm(admin, page);
 
   await follow(admin, "Set RPO target");
   await headline(admin, "RPO target and drill schedule of prod@db");

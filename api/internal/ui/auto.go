@@ -16,6 +16,7 @@ func showAuto(x *web.Exchange, l *look) (sheet, error) {
 	policies, err := l.api.AutoPolicies(x.Context())
 	page := sheet{Title: "Automatic failover", Here: root + "/protection", Body: policies, Say: advice.Sentence{Level: advice.Busy, Text: "No auto-failover policy is in use, so an operator starts each failover."}}
 	page.Countdowns = l.countdowns()
+	page.Buttons = l.policyButtons(policies)
 	worst := -1
 	for _, p := range policies {
 		said := advice.Auto(p)
@@ -61,7 +62,7 @@ func (h *Handlers) pausePolicy(x *web.Exchange, _ url.Values) error {
 	if err != nil {
 		return err
 	}
-	if err := c.PauseAuto(x.Context(), x.Param("name"), advice.PauseDuration); err != nil {
+	if err := c.PauseAuto(x.Context(), x.Param("id"), advice.PauseDuration); err != nil {
 		return faultOf(err)
 	}
 	return redirect(x, root)

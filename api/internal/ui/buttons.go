@@ -15,6 +15,7 @@ import (
 const (
 	mayFailOver  = "lockstep:failovers:create"
 	mayFollow    = "lockstep:runs:create"
+	maySteer     = "lockstep:runs:update"
 	mayEnable    = "clusters:update"
 	mayListLost  = "lockstep:lost_writes:get"
 	mayRescue    = "lockstep:lost_writes:rescue"
@@ -24,10 +25,11 @@ const (
 	mayPromise   = "lockstep:promises:set"
 )
 
-// button leads to a form. It changes nothing itself.
+// button leads to a form or a page. It changes nothing itself.
 type button struct {
 	Label, URL string
 	Main       bool   // it is the thing to do now
+	Page       bool   // it only shows something
 	Denied     string // the policy that the user lacks, if any
 	Loses      string // what a forced failover would
 }
@@ -44,37 +46,96 @@ func (l *look) button(label, policy, link string) *button {
 	return b
 }
 
-// taskButton returns the button for a task, or nil.
+// taskButton returns the button for a task, or nil if no page can do it.
 func (l *look) taskButton(t advice.Task) *button {
-	at, query := clusterPath(t.Cluster), ""
+	if t.Kind == "" {
+		return nil
+	}
+	cl, _ := l.cluster(t.Cluster) // zero for a task that is not about one
+	t.Site = cl.SiteID(t.Site)    // a command has its name
+	return cmp.Or(l.moveButton(cl, t), l.formButton(cl, t), l.actionButton(t), pageButton(t))
+}
+
+// moveButton returns the button for a task that moves clusters, or nil. Its label says in which direction.
+func (l *look) moveButton(cl client.Cluster, t advice.Task) *button {
+	home := "/failover?mode=" + client.Planned + "&target=" + fsm.DefaultBackendID
+	site := advice.CommonNaming(l.clusters).SiteName(t.Site)
+	switch {
+	case t.Kind == advice.TaskSiteFailover:
+		return l.button("Move all clusters away from "+site, mayFailOver, sitePath(t.Site)+"/failover")
+	case t.Kind == advice.TaskFailback && t.Cluster == "":
+		return l.button("Move all clusters back from "+site, mayFailOver, sitePath(t.Site)+home)
+	case t.Kind == advice.TaskFailback:
+		return l.button("Fail back "+t.Cluster+" to "+cl.SiteName(fsm.DefaultBackendID), mayFailOver, clusterPath(t.Cluster)+home)
+	case t.Kind == advice.TaskPlan:
+		return l.button("Check a failover to "+cl.SiteName(t.Site), mayFailOver, clusterPath(t.Cluster)+"/failover?target="+url.QueryEscape(t.Site))
+	}
+	return nil
+}
+
+// formButton returns the button for a task whose form has a template of its own, or nil.
+func (l *look) formButton(cl client.Cluster, t advice.Task) *button {
+	at := clusterPath(t.Cluster)
+	query := ""
 	if t.Site != "" {
 		query = "?site=" + url.QueryEscape(t.Site)
 	}
-	switch t.Kind {
-	case advice.TaskSiteFailover:
-		return l.button("Fail over site "+t.Site, mayFailOver, sitePath(t.Site)+"/failover")
-	case advice.TaskFailback:
-		home := "/failover?mode=" + client.Planned + "&target=" + fsm.DefaultBackendID
-		if t.Cluster == "" {
-			return l.button("Fail back from "+t.Site, mayFailOver, sitePath(t.Site)+home)
-		}
-		return l.button("Fail back "+t.Cluster, mayFailOver, at+home)
-	case advice.TaskServers:
-		cl, _ := l.cluster(t.Cluster) // the advice is about one of l.clusters
-		return l.button("Recover instances", mayFollow, at+"/servers?leave="+url.QueryEscape(strings.Join(spared(cl), ",")))
-	case advice.TaskEnable:
-		return l.button("Enable "+t.Cluster, mayEnable, at+"/enable")
-	case advice.TaskLostWrites:
-		return l.button("Rescue unreplicated writes", mayListLost, at+"/lost-writes"+query)
-	case advice.TaskReprotect:
-		return l.button("Reprotect "+cmp.Or(t.Site, t.Cluster), mayReprotect, at+"/reprotect"+query)
-	case advice.TaskDrill:
-		return l.button("Drill", mayDrill, at+"/drill"+query)
-	case advice.TaskPromise:
-		return l.button("Set RPO target", mayPromise, at+"/promise")
-	case advice.TaskAttachments, advice.TaskCountdown: // they have no form
+	run := root + "/runs/" + url.PathEscape(t.ID)
+	form, found := map[advice.TaskKind]struct{ label, policy, link string }{
+		advice.TaskServers:    {"Recover instances", mayFollow, at + "/servers?leave=" + url.QueryEscape(strings.Join(spared(cl), ","))},
+		advice.TaskEnable:     {"Enable " + t.Cluster, mayEnable, at + "/enable"},
+		advice.TaskLostWrites: {"Rescue unreplicated writes", mayListLost, at + "/lost-writes" + query},
+		advice.TaskReprotect:  {"Reprotect " + cmp.Or(cl.SiteLabel(t.Site), t.Cluster), mayReprotect, at + "/reprotect" + query},
+		advice.TaskDrill:      {"Drill", mayDrill, at + "/drill" + query},
+		advice.TaskPromise:    {"Set RPO target", mayPromise, at + "/promise"},
+
+		// The page of a run or a drill has these forms.
+		advice.TaskRetryRun:  {"Retry the step", maySteer, run},
+		advice.TaskSkipStep:  {"Skip the step", maySteer, run},
+		advice.TaskCancelRun: {"Give up the run", maySteer, run},
+		advice.TaskEndDrill:  {"End the drill", maySteer, root + "/drills/" + url.PathEscape(t.ID)},
+	}[t.Kind]
+	if !found {
+		return nil
 	}
-	return nil
+	return l.button(form.label, form.policy, form.link)
+}
+
+// actionButton returns the button for a task that has an [action], or nil.
+func (l *look) actionButton(t advice.Task) *button {
+	all := actions()
+	i := slices.IndexFunc(all, func(a action) bool { return a.task == t.Kind })
+	if i < 0 || (t.ID == "" && strings.Contains(all[i].path, ":id")) { // the page of each volume has the button
+		return nil
+	}
+	b := l.button(all[i].labelFor(t), all[i].policy, all[i].pathFor(t))
+	if t.Kind == advice.TaskArm && l.isPaused(t.ID) {
+		b.Label = "End the pause of policy " + t.ID
+	}
+	return b
+}
+
+// pageButton returns the button for a task that only shows something, or nil.
+func pageButton(t advice.Task) *button {
+	id := url.PathEscape(t.ID)
+	page, found := map[advice.TaskKind]struct{ label, link string }{
+		advice.TaskAttachments:    {"Show the attachments", root + "/attachments"},
+		advice.TaskCountdown:      {"Show the policy", policiesPath},
+		advice.TaskGuide:          {"Failback guide for " + t.Cluster, clusterPath(t.Cluster) + "/failback"},
+		advice.TaskShowCluster:    {"Show " + t.Cluster, clusterPath(t.Cluster)},
+		advice.TaskShowDrill:      {"Show the drill", root + "/drills/" + id},
+		advice.TaskShowFailover:   {"Show the record", strings.TrimSuffix(root+"/failovers/"+id, "/")},
+		advice.TaskShowInstances:  {"Show the instances", clusterPath(t.Cluster) + "/servers"},
+		advice.TaskShowPolicy:     {"Show the policy", policiesPath},
+		advice.TaskShowProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{Cluster: t.Cluster})},
+		advice.TaskShowRun:        {"Show the run", root + "/runs/" + id},
+		advice.TaskShowStatus:     {"Show the overview", root},
+		advice.TaskShowVolume:     {"Show the volume", pathOfVolume(t.ID)},
+	}[t.Kind]
+	if !found {
+		return nil
+	}
+	return &button{Label: page.label, URL: page.link, Page: true}
 }
 
 // leaveButton returns the button that empties a site. It is a failback if all can go home without loss.
@@ -95,7 +156,7 @@ func (l *look) failoverButton(f *client.FailoverRequest) *button {
 	cl, _ := l.cluster(f.Cluster) // the advice is about one of l.clusters
 	for _, s := range advice.Sites(cl) {
 		if s.Name == f.BackendID && (!s.InUse || cl.Held) {
-			b := l.button("Fail over to "+s.Name, mayFailOver, clusterPath(cl.Name)+"/failover?"+url.Values{"mode": {s.Mode}, "target": {s.Name}}.Encode())
+			b := l.button(l.moveLabel(cl, s), mayFailOver, clusterPath(cl.Name)+"/failover?"+url.Values{"mode": {s.Mode}, "target": {s.Name}}.Encode())
 			if s.Mode == client.Forced {
 				b.Loses = s.Ready.More
 			}
@@ -103,6 +164,18 @@ func (l *look) failoverButton(f *client.FailoverRequest) *button {
 		}
 	}
 	return nil
+}
+
+// moveLabel names the cluster if there are several, so that nobody takes its move for that of a site.
+func (l *look) moveLabel(cl client.Cluster, to advice.Site) string {
+	label := "Fail over"
+	if to.Mode == client.Planned {
+		label = "Switch over"
+	}
+	if len(l.clusters) > 1 {
+		label += " " + cl.Name
+	}
+	return label + " to " + cl.SiteName(to.Name)
 }
 
 // offer adds a button to a page, unless one of its next steps leads to the same form.

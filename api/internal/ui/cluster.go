@@ -90,6 +90,7 @@ func showCluster(x *web.Exchange, l *look) (sheet, error) {
 			s.offer(l.taskButton(t))
 		}
 	}
+	l.offerMoves(&s, cl)
 	return l.asSummary(s), nil
 }
 

@@ -12,7 +12,7 @@ func askEnable(_ context.Context, _ *look, e *entry) sheet {
 
 func sendEnable(ctx context.Context, c *client.Client, e *entry) (string, error) {
 	cl := e.Cluster
-	if len(cl.Members) == 1 && cl.Members[0].Host == cl.Name { // a standalone service
+	if isStandalone(cl) {
 		return e.Back(), c.EnableService(ctx, cl.Name)
 	}
 	return e.Back(), c.EnableCluster(ctx, cl.Name)

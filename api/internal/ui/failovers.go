@@ -3,9 +3,12 @@ package ui
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,29 +24,78 @@ const maxHistory = 100
 
 // history is the content of the page with all failovers.
 type history struct {
-	Failovers []story
-	More      bool // there are older ones
+	Rows []historyRow // the newest first
+	More bool         // there are older ones
+}
+
+// historyRow is a failover, or a run whose failover has not begun.
+type historyRow struct {
+	Say         advice.Sentence
+	Link        string
+	Export      string // empty for a run
+	Route       string // from where to where, and how
+	Loss        string // empty unless it has switched sites
+	RequestedBy string
+	Reason      string
+	RequestedAt time.Time
+}
+
+func failoverRow(f client.Failover) historyRow {
+	link := root + "/failovers/" + url.PathEscape(f.ID)
+	return historyRow{
+		Say: advice.Failover(f), Link: link, Export: link + "/postmortem.md", Loss: advice.FailoverLoss(f),
+		Route:       fmt.Sprintf("%s → %s, %s", f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode),
+		RequestedBy: f.RequestedBy, Reason: f.Reason, RequestedAt: f.RequestedAt,
+	}
+}
+
+func runRow(r client.Run) historyRow {
+	return historyRow{
+		Say: advice.Run(r), Link: root + "/runs/" + url.PathEscape(r.ID),
+		Route:       fmt.Sprintf("no switch to %s, %s", r.SiteName(r.Target), r.Mode),
+		RequestedBy: r.RequestedBy, Reason: r.Reason, RequestedAt: r.RequestedAt,
+	}
+}
+
+func (l *look) history(ctx context.Context) (past history, _ error) {
+	for f, err := range l.api.Failovers(ctx, "") {
+		if err != nil {
+			return past, faultOf(err)
+		}
+		if past.Rows = append(past.Rows, failoverRow(f)); len(past.Rows) > maxHistory {
+			break
+		}
+	}
+	if l.allowed("lockstep:runs:get") == nil {
+		for r, err := range l.api.Runs(ctx, "") {
+			if err != nil {
+				return past, faultOf(err)
+			}
+			if advice.NeverBegan(r) {
+				past.Rows = append(past.Rows, runRow(r))
+			}
+		}
+	}
+
+	slices.SortStableFunc(past.Rows, func(a, b historyRow) int { return b.RequestedAt.Compare(a.RequestedAt) })
+	past.More = len(past.Rows) > maxHistory
+	past.Rows = past.Rows[:min(len(past.Rows), maxHistory)]
+	return past, nil
 }
 
 func showFailovers(x *web.Exchange, l *look) (sheet, error) {
-	var past history
-	for f, err := range l.api.Failovers(x.Context(), "") {
-		if err != nil {
-			return sheet{}, faultOf(err)
-		}
-		if past.More = len(past.Failovers) == maxHistory; past.More {
-			break
-		}
-		past.Failovers = append(past.Failovers, tell(f, l.at))
+	past, err := l.history(x.Context())
+	if err != nil {
+		return sheet{}, err
 	}
 	s := sheet{Title: "Failovers", Here: root + "/failovers", Body: past}
 	switch {
-	case len(past.Failovers) == 0:
+	case len(past.Rows) == 0:
 		s.Say = advice.Sentence{Level: advice.Good, Text: "No cluster has failed over yet."}
 	case len(l.running) > 0:
 		s.Say = advice.Sentence{Level: advice.Busy, Text: explain.Count(len(l.running), "failover") + verb(len(l.running), " is", " are") + " under way."}
 	default:
-		s.Say = advice.Sentence{Level: advice.Good, Text: "No failover is under way.", More: "The last one: " + past.Failovers[0].Say.Text}
+		s.Say = advice.Sentence{Level: advice.Good, Text: "No failover is under way.", More: "The last one: " + past.Rows[0].Say.Text}
 	}
 	if !l.led {
 		s.Say = l.withoutLeader()

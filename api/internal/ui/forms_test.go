@@ -157,7 +157,7 @@ func TestAUserIsToldWhyAButtonIsDisabled(t *testing.T) {
 	_, b := returned(t)
 	wantNoText(t, b.open(clusterPage, nil), "denied")
 	b.open("/ui/login", url.Values{"token": {auth.RoleOperator}})
-	wantText(t, b.open(clusterPage, nil), "the policy lockstep:promises:set.", `"denied">Set RPO target`, clusterPage+"/reprotect?site=site-c")
+	wantText(t, b.open(clusterPage, nil), "lockstep:promises:set", `"denied">Set RPO target`, clusterPage+"/reprotect?site=site-c")
 	b.open("/ui/login", url.Values{"token": {auth.RoleReader}})
 	wantText(t, b.open(clusterPage, nil), "reader may not use", "lockstep:clusters:reprotect", `"denied">Reprotect site-c`)
 }
@@ -166,7 +166,7 @@ func TestG17_ReprotectDiscardsOnlyWhatWasShown(t *testing.T) {
 	t.Parallel()
 	n, b := returned(t)
 	const aside, old = clusterPage + "/reprotect?site=site-c", clusterPage + "/reprotect?site=default"
-	wantText(t, b.open(aside, nil), "No other site has these data", "to discard")
+	wantText(t, b.open(aside, nil), "No other site has these data", "not rescued")
 	form := b.fill(aside, confirmed)
 	setAside(t, n, "second")
 	wantText(t, b.open(aside, form), "have changed since the page showed them")

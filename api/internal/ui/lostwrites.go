@@ -2,7 +2,9 @@ package ui
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -20,11 +22,16 @@ const (
 	listPatience = 20 * time.Second // so that a silent site leaves time for the rest of the page
 )
 
-// lostList is the first part of what only some sites have.
+// lostList is the first part of what only some sites have. The copies that are not rescued come first.
 type lostList struct {
 	Shown   []client.LostCopy
 	More    int
 	Problem string // why it may be incomplete
+
+	// Counts of all copies, shown or not.
+	Total   int
+	Rescued int // their volumes are complete
+	Due     int // that one request for all of them would rescue
 }
 
 // Ownerless reports whether an administrator must name the project of a copy.
@@ -32,19 +39,38 @@ func (list lostList) Ownerless() bool {
 	return slices.ContainsFunc(list.Shown, func(c client.LostCopy) bool { return c.ProjectID == "" })
 }
 
-// lostAt lists the copies that have a text in their name, id or project.
-func (l *look) lostAt(ctx context.Context, cluster string, sites []string, find string) (list lostList) {
+// listLost lists the copies that have a text in their name, id or project. There may be some beside an error.
+func listLost(ctx context.Context, c *client.Client, cluster string, sites []string, find string) ([]client.LostCopy, error) {
 	ctx, cancel := context.WithTimeout(ctx, listPatience)
 	defer cancel()
-	all, err := l.api.LostWritesAt(ctx, cluster, sites)
+	all, err := c.LostWritesAt(ctx, cluster, sites)
+	return slices.DeleteFunc(all, func(c client.LostCopy) bool {
+		return !strings.Contains(strings.ToLower(c.Name+" "+c.ID+" "+c.ProjectID), strings.ToLower(find))
+	}), err
+}
+
+// lostAt is [listLost] for a page.
+func (l *look) lostAt(ctx context.Context, cluster string, sites []string, find string) (list lostList) {
+	all, err := listLost(ctx, l.api, cluster, sites, find)
 	if err != nil {
 		list.Problem = errorInForm(err)
 	}
-	all = slices.DeleteFunc(all, func(c client.LostCopy) bool {
-		return !strings.Contains(strings.ToLower(c.Name+" "+c.ID+" "+c.ProjectID), strings.ToLower(find))
-	})
-	n := min(len(all), maxCopies)
-	list.Shown, list.More = all[:n], len(all)-n
+	var open, rescued []client.LostCopy
+	for _, c := range all {
+		if c.RescuedID != "" {
+			rescued = append(rescued, c)
+			continue
+		}
+		open = append(open, c)
+		if awaitsRescue(c) {
+			list.Due++
+		}
+	}
+
+	list.Total = len(all)
+	list.Rescued = len(rescued)
+	list.Shown = slices.Concat(open, rescued)[:min(len(all), maxCopies)]
+	list.More = len(all) - len(list.Shown)
 	return list
 }
 
@@ -53,25 +79,64 @@ func copyValue(c client.LostCopy) string {
 	return url.Values{"site": {c.BackendID}, "reference": {c.Reference}}.Encode()
 }
 
-func askRescue(ctx context.Context, l *look, e *entry) sheet {
-	sites := advice.SiteNames(e.Cluster)
+// rescuing is the content of the form that rescues copies.
+type rescuing struct {
+	lostList
+
+	Outcomes map[string]string // by [copyValue]: why the last request has made no volume
+	Batch    int               // how many of the due copies one request rescues
+}
+
+func rescueSites(e *entry) []string {
 	if site := e.Text("site"); site != "" {
-		sites = []string{site}
+		return []string{site}
 	}
+	return advice.SiteNames(e.Cluster)
+}
+
+func askRescue(ctx context.Context, l *look, e *entry) sheet {
+	r := rescuing{lostList: l.lostAt(ctx, e.Cluster.Name, rescueSites(e), e.Text("find"))}
+	r.Outcomes, _ = e.Own.(map[string]string)
+	r.Batch = min(r.Due, client.MaxRescues)
+
 	s := question("Unreplicated writes of "+e.Cluster.Name, "Which unreplicated writes of %s do you need?", e.Cluster.Name)
 	s.Say.More = "A rescue copies a volume, as a returned site has it, into a new volume of the same project. The volume in use stays as it is."
-	s.Body = l.lostAt(ctx, e.Cluster.Name, sites, e.Text("find"))
+	s.Body = r
 	return s
 }
 
 func sendRescue(ctx context.Context, c *client.Client, e *entry) (string, error) {
-	chosen, err := url.ParseQuery(e.Text("copy"))
-	if err != nil || chosen.Get("site") == "" {
-		return "", objection(http.StatusBadRequest, "Choose the copy to rescue.")
+	if e.Values.Has("all") {
+		remaining, err := remainingCopies(ctx, c, e)
+		if err != nil {
+			return "", err
+		}
+		return rescueMany(ctx, c, e, remaining)
 	}
-	asked := client.RescueRequest{Reference: chosen.Get("reference"), Name: e.Text("name"), ProjectID: e.Text("project")}
-	id, err := c.Rescue(ctx, e.Cluster.Name, chosen.Get("site"), asked)
-	return e.Back() + "/rescues/" + url.PathEscape(id), err
+	chosen, err := chosenCopies(e)
+	if err != nil {
+		return "", err
+	}
+	if len(e.Values["copy"]) > 1 {
+		return rescueMany(ctx, c, e, chosen)
+	}
+	site := slices.Collect(maps.Keys(chosen))[0]
+	return rescueOne(ctx, c, e, site, chosen[site][0])
+}
+
+func rescueOne(ctx context.Context, c *client.Client, e *entry, site, reference string) (string, error) {
+	asked := client.RescueRequest{Reference: reference, Name: e.Text("name"), ProjectID: e.Text("project")}
+	outcome, err := c.RescueCopy(ctx, e.Cluster.Name, site, asked)
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		refused.Message = inFormTerms(refused.Message)
+	}
+	if err != nil {
+		return "", err
+	}
+	if outcome.Existing {
+		return "", objection(http.StatusConflict, "%s. For a further volume, fill in another name.", capital(advice.AlreadyRescued(outcome)))
+	}
+	return rescuesPath(e.Cluster.Name) + "/" + url.PathEscape(outcome.VolumeID), nil
 }
 
 // showRescue follows the volume that a rescue creates.
@@ -98,5 +163,6 @@ func showRescue(x *web.Exchange, l *look) (sheet, error) {
 		}
 	}
 	s.offer(l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name}))
+	s.offer(l.taskButton(advice.Task{Kind: advice.TaskGuide, Cluster: cl.Name}))
 	return s, nil
 }

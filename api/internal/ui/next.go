@@ -3,9 +3,11 @@ package ui
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
 // step is an entry in the list of what to do next.
@@ -13,23 +15,66 @@ type step struct {
 	advice.Step
 
 	Link   string  // a page with the details
-	Button *button // nil unless a form can do what the command does
+	Button *button // nil unless a page can do what the command does
+	Where  string  // where to type the command otherwise
+}
+
+// stepOf adds to a step the way to take it.
+func (l *look) stepOf(s advice.Step) step {
+	t := s.Does()
+	next := step{Step: s, Button: cmp.Or(l.taskButton(t), l.failoverButton(s.Failover)), Where: t.Where()}
+	if t.Kind == advice.TaskServers {
+		next.Link = root + "/attachments"
+	}
+	if s.Failover != nil && s.Failover.Group != "" && next.Button == nil {
+		next.Where = "Only the command line fails over a single group."
+	}
+	return next
 }
 
 // next returns what the deployment and some of its clusters need from an operator.
 func (l *look) next(clusters ...client.Cluster) (all []step) {
-	for _, s := range l.quorum.Next(clusters...) {
-		b := cmp.Or(l.taskButton(s.Task), l.failoverButton(s.Failover))
-		if b != nil {
-			b.Main = len(buttonsOf(all)) == 0
-		}
-		next := step{Step: s, Button: b}
-		if s.Task.Kind == advice.TaskAttachments || s.Task.Kind == advice.TaskServers {
-			next.Link = root + "/attachments"
+	steps := l.quorum.Next(clusters...)
+	if l.led {
+		steps = append(steps, advice.Unprotected(clusters...)...)
+	}
+	hasMain := false
+	for _, s := range steps {
+		next := l.stepOf(s)
+		if b := next.Button; b != nil && !b.Page && !hasMain {
+			b.Main = true
+			hasMain = true
 		}
 		all = append(all, next)
 	}
 	return all
+}
+
+// equip adds the way to each step that a page has made itself, and removes the buttons that lead to that page.
+func (l *look) equip(x *web.Exchange, steps []step) {
+	here := strings.Replace(x.Request.URL.EscapedPath(), root+"/live", root, 1)
+	for i := range steps {
+		next := &steps[i]
+		if next.Button == nil {
+			way := l.stepOf(next.Step)
+			next.Button = way.Button
+			next.Where = way.Where
+		}
+		if next.Button != nil && next.Button.URL == here {
+			next.Button = nil
+		}
+	}
+}
+
+// equipped returns a view whose steps pass [look.equip].
+func (v view) equipped() view {
+	show := v.show
+	v.show = func(x *web.Exchange, l *look) (sheet, error) {
+		s, err := show(x, l)
+		l.equip(x, s.Next)
+		return s, err
+	}
+	return v
 }
 
 // asSummary gives a page's headline the level of its most urgent step, as in the terminal. It also shows

@@ -47,6 +47,7 @@ func showOverview(x *web.Exchange, l *look) (sheet, error) {
 			s.offer(l.leaveButton(site))
 		}
 	}
+	l.offerMoves(&s, l.clusters...)
 	o.divide()
 	for i := range o.Cards {
 		chart, err := l.widestChart(x.Context(), o.Cards[i].Name)

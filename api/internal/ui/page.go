@@ -18,6 +18,7 @@ type sheet struct {
 	Say     advice.Sentence // what is true
 	Next    []step          // what to do next
 	Buttons []button        // what else a user can do
+	Inner   []button        // those that the body shows
 	Body    any
 
 	Countdowns []countdown
@@ -27,7 +28,7 @@ type sheet struct {
 
 // Denied returns the policies for whose lack a button of the page is disabled.
 func (s sheet) Denied() (policies []string) {
-	for _, b := range slices.Concat(s.Buttons, buttonsOf(s.Next)) {
+	for _, b := range slices.Concat(s.Buttons, s.Inner, buttonsOf(s.Next)) {
 		if b.Denied != "" && !slices.Contains(policies, b.Denied) {
 			policies = append(policies, b.Denied)
 		}
@@ -100,6 +101,7 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 func (h *Handlers) renderForm(x *web.Exchange, l *look, status int, name string, s sheet) error {
 	s.Here, s.frame = cmp.Or(s.Here, root), l.frameOf(x)
 	s.Stream = ""
+	l.equip(x, s.Next)
 	return h.render(x, status, name, s)
 }
 

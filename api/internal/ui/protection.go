@@ -37,6 +37,8 @@ type remedy struct {
 	advice.Step
 
 	Verdict, Detail, Link string
+
+	Way step // with its button
 }
 
 func linkTo(page string, q client.ProtectionQuery) string {
@@ -74,7 +76,12 @@ func (h *Handlers) showCoverage(x *web.Exchange, page string, read func(*client.
 	if c.OwnOnly {
 		c.Hidden = advice.OwnOnly
 	}
-	return h.renderForm(x, l, http.StatusOK, page, sheet{Title: capital(page), Here: root + "/" + page, Say: say, Body: c})
+	s := sheet{Title: capital(page), Here: root + "/" + page, Say: say, Body: c}
+	for i, r := range c.Remedies {
+		c.Remedies[i].Way = l.stepOf(r.Step)
+		s.Inner = append(s.Inner, buttonsOf([]step{c.Remedies[i].Way})...)
+	}
+	return h.renderForm(x, l, http.StatusOK, page, s)
 }
 
 // patiently reads through the leader, so that a slow one does not make every verdict unknown. Without a leader,

@@ -63,7 +63,7 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	pages := append(names(views()), "protection", "volumes", "volume", "refused", "request", "servers", "forms/site")
+	pages := append(names(views()), "protection", "volumes", "volume", "refused", "request", "servers", "forms/site", "forms/action")
 	for _, f := range forms() {
 		pages = append(pages, f.template())
 	}
@@ -105,6 +105,8 @@ func views() []view {
 		{name: "drill", path: "/drills/:id", policies: []string{"lockstep:runs:get"}, show: showDrill},
 		{name: "drills", path: "/clusters/:name/drills", policies: []string{"lockstep:runs:get"}, show: showDrills},
 		{name: "rescue", path: "/clusters/:name/rescues/:id", policies: []string{mayListLost}, show: showRescue},
+		{name: "rescues", path: "/clusters/:name/rescues", policies: []string{mayListLost}, costly: true, show: showRescues},
+		{name: "guide", path: "/clusters/:name/failback", costly: true, show: showGuide},
 		{name: "site", path: "/sites/:site", show: showSite},
 		{name: "auto", path: "/auto", show: showAuto},
 		{name: "nodes", path: "/nodes", show: showNodes},
@@ -135,7 +137,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: root + "/protection", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showProtection},
 		{Method: get, Path: root + "/volumes", Access: web.Needs("volume:get_all"), Waits: true, Handle: h.showVolumes},
 		{Method: get, Path: root + "/volumes/:id", Access: web.Needs("volume:get_all"), Waits: true, Handle: h.showVolume},
-		{Method: post, Path: root + "/auto/:name/pause", Access: web.Needs(mayPause), Handle: change(h.pausePolicy)},
+		{Method: post, Path: root + "/auto/:id/pause", Access: web.Needs(mayPause), Handle: change(h.pausePolicy)},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
 		{Method: post, Path: root + "/clusters/:name/servers", Access: with(mayFollow), Handle: change(h.sendFollow)},
 		{Method: post, Path: root + "/runs/:id/retry", Access: steer, Handle: h.steer((*client.Client).RetryRun)},
@@ -149,7 +151,11 @@ func (h *Handlers) Routes() []web.Route {
 			web.Route{Method: post, Path: path, Access: with(f.toSend), Handle: h.sendForm(f)},
 		)
 	}
+	for _, a := range actions() {
+		routes = append(routes, a.routes(h, look)...)
+	}
 	for _, v := range views() {
+		v = v.equipped()
 		access := with(v.policies...)
 		routes = append(routes,
 			web.Route{Method: get, Path: root + v.path, Access: access, Handle: func(x *web.Exchange) error { return h.showView(x, v) }},

@@ -1,0 +1,125 @@
+package ui
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+func rescuesPath(cluster string) string { return clusterPath(cluster) + "/rescues" }
+
+// referencesBySite names copies.
+type referencesBySite map[string][]string
+
+// chosenCopies returns the copies that the user has ticked.
+func chosenCopies(e *entry) (referencesBySite, error) {
+	chosen := referencesBySite{}
+	for _, value := range e.Values["copy"] {
+		fields, err := url.ParseQuery(value)
+		site := fields.Get("site")
+		if err != nil || site == "" {
+			return nil, objection(http.StatusBadRequest, "This form cannot be read. Choose the copies again.")
+		}
+		chosen[site] = append(chosen[site], fields.Get("reference"))
+	}
+	if len(chosen) == 0 || len(e.Values["copy"]) > client.MaxRescues {
+		return nil, objection(http.StatusBadRequest, "Choose the copy to rescue, or several, up to %d.", client.MaxRescues)
+	}
+	return chosen, nil
+}
+
+// remainingCopies returns the first copies that the form would list, and that a rescue without further input can save.
+func remainingCopies(ctx context.Context, c *client.Client, e *entry) (referencesBySite, error) {
+	all, err := listLost(ctx, c, e.Cluster.Name, rescueSites(e), e.Text("find"))
+	all = slices.DeleteFunc(all, func(c client.LostCopy) bool { return !awaitsRescue(c) })
+	if len(all) == 0 && err != nil {
+		return nil, objection(http.StatusConflict, "Nothing was rescued: %v", err)
+	}
+	remaining := referencesBySite{}
+	for _, lost := range all[:min(len(all), client.MaxRescues)] {
+		remaining[lost.BackendID] = append(remaining[lost.BackendID], lost.Reference)
+	}
+	return remaining, nil
+}
+
+func awaitsRescue(c client.LostCopy) bool { return !advice.IsRescued(c) && c.ProjectID != "" }
+
+// rescueMany starts several rescues. Unless each has begun, the form comes back with the outcomes of the others.
+func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referencesBySite) (string, error) {
+	if e.Text("name")+e.Text("project") != "" {
+		return "", objection(http.StatusBadRequest, "A name or a project is for one copy, so nothing was rescued. Choose one copy, or empty these fields.")
+	}
+	begun := 0
+	others := map[string]string{}
+	for _, site := range slices.Sorted(maps.Keys(copies)) {
+		outcomes, err := c.RescueCopies(ctx, e.Cluster.Name, site, copies[site])
+		if err != nil {
+			return "", err
+		}
+		for _, outcome := range outcomes {
+			value := copyValue(client.LostCopy{BackendID: site, Reference: outcome.Reference})
+			switch {
+			case outcome.Existing:
+				others[value] = advice.AlreadyRescued(outcome)
+			case outcome.Error != "":
+				others[value] = inFormTerms(outcome.Error)
+			default:
+				begun++
+			}
+		}
+	}
+	if len(others) == 0 {
+		return rescuesPath(e.Cluster.Name), nil
+	}
+
+	e.Own = others
+	e.Values.Del("copy")
+	return "", objection(http.StatusConflict, "Rescues that have begun: %d. No volume was made for %s: see why below.", begun, countCopies(len(others)))
+}
+
+func countCopies(n int) string { return fmt.Sprint(n, verb(n, " copy", " copies")) }
+
+// inFormTerms replaces the command line's remedies in the refusal of a rescue.
+func inFormTerms(refusal string) string {
+	refusal, _, _ = strings.Cut(refusal, "; type: ")
+	return strings.NewReplacer("add --project", "choose only this copy, and fill in its project", "omit --project", "leave the project empty").Replace(refusal)
+}
+
+// rescueProgress is the content of the page with the rescues of a cluster.
+type rescueProgress struct {
+	client.Rescues
+
+	More int // volumes that the list leaves out
+}
+
+// showRescues follows all rescues of a cluster.
+func showRescues(x *web.Exchange, l *look) (sheet, error) {
+	cl, err := l.cluster(x.Param("name"))
+	if err != nil {
+		return sheet{}, err
+	}
+	r, err := l.api.Rescues(x.Context(), cl.Name)
+	if err != nil {
+		return sheet{}, faultOf(err)
+	}
+	r.Volumes = r.Volumes[:min(len(r.Volumes), maxCopies)]
+	body := rescueProgress{Rescues: r, More: r.Done + r.Copying + r.Failed - len(r.Volumes)}
+
+	s := sheet{Title: "Rescues of " + cl.Name, Here: root, Say: advice.Rescues(cl.Name, r), Body: body}
+	if !l.led {
+		s.Say = l.withoutLeader()
+	}
+	if len(advice.DueSites(cl)) > 0 {
+		s.offer(l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name}))
+	}
+	s.offer(l.taskButton(advice.Task{Kind: advice.TaskGuide, Cluster: cl.Name}))
+	return s, nil
+}
