@@ -1,8 +1,10 @@
 package api
 
 import (
+	"context"
 	"slices"
 
+	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -37,4 +39,10 @@ func ReadinessChanges(private *fsm.State, member *fsm.Service, e preflight.Evide
 		})
 	}
 	return changes
+}
+
+// knownNodes returns the nodes as this one sees them. It asks no other.
+func (s *Server) knownNodes(ctx context.Context) []preflight.Node {
+	peers, _ := s.node.Peers(ctx) // only a node that is stopping knows none
+	return v1.Nodes(peers)
 }

@@ -218,7 +218,7 @@ func (d *deployment) checkStatus(want effects) {
 func (d *deployment) checkWebUI(want effects) {
 	page := d.page("/ui/clusters/" + apitest.ClusterAA)
 	for word, wanted := range map[string]bool{
-		"ready":       want.possible(fsm.Planned),
+		"ready":       want.possible(fsm.Planned) && want.ready(),
 		"forced only": want.possible(fsm.Forced) && !want.possible(fsm.Planned),
 	} {
 		if shown := strings.Contains(page, `data-fact="ready site-b">`+word+"<"); shown != wanted {

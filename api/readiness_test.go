@@ -100,6 +100,12 @@ var readinessScenarios = map[string]readinessScenario{
 			d.do(fsm.RegisterNode{Node: fsm.Node{ID: svc.Node, Site: fsm.DefaultBackendID}})
 		}
 	}},
+	"no_surviving_quorum": {arrange: func(d *deployment) {
+		for _, p := range d.node.PeerList {
+			d.do(fsm.RegisterNode{Node: fsm.Node{ID: p.ID, Site: p.Site}})
+		}
+		d.node.PeerList[2].Alive = false
+	}},
 	"unguarded_hosts": {arrange: func(d *deployment) {
 		d.do(fsm.RegisterNode{Node: fsm.Node{ID: "witness", Site: "site-c"}}, fsm.AddGuard{Host: "c1", Site: "site-c"},
 			fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "v1", HostName: "c2", Status: fsm.AttachAttached}})

@@ -178,12 +178,11 @@ type Config struct {
 	// targets, preferably the member on this node. Nil means nothing.
 	Replication func(cluster string) []Replication
 
-	// Lags returns, by site, the longest lag in each minute of the day up to a time, the newest last.
-	// It is negative for a minute without a measurement. Nil means nothing.
-	Lags func(cluster string, until time.Time) map[string][]time.Duration
+	// Lags returns, by site, the lag in each minute of the last day, the newest last. It may be nil.
+	Lags func(cluster string, now time.Time) map[string][]preflight.LagStep
 
 	// HourlyLags is like Lags for each hour of 30 days.
-	HourlyLags func(cluster string, until time.Time) map[string][]time.Duration
+	HourlyLags func(cluster string, now time.Time) map[string][]preflight.LagStep
 
 	// LastServerPlan returns what a periodic check has last found about the instances in a forced failover of a
 	// cluster to a target. It must not wait for Nova. The plan is empty if nothing is known, as with nil.
@@ -301,7 +300,7 @@ func (s *Server) addSurfaces() error {
 		Node: s.node, Log: s.log, Timeout: s.cfg.RequestTimeout,
 		Authenticator: s.cfg.Authenticator, Admin: s.cfg.Admin, Policies: s.cfg.Policies, Reaches: s.cfg.Reaches, Relay: s.relay, VolumeKeys: s.cfg.VolumeKeys,
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
-		Measured: s.measured, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies, FromItself: s.fromItself,
+		Measured: s.measured, KnownNodes: s.knownNodes, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies, FromItself: s.fromItself,
 	})
 	var unseal func(context.Context, string) (string, error)
 	if s.cfg.Sealer != nil {
@@ -329,7 +328,7 @@ func (s *Server) addSurfaces() error {
 		GuardIsDown: s.cfg.GuardIsDown,
 		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
-		BackupCatalogs: s.cfg.BackupCatalogs, HourlyLags: s.cfg.HourlyLags, Measured: s.measured, LastServerPlan: s.cfg.LastServerPlan,
+		BackupCatalogs: s.cfg.BackupCatalogs, HourlyLags: s.cfg.HourlyLags, Measured: s.measured, KnownNodes: s.knownNodes, LastServerPlan: s.cfg.LastServerPlan,
 		LastUnselectedServers: s.cfg.LastUnselectedServers,
 	}); err != nil {
 		return err
@@ -401,10 +400,10 @@ func (cfg *Config) setDriverDefaults() {
 		cfg.Connect = func(context.Context, string, Connection) (json.RawMessage, error) { return nil, errors.ErrUnsupported }
 	}
 	if cfg.Lags == nil {
-		cfg.Lags = func(string, time.Time) map[string][]time.Duration { return nil }
+		cfg.Lags = func(string, time.Time) map[string][]preflight.LagStep { return nil }
 	}
 	if cfg.HourlyLags == nil {
-		cfg.HourlyLags = func(string, time.Time) map[string][]time.Duration { return nil }
+		cfg.HourlyLags = func(string, time.Time) map[string][]preflight.LagStep { return nil }
 	}
 	if cfg.LastServerPlan == nil {
 		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return servers.Plan{} }

@@ -22,7 +22,6 @@ type measurementStore struct {
 	replicas replicaReports
 	down     bool // the last measurement came with an error
 	switched []Switched
-	past     map[string]*pastLag // by target
 	journals journalForecast
 
 	// From the driver's sites. Guarded by mu.
@@ -32,7 +31,7 @@ type measurementStore struct {
 }
 
 func newMeasurementStore(m *member, contacts *contactKeeper, prober *replicationProber) *measurementStore {
-	return &measurementStore{member: m, contacts: contacts, prober: prober, past: map[string]*pastLag{}}
+	return &measurementStore{member: m, contacts: contacts, prober: prober}
 }
 
 // noteStats keeps a measurement of a driver that was told an epoch, or 0. The problem is that of
@@ -70,13 +69,6 @@ func (ms *measurementStore) noteStats(stats *Stats, told uint64, problem error) 
 	case ms.stats == nil && ms.contacts.last != nil: // the contact of an earlier agent is all that is known
 		ms.stats = ms.contacts.last.stats()
 	}
-	for _, target := range stats.Targets {
-		if ms.past[target.BackendID] == nil {
-			ms.past[target.BackendID] = &pastLag{}
-		}
-		measured := preflight.Measurement{Lag: target.Lag, Replicas: replicas[link{backendID: target.BackendID}]}
-		ms.past[target.BackendID].note(time.Now(), measured.LossLag())
-	}
 }
 
 func (ms *measurementStore) lastStats() (Stats, bool) {
@@ -106,7 +98,6 @@ func (ms *measurementStore) forgetStats() {
 	ms.switched = nil
 	ms.replicas = nil
 	ms.journals = journalForecast{}
-	clear(ms.past)
 }
 
 func (ms *measurementStore) noteSites(found []SiteReport) {

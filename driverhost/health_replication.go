@@ -28,11 +28,6 @@ type Replication struct {
 	// SourceAnswers says that the driver reaches the active site, even if it cannot use it.
 	SourceAnswers bool
 
-	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
-	// is negative for a minute in which the lag was unknown.
-	Past      []time.Duration
-	PastUntil time.Time // start of the newest of them
-
 	// These are about the whole backend, so only its first target has them.
 	Groups        []TargetStats
 	GroupReplicas []*preflight.ReplicaReport // one for each of Groups; nil without a report
@@ -91,7 +86,7 @@ func (ms *measurementStore) replicationTo(target TargetStats) Replication {
 		target.Unknown = false
 		target.Error = cmp.Or(target.Error, "volumes were switched at the storage")
 	}
-	replication := Replication{
+	return Replication{
 		TargetStats:   target,
 		Host:          ms.svc.Host,
 		At:            ms.stats.At,
@@ -101,11 +96,6 @@ func (ms *measurementStore) replicationTo(target TargetStats) Replication {
 		Probed:        ms.svc.Probe != nil,
 		Replicas:      ms.replicasAt(target.BackendID),
 	}
-	if past := ms.past[target.BackendID]; past != nil {
-		replication.Past = slices.Clone(past.most)
-		replication.PastUntil = past.minute
-	}
-	return replication
 }
 
 // replicasAt returns the report on a target's replicas. Without the active site, a driver cannot tell

@@ -21,7 +21,7 @@ type LagHistory struct {
 
 // LagEvent is a failover that has switched the cluster, or a drill that has passed or failed.
 type LagEvent struct {
-	Kind string    `json:"kind"` // one of the Lag constants
+	Kind string    `json:"kind"` // LagFailover, LagSwitchover, LagDrillPassed or LagDrillFailed
 	ID   string    `json:"id"`
 	At   time.Time `json:"at"`
 }
@@ -39,9 +39,24 @@ type SiteLag struct {
 	BackendID string `json:"backend_id"`
 
 	// Seconds is the longest lag in each step since the first measured one, the newest last. It is
-	// nil for a step without a measurement.
+	// nil for a step without a measurement. A known lag may cover only a part of its step: see States.
 	Seconds []*float64 `json:"seconds"`
+
+	// These have an entry for each of Seconds. Nodes before 0.7.0 omit them.
+	States         []string  `json:"states,omitempty"`           // one of the LagState constants
+	MaxLossSeconds []float64 `json:"max_loss_seconds,omitempty"` // the RPO target of that time; 0 if none is known
 }
+
+// States of a step in a [SiteLag]. A step has the last of them that was true at any moment. All after LagStateOK
+// count against an RPO target.
+const (
+	LagStateInUse       = "in_use"      // it was the active site
+	LagStateOK          = "ok"          // the lag was known, and within the RPO target if there was one
+	LagStateUnmeasured  = "unmeasured"  // the lag was unknown
+	LagStateOver        = "over"        // the lag exceeded the RPO target
+	LagStateInterrupted = "interrupted" // the site was unreachable, or did not replicate and had no known lag
+	LagStateSourceDown  = "source_down" // the active site did not work
+)
 
 // LagHistory returns what the answering node remembers of a cluster's lag in the last day.
 func (c *Client) LagHistory(ctx context.Context, cluster string) (LagHistory, error) {

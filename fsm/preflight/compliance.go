@@ -34,13 +34,12 @@ func (Compliance) fingerprint() string { return "" }
 func CheckCompliance(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Compliance) {
 	for _, st := range state.Standings(cl) {
 		r := e.worstReplication(state, cl, "", st.Target)
-		p := Compliance{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.worstLag()}
+		p := Compliance{Promise: cl.Promise, Standing: st, Cluster: cl.Name, Lag: r.rpoLag()}
 		if r.Health == Follows && r.Replicas != nil {
 			p.BrokenReplicas = r.Replicas.Broken
 		}
 		p.Awaited = e.drillMustWait(cl, st, r.Health)
-		mayExceedRPO := p.Lag > p.MaxLoss || (p.Lag < 0 && r.Faulty())
-		if p.MaxLoss > 0 && r.isRecent() && mayExceedRPO {
+		if r.missesRPO(p.MaxLoss) {
 			p.Breaches = append(p.Breaches, fsm.BreachLoss)
 		}
 		if st.Failed != "" {
@@ -52,6 +51,23 @@ func CheckCompliance(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Compl
 		all = append(all, p)
 	}
 	return all
+}
+
+// rpoLag returns the lag that an RPO target judges. An unreachable site has none, whatever the active site
+// believes, because no failover can use its replicas.
+func (r Replication) rpoLag() time.Duration {
+	if r.Health == Broken && !r.Reachable {
+		return -1
+	}
+	return r.worstLag()
+}
+
+// isInterrupted reports whether a fault keeps the lag from being known.
+func (r Replication) isInterrupted() bool { return r.rpoLag() < 0 && r.Faulty() }
+
+// missesRPO reports whether a forced failover may lose more than an RPO target allows.
+func (r Replication) missesRPO(maxLoss time.Duration) bool {
+	return maxLoss > 0 && r.isRecent() && (r.rpoLag() > maxLoss || r.isInterrupted())
 }
 
 func (e Evidence) drillMustWait(cl *fsm.Cluster, st fsm.Standing, h Health) bool {

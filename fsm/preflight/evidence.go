@@ -10,7 +10,7 @@ import (
 // Evidence is what a node knows about one cluster besides the replicated state.
 type Evidence struct {
 	Now       time.Time
-	Nodes     []Node
+	Nodes     []Node          // nil if they are unknown
 	Live      map[string]bool // by host, whether a member has a lease; nil if no leader answered
 	Measured  []Measurement
 	Unreached error // the result of [CheckReach], or why the members could not be asked
@@ -47,10 +47,6 @@ type Measurement struct {
 
 	// SourceAnswers tells an active site that is only unusable, such as a full one, from a lost one.
 	SourceAnswers bool
-
-	// Past is the longest lag in each of the last minutes, the newest last; negative if unknown.
-	Past      []time.Duration
-	PastUntil time.Time // a time in the newest of them
 
 	// These are about the whole cluster, so only one of its measurements has them.
 	Groups      []GroupMeasurement

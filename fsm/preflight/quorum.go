@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -19,7 +20,12 @@ func (s subject) checkQuorum() Finding {
 	if s.Mode != fsm.Forced {
 		return Quorum{Votes: CountVotes(s.Nodes)}
 	}
-	return quorumAfterLoss(s.Nodes, s.From, s.To)
+	return s.quorumWithout(s.From)
+}
+
+// quorumWithout returns the quorum after the loss of the physical site that has some storage.
+func (s subject) quorumWithout(backendID string) Quorum {
+	return quorumAfterLoss(s.Nodes, cmp.Or(s.state.PhysicalSite(s.Cluster, backendID), backendID), s.To)
 }
 
 // quorumAfterLoss presumes that the site which a forced failover leaves is lost, and the nodes there

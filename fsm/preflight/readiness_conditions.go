@@ -12,6 +12,8 @@ const (
 	CodeHeld           = "held"
 	CodeNotReprotected = "not_reprotected"
 	CodeNotReplicating = "not_replicating"
+
+	CodeNoSurvivingQuorum = "no_surviving_quorum"
 )
 
 // readinessConditions answers "can this cluster fail over to that site?" for every part of Lockstep.
@@ -201,6 +203,13 @@ var readinessConditions = []ReadinessCondition{
 		find:       subject.findNoSurvivor,
 		Forced:     Warns,
 		Protection: Unprotected,
+	},
+	{
+		Code:       CodeNoSurvivingQuorum,
+		find:       subject.findNoSurvivingQuorum,
+		Forced:     Warns,
+		Protection: Unprotected,
+		planCheck:  "quorum",
 	},
 }
 

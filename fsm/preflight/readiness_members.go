@@ -12,12 +12,7 @@ import (
 // site. It goes by where the nodes are, and not by whether they are up. A deployment at one site
 // protects only against the loss of storage, so the condition does not apply to it.
 func (s subject) findNoSurvivor() error {
-	nodeSites := map[string]bool{}
-	for node := range s.state.Nodes() {
-		if node.Site != "" {
-			nodeSites[node.Site] = true
-		}
-	}
+	nodeSites := s.nodeSites()
 	memberSites := s.executorSites()
 	if len(nodeSites) < 2 || len(memberSites) != 1 {
 		return nil
@@ -32,6 +27,17 @@ func (s subject) findNoSurvivor() error {
 	}
 	return Blocker(fmt.Sprintf(
 		"no member would survive the loss of site %s: configure the backend on a node at another site too", site))
+}
+
+// nodeSites returns the set of the sites that have a node.
+func (s subject) nodeSites() map[string]bool {
+	sites := map[string]bool{}
+	for node := range s.state.Nodes() {
+		if node.Site != "" {
+			sites[node.Site] = true
+		}
+	}
+	return sites
 }
 
 // executorSites returns the sites of the members that are configured with the target.

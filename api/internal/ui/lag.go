@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -19,12 +19,14 @@ import (
 type lagChart struct {
 	period
 
-	Lines  []lagLine
-	Over   string // path around the steps that exceed the RPO target
-	Grid   []gridLine
-	Target gridLine // zero without an RPO target
-	Marks  []mark
-	Kinds  []mark // the first mark of each kind, for the legend
+	Lines   []lagLine
+	Over    string // path around the steps that exceed the RPO target of their time
+	Bands   []band
+	Grid    []gridLine
+	Target  string // the present RPO target; empty without one
+	Targets string // path along the RPO target of each step
+	Marks   []mark
+	Kinds   []mark // the first mark of each kind, for the legend
 }
 
 // lagLine is the lag of one site.
@@ -32,6 +34,9 @@ type lagLine struct {
 	Site, Path string
 	Says       string // the line in words
 }
+
+// band covers the steps in which a lag tells too little. It has the full height.
+type band struct{ State, Words, Path string }
 
 type gridLine struct{ Label, At string }
 
@@ -103,34 +108,39 @@ func knownSteps(h client.LagHistory) (steps int) {
 type lagPlot struct {
 	period
 
-	end    time.Time     // of the last step
-	top    time.Duration // the lag at the top
-	target time.Duration // the RPO target; 0 without one
+	end time.Time     // of the last step
+	top time.Duration // the lag at the top
 }
 
 func chartOf(h client.LagHistory, p period) lagChart {
-	plot := lagPlot{period: p, end: h.Until.Add(p.step)}
-	plot.target, _ = time.ParseDuration(h.MaxLoss)
 	if len(h.Sites) > 0 && h.Sites[0].BackendID == fsm.DefaultBackendID { // last, so that the targets keep their colours
 		h.Sites = slices.Concat(h.Sites[1:], h.Sites[:1])
 	}
-	series := make([][]time.Duration, len(h.Sites))
-	highest := max(plot.target, 5*time.Second)
+	series := make([][]lagStep, len(h.Sites))
 	for i, site := range h.Sites {
-		series[i] = plot.lagsOf(site)
-		highest = max(highest, slices.Max(series[i]))
+		series[i] = p.stepsOf(site)
 	}
-	plot.top = 3 * min(highest, math.MaxInt64/3)
 
-	c := lagChart{period: p, Grid: plot.grid(), Marks: plot.marks(h.Events)}
-	if plot.target > 0 {
-		c.Target = plot.gridLine(plot.target)
-	}
-	for i, lags := range series {
-		c.Lines = append(c.Lines, lagLine{Site: h.Sites[i].BackendID, Path: plot.area(lags, 0), Says: plot.words(lags)})
-		if plot.target > 0 {
-			c.Over += plot.area(lags, plot.target+1)
+	// The scale must hold every lag and every RPO target.
+	targets := make([]time.Duration, p.Steps)
+	targets[p.Steps-1], _ = time.ParseDuration(h.MaxLoss)
+	highest := 5 * time.Second
+	for _, steps := range series {
+		for i, step := range steps {
+			targets[i] = cmp.Or(targets[i], step.target)
+			highest = max(highest, step.lag, targets[i])
 		}
+	}
+	plot := lagPlot{period: p, end: h.Until.Add(p.step), top: 3 * min(highest, math.MaxInt64/3)}
+
+	c := lagChart{
+		period: p, Grid: plot.grid(), Marks: plot.marks(h.Events), Bands: plot.bands(series),
+		Target: h.MaxLoss, Targets: plot.line(targets),
+	}
+	for i, steps := range series {
+		all := plot.area(steps, func(lagStep) bool { return true })
+		c.Lines = append(c.Lines, lagLine{Site: h.Sites[i].BackendID, Path: all, Says: plot.words(steps)})
+		c.Over += plot.area(steps, func(s lagStep) bool { return s.state == client.LagStateOver })
 	}
 	for _, m := range c.Marks {
 		if !slices.ContainsFunc(c.Kinds, func(known mark) bool { return known.Kind == m.Kind }) {
@@ -140,16 +150,30 @@ func chartOf(h client.LagHistory, p period) lagChart {
 	return c
 }
 
-// lagsOf returns the lag of each step of the period. It is negative without a measurement.
-func (p lagPlot) lagsOf(site client.SiteLag) []time.Duration {
-	lags := slices.Repeat([]time.Duration{-1}, p.Steps)
-	known := site.Seconds[max(len(site.Seconds)-p.Steps, 0):]
-	for i, seconds := range known {
-		if seconds != nil {
-			lags[p.Steps-len(known)+i] = time.Duration(*seconds * float64(time.Second))
+// lagStep is a minute or an hour of one site.
+type lagStep struct {
+	state  string        // empty before the history begins
+	lag    time.Duration // negative without a measurement
+	target time.Duration // the RPO target of that time; 0 without one
+}
+
+// stepsOf returns each step of the period.
+func (p period) stepsOf(site client.SiteLag) []lagStep {
+	steps := slices.Repeat([]lagStep{{lag: -1}}, p.Steps)
+	for age := range min(len(site.Seconds), p.Steps) {
+		i := len(site.Seconds) - 1 - age
+		step := &steps[p.Steps-1-age]
+		step.state = site.States[i]
+		step.target = fromSeconds(site.MaxLossSeconds[i])
+		if site.Seconds[i] != nil {
+			step.lag = fromSeconds(*site.Seconds[i])
 		}
 	}
-	return lags
+	return steps
+}
+
+func fromSeconds(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds*1000)) * time.Millisecond
 }
 
 // depth returns how far a lag is from the top, from 0 to 1. The shortest lags stay visible.
@@ -157,15 +181,15 @@ func (p lagPlot) depth(lag time.Duration) float64 {
 	return 1 - math.Log(float64(max(lag, 2*chartFloor))/float64(chartFloor))/math.Log(float64(p.top)/float64(chartFloor))
 }
 
-// area returns the path around the lags from some length on.
-func (p lagPlot) area(lags []time.Duration, least time.Duration) string {
+// area returns the path around the lags of some steps.
+func (p lagPlot) area(steps []lagStep, includes func(lagStep) bool) string {
 	var path []byte
 	draw := func(command byte, to int) { path = strconv.AppendInt(append(path, command), int64(to), 10) }
 	depth := chartHeight
-	for step, lag := range append(slices.Clip(lags), -1) {
+	for step, s := range append(slices.Clip(steps), lagStep{lag: -1}) {
 		next := chartHeight
-		if lag >= least {
-			next = int(math.Round(chartHeight * p.depth(lag)))
+		if s.lag >= 0 && includes(s) {
+			next = int(math.Round(chartHeight * p.depth(s.lag)))
 		}
 		switch {
 		case next == depth:
@@ -180,6 +204,50 @@ func (p lagPlot) area(lags []time.Duration, least time.Duration) string {
 		depth = next
 	}
 	return string(path)
+}
+
+// line returns a path along the durations of the steps. It leaves out those of 0.
+func (p lagPlot) line(durations []time.Duration) (path string) {
+	eachRun(durations, func(d time.Duration, from, to int) {
+		if d > 0 {
+			path += fmt.Sprintf("M%d,%.1fH%d", from, chartHeight*p.depth(d), to)
+		}
+	})
+	return path
+}
+
+// bands returns a band for each state without a lag that any site had.
+func (p lagPlot) bands(series [][]lagStep) (all []band) {
+	for _, b := range []band{
+		{State: client.LagStateUnmeasured, Words: "not measured"},
+		{State: client.LagStateInterrupted, Words: "replication interrupted"},
+		{State: client.LagStateSourceDown, Words: "active site down"},
+	} {
+		covered := make([]bool, p.Steps)
+		for i := range covered {
+			covered[i] = slices.ContainsFunc(series, func(steps []lagStep) bool { return steps[i].state == b.State })
+		}
+		eachRun(covered, func(isCovered bool, from, to int) {
+			if isCovered {
+				b.Path += fmt.Sprintf("M%d,0H%dV%dH%[1]dZ", from, to, chartHeight)
+			}
+		})
+		if b.Path != "" {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// eachRun calls do for each run of equal values. The index to is that after the run.
+func eachRun[T comparable](values []T, do func(value T, from, to int)) {
+	from := 0
+	for to := 1; to <= len(values); to++ {
+		if to == len(values) || values[to] != values[from] {
+			do(values[from], from, to)
+			from = to
+		}
+	}
 }
 
 func (p lagPlot) gridLine(lag time.Duration) gridLine {
@@ -212,42 +280,11 @@ func (p lagPlot) marks(events []client.LagEvent) (marks []mark) {
 			marks = append(marks, mark{Kind: e.Kind, Words: words[e.Kind], Time: e.At.UTC().Format(minuteLayout), At: percent(at)})
 		}
 	}
+
+	// Later marks cover earlier ones, and a passed drill must cover none.
+	order := []string{client.LagDrillPassed, client.LagSwitchover, client.LagFailover, client.LagDrillFailed}
+	slices.SortStableFunc(marks, func(a, b mark) int { return slices.Index(order, a.Kind) - slices.Index(order, b.Kind) })
 	return marks
 }
 
 const minuteLayout = "2006-01-02 15:04 UTC"
-
-func (p lagPlot) words(lags []time.Duration) string {
-	peak := slices.Max(lags)
-	if peak < 0 {
-		return "has no measured lag"
-	}
-	peakAt := p.end.Add(time.Duration(slices.Index(lags, peak)-p.Steps) * p.step)
-	text := fmt.Sprintf("was up to %s behind, in the %s from %s", advice.Duration(peak), p.unit, peakAt.UTC().Format(minuteLayout))
-
-	measured := 0
-	over := 0
-	gaps := 0
-	sinceLast := 0
-	for _, lag := range lags {
-		if lag < 0 {
-			sinceLast++
-			continue
-		}
-		if measured > 0 {
-			gaps += sinceLast
-		}
-		measured++
-		sinceLast = 0
-		if lag > p.target {
-			over++
-		}
-	}
-	if p.target > 0 {
-		text += fmt.Sprintf(". It was within the RPO target of %s in %d of %s", explain.Span(p.target), measured-over, explain.Count(measured, "measured "+p.unit))
-	}
-	if gaps > 0 {
-		text += ". " + explain.Count(gaps, p.unit) + " in between had no measurement"
-	}
-	return text
-}

@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
@@ -56,29 +55,4 @@ func TestThePageLeadsFromACauseToEachOfItsVolumes(t *testing.T) {
 	wantText(t, click(byName, "disk-1<"), "Volume disk-1 is not protected.", "lockstep volume retype disk-1 TYPE --migrate", ">p1<")
 	wantText(t, b.open("/ui/volumes/typo", nil), "There is no volume typo")
 	wantText(t, b.open("/ui/volumes?sort=colour", nil), "must be one of risk, lag, name, size")
-}
-
-func TestTheChartOf30DaysKeepsOneHoursPeakAndGap(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // it is midnight
-		n := apitest.NewNode(t)
-		n.Upgraded(t)
-		n.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: time.Minute}})
-		n.Do(t, fsm.RequestFailover{ID: "f1", Cluster: apitest.ClusterAA, Target: "site-c", Mode: fsm.Forced})
-		n.Finish(t, fsm.OldSiteClosed)
-		<-time.After(15 * 24 * time.Hour)
-		hours := slices.Repeat([]time.Duration{3 * time.Second}, 30*24)
-		hours[100] = 3 * time.Minute
-		hours[200] = -1
-		b := newBrowser(t, apitest.NewServer(t, n, func(c *api.Config) {
-			c.HourlyLags = func(string, time.Time) map[string][]time.Duration { return map[string][]time.Duration{"site-b": hours} }
-		}).Handler())
-		for _, path := range []string{"/ui", "/ui/clusters/" + apitest.ClusterAA} {
-			wantText(t, b.open(path, nil), "Lag, last 30 days", "default has no measured lag.",
-				"site-b was up to 3m0s behind, in the hour from 1999-12-21 05:00 UTC.",
-				"It was within the RPO target of 1m in 718 of 719 measured hours. 1 hour in between had no measurement.",
-				`d="M0,100V56H100V12H101V56H200V100M201,100V56H720V100"`, `<path class="over" d="M100,100V12H101V100"`,
-				`<line class="target" x2="100%" y1="23.66%"`, `<title>failover, 2000-01-01 00:00 UTC</title><line x1="49.86%"`)
-		}
-	})
 }

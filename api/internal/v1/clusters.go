@@ -230,7 +230,7 @@ func (h *Handlers) namedCluster(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := t.pastLags(t.cluster(&cl))
+	v := h.withPastLags(t.cluster(&cl), t.now)
 	outlook(&v, &cl)
 	return v, nil
 }

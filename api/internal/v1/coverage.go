@@ -36,8 +36,8 @@ type lastCount struct {
 }
 
 // coverages returns a function that gives the coverage of a cluster, or nil if that is unknown.
-func (h *Handlers) coverages(t viewContext, private *fsm.State) func(*fsm.Cluster, []preflight.Outlook) *client.Coverage {
-	countNow := sync.OnceValue(func() map[string]*client.Coverage { return h.count(t.State, private, t.live) })
+func (h *Handlers) coverages(ctx context.Context, t viewContext, private *fsm.State) func(*fsm.Cluster, []preflight.Outlook) *client.Coverage {
+	countNow := sync.OnceValue(func() map[string]*client.Coverage { return h.count(ctx, t.State, private, t.live) })
 	return func(cl *fsm.Cluster, sites []preflight.Outlook) *client.Coverage {
 		if t.live == nil {
 			return nil
@@ -46,7 +46,7 @@ func (h *Handlers) coverages(t viewContext, private *fsm.State) func(*fsm.Cluste
 			return countNow()[cl.Name]
 		}
 		last := h.lastCount.Load()
-		if last == nil || t.now.After(last.validUntil) || last.conditions[cl.Name] != conditionsOf(t.State, cl, sites, h.evidence(cl.Name, t.live)) {
+		if last == nil || t.now.After(last.validUntil) || last.conditions[cl.Name] != conditionsOf(t.State, cl, sites, h.evidence(ctx, cl.Name, t.live)) {
 			select {
 			case h.recount <- struct{}{}:
 			default:
@@ -59,14 +59,14 @@ func (h *Handlers) coverages(t viewContext, private *fsm.State) func(*fsm.Cluste
 	}
 }
 
-func (h *Handlers) evidence(cluster string, live map[string]bool) preflight.Evidence {
-	return preflight.Evidence{Now: time.Now(), Live: live, Measured: h.Measured(cluster)}
+func (h *Handlers) evidence(ctx context.Context, cluster string, live map[string]bool) preflight.Evidence {
+	return preflight.Evidence{Now: time.Now(), Nodes: h.KnownNodes(ctx), Live: live, Measured: h.Measured(cluster)}
 }
 
-func (h *Handlers) count(state, private *fsm.State, live map[string]bool) map[string]*client.Coverage {
+func (h *Handlers) count(ctx context.Context, state, private *fsm.State, live map[string]bool) map[string]*client.Coverage {
 	census := cover.Census{State: state, Covers: map[string]*preflight.Cover{}}
 	for cl := range state.Clusters() {
-		census.Covers[cl.Name] = preflight.NewCover(state, private, &cl, h.evidence(cl.Name, live))
+		census.Covers[cl.Name] = preflight.NewCover(state, private, &cl, h.evidence(ctx, cl.Name, live))
 	}
 	return census.Coverage(h.LastServerPlan, h.LastUnselectedServers())
 }
@@ -126,10 +126,10 @@ func (h *Handlers) countInBackground(ctx context.Context) time.Duration {
 	live := web.Live(up)
 	next := &lastCount{at: time.Now(), conditions: map[string]string{}}
 	for cl := range state.Clusters() {
-		e := h.evidence(cl.Name, live)
+		e := h.evidence(ctx, cl.Name, live)
 		next.conditions[cl.Name] = conditionsOf(state, &cl, preflight.Survey(state, state, &cl, e), e)
 	}
-	next.coverage = h.count(state, state, live)
+	next.coverage = h.count(ctx, state, state, live)
 	took := time.Since(next.at)
 	next.validUntil = next.at.Add(countValidFor * countPeriod(took))
 	h.lastCount.Store(next)

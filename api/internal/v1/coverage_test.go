@@ -183,7 +183,7 @@ func TestAPolicySaysWhatItHasDoneUntilItIsArmed(t *testing.T) {
 
 	c := goClient(t, apitest.NewServer(t, n))
 	said := advice.Auto(must(c.Status(t.Context())).Auto[0]).Text
-	if !strings.HasPrefix(said, "Policy berlin failed over to site-b on ") || !strings.HasSuffix(said, "and lost up to 600ms of writes.") {
+	if !strings.HasPrefix(said, "Policy berlin failed over to site-b on ") || !strings.HasSuffix(said, "and lost up to 600ms of writes, plus any writes after the last contact.") {
 		t.Errorf("got %q", said)
 	}
 	if steps := advice.AutoSteps(must(c.Status(t.Context())).Auto[0]); len(steps) != 1 || steps[0].Command != "lockstep auto arm berlin" {

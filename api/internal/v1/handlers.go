@@ -96,14 +96,17 @@ type Config struct {
 	// targets, preferably the member on this node.
 	Replication func(cluster string) []Replication
 
-	// Lags returns, by site, the longest lag in each minute up to a time; negative if unknown.
-	Lags func(cluster string, until time.Time) map[string][]time.Duration
+	// Lags returns, by site, the lag in each minute of the last day, the newest last.
+	Lags func(cluster string, now time.Time) map[string][]preflight.LagStep
 
 	// HourlyLags is like Lags for each hour.
-	HourlyLags func(cluster string, until time.Time) map[string][]time.Duration
+	HourlyLags func(cluster string, now time.Time) map[string][]preflight.LagStep
 
 	// Measured returns the measurements of [web.Exchange.Evidence].
 	Measured func(cluster string) []preflight.Measurement
+
+	// KnownNodes returns the nodes of [web.Exchange.Evidence].
+	KnownNodes func(context.Context) []preflight.Node
 
 	// LastServerPlan returns the last forecast for the instances in a forced failover, or an empty one.
 	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // maxLagDrills bounds the drills of a history. The state keeps fewer failovers.
@@ -34,26 +35,58 @@ func (h *Handlers) showLag(x *web.Exchange) (any, error) {
 	}
 
 	cl, _ := x.State.Cluster(x.Param("name"))
-	until := time.Now().UTC().Truncate(step)
+	now := time.Now()
+	until := now.UTC().Truncate(step)
 	history := client.LagHistory{
 		Naming: web.NamingOf(x.State, cl.Name),
 		Until:  until, Step: explain.Span(step), MaxLoss: explain.Span(cl.Promise.MaxLoss), Sites: []client.SiteLag{},
 		Events: lagEvents(x.State, cl.Name, fsm.TimeOf(until.Add(step-period))),
 	}
-	lags := read(cl.Name, until)
+	lags := read(cl.Name, now)
 	for _, id := range x.State.BackendIDs(cl.Name) {
 		if id == cl.ActiveBackendID && len(lags[id]) == 0 {
 			continue
 		}
-		site := client.SiteLag{BackendID: id, Seconds: make([]*float64, len(lags[id]))}
-		for i, lag := range lags[id] {
-			if lag >= 0 {
-				site.Seconds[i] = new(float64(lag.Milliseconds()) / 1000)
-			}
-		}
-		history.Sites = append(history.Sites, site)
+		history.Sites = append(history.Sites, siteLagOf(id, lags[id]))
 	}
 	return history, nil
+}
+
+func siteLagOf(id string, steps []preflight.LagStep) client.SiteLag {
+	states := map[preflight.LagState]string{
+		preflight.LagInUse: client.LagStateInUse, preflight.LagOK: client.LagStateOK, preflight.LagUnmeasured: client.LagStateUnmeasured,
+		preflight.LagOver: client.LagStateOver, preflight.LagInterrupted: client.LagStateInterrupted, preflight.LagSourceDown: client.LagStateSourceDown,
+	}
+	site := client.SiteLag{BackendID: id, Seconds: make([]*float64, len(steps))}
+	for i, step := range steps {
+		if step.Peak >= 0 {
+			site.Seconds[i] = new(float64(step.Peak.Milliseconds()) / 1000)
+		}
+		site.States = append(site.States, states[step.State])
+		site.MaxLossSeconds = append(site.MaxLossSeconds, step.MaxLoss.Seconds())
+	}
+	return site
+}
+
+// withPastLags adds the lag of the last hour to the measurements of one cluster. Lists and events leave it
+// out, because it is long.
+func (h *Handlers) withPastLags(v clusterView, now time.Time) clusterView {
+	const minutes = 60
+	lags := h.Lags(v.Name, now)
+	for i := range v.Replication {
+		r := &v.Replication[i]
+		steps := lags[r.BackendID]
+		if len(steps) == 0 { // the first measurement has yet to reach the history
+			r.Past = []string{r.Lag}
+		}
+		for _, step := range steps[max(len(steps)-minutes, 0):] {
+			if step.State != preflight.LagOK && step.State != preflight.LagOver {
+				step.Peak = -1 // the lag of a part of the minute says too little
+			}
+			r.Past = append(r.Past, explain.Lag(step.Peak))
+		}
+	}
+	return v
 }
 
 // lagEvents returns the drills of a cluster since a time, and then its switches, each newest first.

@@ -20,7 +20,7 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 	}
 	private, stale := x.Private(), sync.OnceValue(t.staleAttachments)
 	staleDisks := sync.OnceValue(t.staleDisks)
-	coverage := h.coverages(t, private)
+	coverage := h.coverages(x.Context(), t, private)
 	return func(v *clusterView, cl *fsm.Cluster) {
 		evidence := x.Evidence(cl.Name, t.live)
 		sites := preflight.Survey(t.State, private, cl, evidence)

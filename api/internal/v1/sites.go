@@ -117,21 +117,6 @@ func (t viewContext) replicationOf(cluster string) []client.Replication {
 	return all
 }
 
-// pastLags adds the lag of the last hour to the measurements of one cluster. Lists and
-// events leave it out, because it is long.
-func (t viewContext) pastLags(v clusterView) clusterView {
-	for _, r := range t.replication(v.Name) {
-		i := slices.IndexFunc(v.Replication, func(shown client.Replication) bool { return shown.BackendID == r.BackendID })
-		if i < 0 {
-			continue
-		}
-		for _, lag := range r.Past {
-			v.Replication[i].Past = append(v.Replication[i].Past, explain.Lag(lag))
-		}
-	}
-	return v
-}
-
 // forgetSite answers DELETE /v1/clusters/{name}/sites/{site}.
 func (h *Handlers) forgetSite(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {

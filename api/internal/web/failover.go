@@ -33,7 +33,11 @@ func (x *Exchange) Preflight(cmd fsm.RequestFailover) *Preflight {
 // Evidence returns what this node knows about a cluster without asking. Live is nil if no
 // leader has answered.
 func (x *Exchange) Evidence(cluster string, live map[string]bool) preflight.Evidence {
-	return preflight.Evidence{Now: time.Now(), Live: live, Measured: x.mw.Measured(cluster)}
+	e := preflight.Evidence{Now: time.Now(), Live: live, Measured: x.mw.Measured(cluster)}
+	if live != nil { // without a leader, nothing depends on the nodes
+		e.Nodes = x.mw.KnownNodes(x.Context())
+	}
+	return e
 }
 
 // RequestFailover commits a request to fail over what on names, unless the preflight vetoes it.

@@ -39,6 +39,9 @@ type Config struct {
 	// Measured returns the last measurements of a cluster's targets.
 	Measured func(cluster string) []preflight.Measurement
 
+	// KnownNodes returns the nodes as this one sees them.
+	KnownNodes func(context.Context) []preflight.Node
+
 	// FromItself reports whether the caller has this node's own key. It may be nil.
 	FromItself func(*http.Request) bool
 

@@ -110,6 +110,7 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 	parts.add("upkeep", node.upkeep.Run)
 	parts.add("sessions", node.sessions.Run)
 	parts.add("lag history", func(ctx context.Context) error { return node.members.KeepLags(ctx, cfg.DataDir) })
+	parts.add("lag samples", node.members.SampleLags)
 	return parts
 }
 

@@ -100,12 +100,13 @@ func (o *observer) lookAtTargets(ctx context.Context) (reports []fsm.Command) {
 	for host, p := range seen {
 		live[host] = p.Up
 	}
+	nodes := o.nodes()
 	for cl := range state.Clusters() {
 		svc := reporter(state, cl.Name, live)
 		if _, busy := state.Unfinished(cl.Name); busy || svc.Node != o.node {
 			continue
 		}
-		evidence := preflight.Evidence{Now: time.Now(), Live: live, Measured: api.Measurements(o.targets(cl.Name))}
+		evidence := preflight.Evidence{Now: time.Now(), Nodes: nodes, Live: live, Measured: api.Measurements(o.targets(cl.Name))}
 		for _, change := range api.ReadinessChanges(o.process.Clone(), &svc, evidence) {
 			reports = append(reports, change)
 		}
@@ -124,19 +125,24 @@ func reporter(state *fsm.State, cluster string, live map[string]bool) fsm.Servic
 	return fsm.Service{}
 }
 
+// nodes returns the nodes as this one sees them, or nil if it is stopping.
+func (o *observer) nodes() (nodes []preflight.Node) {
+	peers, _ := o.process.Peers()
+	for _, p := range peers {
+		nodes = append(nodes, preflight.Node{
+			ID: p.ID, Site: p.Site, Voter: p.Voter, Alive: p.Alive, LastIndex: p.End.Index,
+			Failure: p.Failure, Incompatible: p.Incompatible,
+		})
+	}
+	return nodes
+}
+
 // lookAtQuorum returns a report if this node leads and the quorum differs from the state.
 func (o *observer) lookAtQuorum() []fsm.Command {
 	state := o.process.Applied()
-	peers, err := o.process.Peers()
-	if err != nil || !o.process.Leads() {
+	nodes := o.nodes()
+	if nodes == nil || !o.process.Leads() {
 		return nil
-	}
-	nodes := make([]preflight.Node, len(peers))
-	for i, p := range peers {
-		nodes[i] = preflight.Node{
-			ID: p.ID, Voter: p.Voter, Alive: p.Alive, LastIndex: p.End.Index,
-			Failure: p.Failure, Incompatible: p.Incompatible,
-		}
 	}
 	votes := preflight.CountVotes(nodes)
 	is := fsm.Quorum{Leader: o.node, Voters: uint8(len(votes)), Up: uint8(votes.Able())}

@@ -3,128 +3,97 @@ package members
 import (
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 const (
-	lagMinutes = 24 * 60
-	lagHours   = 30 * 24
+	// sampleLagsEvery is as often as a member measures.
+	sampleLagsEvery = 2 * time.Second
 
-	// inheritRounds is how often a node that has started looks for the histories of the others. An earlier
-	// release never answers.
+	// inheritRounds is how often a node looks for the histories of the others. An earlier release never answers.
 	inheritRounds = 12
 )
-
-// lagRing holds the longest lag in each of the last steps. A slot names its step, so a step without a
-// measurement stays a gap, whatever the clock does.
-type lagRing struct {
-	step  time.Duration
-	slots []lagSlot
-}
-
-type lagSlot struct{ number, ms uint32 }
-
-func (r lagRing) numberOf(t time.Time) uint32 { return uint32(t.Unix() / int64(r.step/time.Second)) }
-
-// merge adds lags that are some time apart, the last one at until. A negative one is unknown. Repeating it
-// changes nothing.
-func (r lagRing) merge(until time.Time, apart time.Duration, lags []time.Duration) {
-	newest := r.numberOf(until)
-	size := uint32(len(r.slots))
-	for age := range lags {
-		lag := lags[len(lags)-1-age]
-		number := r.numberOf(until.Add(-time.Duration(age) * apart))
-		if newest-number >= size {
-			return
-		}
-		slot := &r.slots[number%size]
-		ms := uint32(min(lag.Milliseconds(), math.MaxUint32))
-		if lag >= 0 && (slot.number != number || slot.ms < ms) {
-			slot.number = number
-			slot.ms = ms
-		}
-	}
-}
-
-// read is the inverse of merge. It begins with the first known step.
-func (r lagRing) read(until time.Time) (lags []time.Duration) {
-	newest := r.numberOf(until)
-	size := uint32(len(r.slots))
-	for i := range size {
-		number := newest - size + 1 + i
-		if slot := r.slots[number%size]; slot.number == number {
-			lags = append(lags, time.Duration(slot.ms)*time.Millisecond)
-		} else if lags != nil {
-			lags = append(lags, -1)
-		}
-	}
-	return lags
-}
-
-// siteLags is the history of one target, in 17 KiB.
-type siteLags struct{ minutes, hours lagRing }
-
-// pastLags is a node's history of one cluster, by site. Other nodes and [lagFile] get it as JSON.
-type pastLags struct {
-	Now     time.Time                  `json:"now"`
-	Minutes map[string][]time.Duration `json:"by_site"`
-	Hours   map[string][]time.Duration `json:"hours_by_site,omitempty"` // since 0.6.0
-}
 
 // lagHistory is the past of every target. Each node keeps its own, so that it outlasts the loss of the
 // members that have measured, and a failover.
 type lagHistory struct {
 	mu    sync.Mutex
-	sites map[string]map[string]siteLags // by cluster and site
+	sites map[string]map[string]*siteLags // by cluster and site
+
+	hasNewGap atomic.Bool // this node has missed samples, which the others may have
 
 	// Only [Members.Borrow] uses these.
 	rounds    int
 	inherited []string // the nodes that have answered
 }
 
-// merge adds the lags of the minutes and of the hours up to a time.
-func (h *lagHistory) merge(cluster, site string, until time.Time, minutes, hours []time.Duration) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+// site returns the history of a site, which begins now unless it exists. The caller holds mu.
+func (h *lagHistory) site(cluster, site string, now time.Time) *siteLags {
 	if h.sites == nil {
-		h.sites = map[string]map[string]siteLags{}
+		h.sites = map[string]map[string]*siteLags{}
 	}
 	if h.sites[cluster] == nil {
-		h.sites[cluster] = map[string]siteLags{}
+		h.sites[cluster] = map[string]*siteLags{}
 	}
-	past, known := h.sites[cluster][site]
-	if !known {
-		past = siteLags{lagRing{time.Minute, make([]lagSlot, lagMinutes)}, lagRing{time.Hour, make([]lagSlot, lagHours)}}
-		h.sites[cluster][site] = past
+	if h.sites[cluster][site] == nil {
+		h.sites[cluster][site] = newSiteLags(now)
 	}
-	past.minutes.merge(until, time.Minute, minutes)
-	past.hours.merge(until, time.Minute, minutes)
-	past.hours.merge(until, time.Hour, hours)
+	return h.sites[cluster][site]
 }
 
-func (h *lagHistory) read(cluster string, until time.Time, ring func(siteLags) lagRing) map[string][]time.Duration {
+// addSample records the state of a site. Its history begins when it first is a target.
+func (h *lagHistory) addSample(cluster, site string, now time.Time, sample preflight.LagStep) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := map[string][]time.Duration{}
+	if sample.State == preflight.LagInUse && h.sites[cluster][site] == nil {
+		return
+	}
+	past := h.site(cluster, site, now)
+	if now.Round(0).Sub(past.sampledAt) > lagPart { // by the wall clock, which also runs while a machine is suspended
+		h.hasNewGap.Store(true)
+	}
+	past.addSample(now, sample)
+}
+
+// restore merges the history of a site from the file or from another node.
+func (h *lagHistory) restore(cluster, site string, stored storedLags, until time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if until.Unix() > 0 && stored.Since.Unix() > 0 {
+		now := time.Now()
+		h.site(cluster, site, now).restore(stored, until, now)
+	}
+}
+
+// readSites returns a result for each site of a cluster.
+func readSites[T any](h *lagHistory, cluster string, read func(*siteLags) T) map[string]T {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := map[string]T{}
 	for site, past := range h.sites[cluster] {
-		all[site] = ring(past).read(until)
+		all[site] = read(past)
 	}
 	return all
 }
 
-// dropExpired forgets the sites without a measurement in 30 days, and returns the clusters that remain. The
+// dropExpired forgets the sites without a sample in 30 days, and returns the clusters that remain. The
 // state cannot tell which are gone, because a node that starts may not have applied its log yet.
 func (h *lagHistory) dropExpired(now time.Time) (clusters []string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for cluster, sites := range h.sites {
-		maps.DeleteFunc(sites, func(_ string, past siteLags) bool { return past.hours.read(now) == nil })
+		maps.DeleteFunc(sites, func(_ string, past *siteLags) bool {
+			return !slices.ContainsFunc(past.hours.stored(past.since, now), func(s storedSlot) bool { return s != storedSlot{} })
+		})
 		if len(sites) == 0 {
 			delete(h.sites, cluster)
 		}
@@ -133,28 +102,31 @@ func (h *lagHistory) dropExpired(now time.Time) (clusters []string) {
 }
 
 // Lags implements that field of [api.Config].
-func (m *Members) Lags(cluster string, until time.Time) map[string][]time.Duration {
-	return m.history.read(cluster, until, func(past siteLags) lagRing { return past.minutes })
+func (m *Members) Lags(cluster string, now time.Time) map[string][]preflight.LagStep {
+	return readSites(&m.history, cluster, func(past *siteLags) []preflight.LagStep { return past.minutes.read(past.since, now) })
 }
 
 // HourlyLags implements that field of [api.Config].
-func (m *Members) HourlyLags(cluster string, until time.Time) map[string][]time.Duration {
-	return m.history.read(cluster, until, func(past siteLags) lagRing { return past.hours })
+func (m *Members) HourlyLags(cluster string, now time.Time) map[string][]preflight.LagStep {
+	return readSites(&m.history, cluster, func(past *siteLags) []preflight.LagStep { return past.hours.read(past.since, now) })
 }
 
 func (m *Members) pastOf(cluster string, now time.Time) pastLags {
-	return pastLags{Now: now, Minutes: m.Lags(cluster, now), Hours: m.HourlyLags(cluster, now)}
+	return pastLags{Now: now, Sites: readSites(&m.history, cluster, func(past *siteLags) storedLags { return past.stored(now) })}
 }
 
-// rememberLags adds the last measurements to the history.
-func (m *Members) rememberLags(state *fsm.State) {
-	for cl := range state.Clusters() {
-		for _, r := range m.Replication(cl.Name) {
-			if isSite(state, cl.Name, r.BackendID) {
-				m.history.merge(cl.Name, r.BackendID, r.PastUntil, r.Past, nil)
+// SampleLags adds the last measurements to the history of lags at intervals, until ctx ends.
+func (m *Members) SampleLags(ctx context.Context) error {
+	for range ticks.Every(ctx, sampleLagsEvery) {
+		state := m.process.Applied()
+		for cl := range state.Clusters() {
+			e := preflight.Evidence{Now: time.Now(), Measured: api.Measurements(m.Replication(cl.Name))}
+			for site, sample := range preflight.SampleLags(state, &cl, e) {
+				m.history.addSample(cl.Name, site, e.Now, sample)
 			}
 		}
 	}
+	return nil
 }
 
 func isSite(state *fsm.State, cluster, site string) bool {
@@ -165,9 +137,14 @@ func (m *Members) lagsHere(_ context.Context, cluster string) (pastLags, error) 
 	return m.pastOf(cluster, time.Now()), nil
 }
 
-// inheritLags fetches the histories of the other nodes once, to fill the time in which this one was down.
+// inheritLags fetches the histories of the other nodes once after a start or a gap, to fill the time in which
+// this one was down or cut off.
 func (m *Members) inheritLags(ctx context.Context, state *fsm.State) {
 	h := &m.history
+	if h.hasNewGap.Swap(false) {
+		h.rounds = 0
+		h.inherited = nil
+	}
 	if h.rounds == inheritRounds || len(slices.Collect(state.Clusters())) == 0 {
 		return
 	}
@@ -188,9 +165,11 @@ func (m *Members) inheritFrom(ctx context.Context, state *fsm.State, p raftnode.
 		if err != nil {
 			return err
 		}
-		for site, lags := range past.Minutes {
+		skew := time.Since(past.Now).Round(time.Minute)
+		for site, stored := range past.bySite() {
 			if isSite(state, cl.Name, site) {
-				m.history.merge(cl.Name, site, past.Now.Add(time.Since(past.Now).Round(time.Minute)), lags, past.Hours[site])
+				stored.Since = stored.Since.Add(skew)
+				m.history.restore(cl.Name, site, stored, past.Now.Add(skew))
 			}
 		}
 	}

@@ -5,37 +5,88 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-func TestADayOfLagsKeepsPeaksAndGapsAndNothingOlder(t *testing.T) {
-	t.Parallel()
-	const s = time.Second
-	d := lagRing{time.Minute, make([]lagSlot, lagMinutes)}
-	at := time.Date(2026, 1, 1, 23, 59, 30, 0, time.UTC)
-	d.merge(at, time.Minute, []time.Duration{-1, 9 * s, 0})
-	d.merge(at, time.Minute, []time.Duration{s, -1}) // another member has seen less
-	d.merge(at.Add(3*time.Minute), time.Minute, []time.Duration{2 * s})
-	if got, want := d.read(at.Add(4*time.Minute)), []time.Duration{9 * s, 0, -1, -1, 2 * s, -1}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	at = at.Add(24*time.Hour - time.Minute)
-	d.merge(at, time.Minute, []time.Duration{s})
-	if got := d.read(at); len(got) != lagMinutes || slices.Max(got) != 2*s || got[lagMinutes-1] != s {
-		t.Errorf("a day later: %d minutes, up to %s", len(got), slices.Max(got))
-	}
-	if got := d.read(at.Add(24 * time.Hour)); got != nil {
-		t.Errorf("two days later: %v", got)
+var (
+	midnight = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	inTime   = preflight.LagStep{State: preflight.LagOK, Peak: time.Second, MaxLoss: 10 * time.Second}
+)
+
+func second(n int) time.Time { return midnight.Add(time.Duration(n) * time.Second) }
+
+// sample repeats a sample between two seconds after midnight.
+func sample(s *siteLags, from, to int, step preflight.LagStep) {
+	for at := second(from); at.Before(second(to)); at = at.Add(sampleLagsEvery) {
+		s.addSample(at, step)
 	}
 }
 
-func TestBorrowedMinutesAreDatedByTheOwnClock(t *testing.T) {
+func wantStates(t *testing.T, steps []preflight.LagStep, want ...preflight.LagState) {
+	t.Helper()
+	if !slices.EqualFunc(steps, want, func(step preflight.LagStep, state preflight.LagState) bool { return step.State == state }) {
+		t.Errorf("got %+v, want the states %v", steps, want)
+	}
+}
+
+func TestAnOutageCountsInEachOfItsMinutes(t *testing.T) {
 	t.Parallel()
-	theirs := time.Now().Add(-time.Hour)
-	for _, until := range []time.Time{theirs, {}} { // 0.3.0 sends none
-		m := measurements{Now: theirs, ByCluster: map[string][]api.Replication{"c": {{Host: "node1@files", At: theirs, PastUntil: until}}}}
-		if got := m.of("c", "node1")[0].PastUntil; !got.Equal(theirs.Add(time.Hour)) {
-			t.Errorf("got %s for %s on a clock that is an hour late", got, until)
+	s := newSiteLags(second(25))
+	sample(s, 25, 110, inTime)
+	sample(s, 110, 194, preflight.LagStep{State: preflight.LagInterrupted, Peak: -1, MaxLoss: inTime.MaxLoss})
+	sample(s, 194, 300, inTime)
+	const ok, out = preflight.LagOK, preflight.LagInterrupted
+	wantStates(t, s.minutes.read(s.since, second(301)), ok, out, out, out, ok, ok)
+	wantStates(t, s.hours.read(s.since, second(301)), out)
+}
+
+func TestOneGoodSampleMakesNoMinuteGood(t *testing.T) {
+	t.Parallel()
+	s := newSiteLags(midnight)
+	sample(s, 0, 62, inTime)
+	sample(s, 180, 240, inTime)
+	const ok, unmeasured = preflight.LagOK, preflight.LagUnmeasured
+	minutes := s.minutes.read(s.since, second(255))
+	wantStates(t, minutes, ok, unmeasured, unmeasured, ok, unmeasured)
+	wantStates(t, s.hours.read(s.since, second(255)), unmeasured)
+	if minutes[2].MaxLoss != inTime.MaxLoss {
+		t.Errorf("no RPO target judges the gap: %+v", minutes[2])
+	}
+}
+
+func TestAMinuteKeepsTheTargetOfItsTime(t *testing.T) {
+	t.Parallel()
+	over := preflight.LagStep{State: preflight.LagOver, Peak: 20 * time.Second, MaxLoss: 10 * time.Second}
+	raised := preflight.LagStep{State: preflight.LagOK, Peak: 20 * time.Second, MaxLoss: time.Hour}
+	s := newSiteLags(midnight)
+	sample(s, 0, 90, over)
+	sample(s, 90, 180, raised)
+	if got, want := s.minutes.read(s.since, second(179)), []preflight.LagStep{over, over, raised}; !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestAnotherNodeFillsAGap(t *testing.T) {
+	t.Parallel()
+	ours := newSiteLags(midnight)
+	sample(ours, 0, 90, inTime)
+	theirs := newSiteLags(second(80))
+	sample(theirs, 80, 180, inTime)
+	now := second(179)
+	for range 2 {
+		ours.restore(theirs.stored(now), now, now)
+		wantStates(t, ours.minutes.read(ours.since, now), preflight.LagOK, preflight.LagOK, preflight.LagOK)
+		wantStates(t, ours.hours.read(ours.since, now), preflight.LagOK)
+	}
+}
+
+func TestADayOfLagsKeepsNothingOlder(t *testing.T) {
+	t.Parallel()
+	s := newSiteLags(midnight)
+	sample(s, 0, 60, inTime)
+	for age, wantPeak := range map[time.Duration]time.Duration{24*time.Hour - time.Second: time.Second, 24 * time.Hour: -1} {
+		if got := s.minutes.read(s.since, midnight.Add(age)); len(got) != lagMinutes || got[0].Peak != wantPeak {
+			t.Errorf("after %s: %d minutes, the first %+v", age, len(got), got[0])
 		}
 	}
 }

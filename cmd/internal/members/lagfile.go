@@ -17,8 +17,8 @@ import (
 
 const (
 	lagFileName    = "lag-history.json"
-	lagFileVersion = 1
-	maxLagFile     = 64 << 20 // bytes; a target takes up to 30 KiB
+	lagFileVersion = 2
+	maxLagFile     = 256 << 20 // bytes; a site takes up to 70 KiB
 	saveLagsEvery  = 5 * time.Minute
 )
 
@@ -77,8 +77,8 @@ func (m *Members) loadLags(path string) error {
 		return fmt.Errorf("damaged: %w", err)
 	}
 	for cluster, past := range stored.Clusters {
-		for site, hours := range past.Hours {
-			m.history.merge(cluster, site, past.Now, past.Minutes[site], hours)
+		for site, lags := range past.bySite() {
+			m.history.restore(cluster, site, lags, past.Now)
 		}
 	}
 	return nil

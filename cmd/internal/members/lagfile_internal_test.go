@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // keeping runs a node's [Members.KeepLags] on a directory while do runs, and returns the node's log.
@@ -32,7 +34,15 @@ func keeping(t *testing.T, dir string, do func(*Members)) string {
 }
 
 func measure(m *Members, lag time.Duration) {
-	m.history.merge("c", "site-b", time.Now(), []time.Duration{lag}, nil)
+	m.history.addSample("c", "site-b", time.Now(), preflight.LagStep{State: preflight.LagOK, Peak: lag})
+}
+
+// peaks returns the lags of site-b, with -1 for a gap.
+func peaks(bySite map[string][]preflight.LagStep) (all []time.Duration) {
+	for _, step := range bySite["site-b"] {
+		all = append(all, max(step.Peak, -1))
+	}
+	return all
 }
 
 func TestThirtyDaysOfLagsOutlastRestartsAndNothingOlderDoes(t *testing.T) {
@@ -51,16 +61,16 @@ func TestThirtyDaysOfLagsOutlastRestartsAndNothingOlderDoes(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		keeping(t, dir, func(m *Members) {
 			measure(m, 2*time.Second)
-			if got, want := m.HourlyLags("c", time.Now())["site-b"], []time.Duration{9 * time.Second, -1, 2 * time.Second}; !slices.Equal(got, want) {
+			if got, want := peaks(m.HourlyLags("c", time.Now())), []time.Duration{9 * time.Second, -1, 2 * time.Second}; !slices.Equal(got, want) {
 				t.Errorf("hours: got %v, want %v", got, want)
 			}
-			if got := m.Lags("c", time.Now())["site-b"]; len(got) != 127 || got[0] != time.Second {
+			if got := peaks(m.Lags("c", time.Now())); len(got) != 127 || got[0] != time.Second {
 				t.Errorf("minutes: got %v", got)
 			}
 		})
 		time.Sleep(30*24*time.Hour - time.Hour)
 		keeping(t, dir, func(m *Members) {
-			if got := m.HourlyLags("c", time.Now())["site-b"]; len(got) != lagHours || slices.Max(got) != 2*time.Second {
+			if got := peaks(m.HourlyLags("c", time.Now())); len(got) != lagHours || slices.Max(got) != 2*time.Second {
 				t.Errorf("after 30 days: %d hours, up to %s", len(got), slices.Max(got))
 			}
 			if left := m.history.dropExpired(time.Now().Add(time.Hour)); len(left) > 0 {
@@ -80,17 +90,25 @@ func TestAReleasedHistoryOfLagsOpens(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2*time.Hour + time.Minute)
-		log := keeping(t, dir, func(m *Members) {
-			if got, want := m.HourlyLags("c", time.Now())["site-b"], []time.Duration{9 * time.Second, -1, 2 * time.Second}; !slices.Equal(got, want) {
+		check := func(m *Members) {
+			if got, want := peaks(m.HourlyLags("c", time.Now())), []time.Duration{9 * time.Second, -1, 2 * time.Second}; !slices.Equal(got, want) {
 				t.Errorf("hours: got %v, want %v", got, want)
 			}
 			minutes := slices.Concat([]time.Duration{time.Second, 9 * time.Second}, slices.Repeat([]time.Duration{-1}, 119), []time.Duration{2 * time.Second})
-			if got := m.Lags("c", time.Now())["site-b"]; !slices.Equal(got, minutes) {
+			if got := peaks(m.Lags("c", time.Now())); !slices.Equal(got, minutes) {
 				t.Errorf("minutes: got %v, want %v", got, minutes)
 			}
-		})
-		if log != "" {
+			if got, want := m.Lags("c", time.Now())["site-b"][1], (preflight.LagStep{State: preflight.LagOK, Peak: 9 * time.Second}); got != want {
+				t.Errorf("the second minute: got %+v, want %+v", got, want)
+			}
+		}
+		if log := keeping(t, dir, check); log != "" {
 			t.Errorf("the node has logged %q", log)
+		}
+
+		// The node has saved it in the current version.
+		if log := keeping(t, dir, check); log != "" {
+			t.Errorf("after the migration, the node has logged %q", log)
 		}
 	})
 }
@@ -107,7 +125,7 @@ func TestNoFileOfLagsStopsANode(t *testing.T) {
 		"cut short":     {content: first[:60], warning: "damaged", peak: time.Second},
 		"empty":         {warning: "damaged", peak: time.Second},
 		"without times": {content: `{"version":1,"clusters":{"c":{"hours_by_site":{"site-b":[7000000000]}}}}`, peak: time.Second},
-		"too new":       {content: `{"version":2,"clusters":[]}`, warning: "a later release", peak: time.Second, isKept: true},
+		"too new":       {content: `{"version":3,"clusters":[]}`, warning: "a later release", peak: time.Second, isKept: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -118,7 +136,7 @@ func TestNoFileOfLagsStopsANode(t *testing.T) {
 				}
 				log := keeping(t, filepath.Dir(path), func(m *Members) {
 					measure(m, time.Second)
-					if got := m.HourlyLags("c", time.Now())["site-b"]; !slices.Equal(got, []time.Duration{try.peak}) {
+					if got := peaks(m.HourlyLags("c", time.Now())); !slices.Equal(got, []time.Duration{try.peak}) {
 						t.Errorf("got %v, want %s", got, try.peak)
 					}
 				})

@@ -1,7 +1,6 @@
 package members
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -51,7 +50,7 @@ func (m *Members) Measured(cluster string) []api.Replication {
 		}
 		all = append(all, api.Replication{
 			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed,
-			Past: r.Past, PastUntil: r.PastUntil, Counted: r.Volumes, Unhealthy: r.Unhealthy,
+			Counted: r.Volumes, Unhealthy: r.Unhealthy,
 			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && (r.Error == "" || r.Probed),
 			Replicas: r.Replicas, SetupFaults: r.SetupFaults, Journals: r.Journals,
 			Unreadable: r.Unreadable[:min(len(r.Unreadable), preflight.MaxUnreadable)],
@@ -128,12 +127,10 @@ func (m measurements) shortenReports() {
 	}
 }
 
-// Borrow fetches the measurements that this node lacks, and adds all to its history of lags. Only one
-// goroutine may call it.
+// Borrow fetches the measurements and the history of lags that this node lacks. Only one goroutine may call it.
 func (m *Members) Borrow(ctx context.Context) {
 	state := m.process.Applied()
 	m.borrow(ctx, state)
-	m.rememberLags(state)
 	m.inheritLags(ctx, state)
 }
 
@@ -181,7 +178,6 @@ func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) mea
 func (m measurements) of(cluster, node string) []api.Replication {
 	found := madeBy(node, m.ByCluster[cluster])
 	for i, skew := 0, time.Since(m.Now); i < len(found); i++ {
-		found[i].PastUntil = cmp.Or(found[i].PastUntil, found[i].At).Add(skew.Round(time.Minute)) // 0.3.0 sends none
 		found[i].At, found[i].ObservedAt = found[i].At.Add(skew), found[i].ObservedAt.Add(skew)
 	}
 	return found

@@ -1,0 +1,49 @@
+package preflight_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func TestTheLagHistoryAndTheRPOAlertAgree(t *testing.T) {
+	t.Parallel()
+	const s = time.Second
+	for name, tc := range map[string]struct {
+		measured preflight.Measurement
+		state    preflight.LagState
+		peak     time.Duration
+		alerts   bool
+	}{
+		"within":                   {preflight.Measurement{Reachable: true, Healthy: true, Lag: s}, preflight.LagOK, s, false},
+		"over":                     {preflight.Measurement{Reachable: true, Healthy: true, Lag: 11 * s}, preflight.LagOver, 11 * s, true},
+		"unreachable":              {preflight.Measurement{Lag: -1}, preflight.LagInterrupted, -1, true},
+		"unreachable, with a lag":  {preflight.Measurement{Lag: s}, preflight.LagInterrupted, -1, true},
+		"a driver that cannot say": {preflight.Measurement{Reachable: true, Untold: true, Lag: -1}, preflight.LagUnmeasured, -1, false},
+		"the active site is lost":  {preflight.Measurement{Reachable: true, Lag: time.Hour, Contact: fsm.Contact{At: 1, Down: true}}, preflight.LagSourceDown, -1, true},
+	} {
+		scene := newScene(t)
+		cl, _ := scene.state.Cluster(cluster)
+		cl.Promise.MaxLoss = 10 * s
+		tc.measured.BackendID = "site-b"
+		tc.measured.At = scene.Now
+		scene.Measured = []preflight.Measurement{tc.measured}
+
+		want := preflight.LagStep{State: tc.state, Peak: tc.peak, MaxLoss: 10 * s}
+		if got := preflight.SampleLags(scene.state, &cl, scene.Evidence)["site-b"]; got != want {
+			t.Errorf("%s: got %+v, want %+v", name, got, want)
+		}
+		breaches := preflight.CheckCompliance(scene.state, &cl, scene.Evidence)[0].Breaches
+		if slices.Contains(breaches, fsm.BreachLoss) != tc.alerts {
+			t.Errorf("%s: got the breaches %v", name, breaches)
+		}
+
+		scene.Now = scene.Now.Add(time.Minute)
+		if got, sampled := preflight.SampleLags(scene.state, &cl, scene.Evidence)["site-b"]; sampled {
+			t.Errorf("%s: an old measurement counts as %+v", name, got)
+		}
+	}
+}
