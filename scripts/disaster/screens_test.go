@@ -93,14 +93,14 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 	}
 	for _, v := range []view{status, show} {
 		v.facts.withMembers(v.pairs(`^(node\d)@files  +\S+ +(\w+)`))
-		ready := v.find(`^(?:default|site-\w)  +(yes|after a sync|forced only)  `)
-		v.facts[lostSite], v.facts[way] = v.find(`^(\S+)  +-  +lost `), strings.NewReplacer("yes", "ready", "after a sync", "ready").Replace(ready)
+		ready := v.find(`^(?:default|site-\w)  +(yes|after a sync|after a repair|forced only)  `)
+		v.facts[lostSite], v.facts[way] = v.find(`^(\S+)  +-  +lost `), wayOf(ready)
 		// The page puts the purpose of a command before the command.
 		v.text = regexp.MustCompile(`next: (lockstep .*?), (.*)`).ReplaceAllString(v.text, "next: $2: $1")
 		v.facts[nextSteps] = plain(v.all(`^next: (.*)`)...)
 	}
 	quorum.facts = facts{votes: quorum.find(canVote), spare: quorum.find(`^(\S+) .* all continues$`)}
-	sites.facts = facts{lostSite: sites.find(`^\S+ +(\S+) .*  lost `), way: sites.find(`  (ready|forced only)$`)}
+	sites.facts = facts{lostSite: sites.find(`^\S+ +(\S+) .*  lost `), way: wayOf(sites.find(`  (ready|at risk|not confirmed|forced only)$`))}
 	return []view{status, quorum, show, sites}
 }
 
@@ -110,7 +110,7 @@ func (d *deployment) pageViews(n *devcluster.Agent) []view {
 		v.facts = facts{
 			votes:     v.find(canVote),
 			siteInUse: v.find(`^active: (\S+)$`),
-			lostSite:  v.find(`^site (\S+): lost$`), way: v.find(`^ready \S+: (ready|forced only)$`),
+			lostSite:  v.find(`^site (\S+): lost$`), way: wayOf(v.find(`^ready \S+: (ready|at risk|not confirmed|forced only)$`)),
 			held: yes(v.has(` is held: `)), failingOver: yes(v.has(`^phase: `)), nextSteps: plain(v.all(`^(?:step|command): (.*)`)...),
 		}
 	}
@@ -166,6 +166,11 @@ func (d *deployment) apiView(n *devcluster.Agent) view {
 type modes struct{ planned, forced bool }
 
 var ways = map[modes]string{{true, true}: "ready", {false, true}: "forced only", {true, false}: "planned only"}
+
+// wayOf turns each word of a screen for a failover that can start in both modes into that of [ways].
+func wayOf(words string) string {
+	return regexp.MustCompile(`yes|after a sync|after a repair|at risk|not confirmed`).ReplaceAllString(words, "ready")
+}
 
 func (d *deployment) metricsView(n *devcluster.Agent) view {
 	v := view{name: "/metrics", text: d.get(n, "/metrics")}

@@ -35,6 +35,8 @@ type Sentence struct {
 	Level Level
 	Text  string
 	More  string // details, which may change each second
+
+	stem string // Text before a clause was added; empty without one
 }
 
 // Step is a problem and its remedy. Each text may be empty, and has no final full stop.

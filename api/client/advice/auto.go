@@ -30,7 +30,7 @@ func Auto(p client.AutoPolicy) Sentence {
 		return say(Warn, "%s is paused until %s UTC, and decides at once if the active site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
 		if f := p.Failover; f != nil {
-			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, f.Target, f.At.UTC().Format(time.DateTime), lostWrites(*f)).
+			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, f.Target, f.At.UTC().Format(time.DateTime), wholeLoss(*f)).
 				with("It is disarmed, and will not act again until you arm it.")
 		}
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
@@ -50,6 +50,14 @@ func Auto(p client.AutoPolicy) Sentence {
 	default:
 		return Sentence{Text: name + " is off."}
 	}
+}
+
+// wholeLoss is [lostWrites] with the writes that no lag covers, for a sentence without further details.
+func wholeLoss(f client.FailoverSummary) string {
+	if f.Mode != client.Forced || f.Lag == "" {
+		return lostWrites(f)
+	}
+	return lostWrites(f) + ", plus any writes after the last contact"
 }
 
 func timeLeft(p client.AutoPolicy) string {

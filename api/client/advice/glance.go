@@ -119,19 +119,9 @@ func withUnselectedServers(s Sentence, clusters ...client.Cluster) Sentence {
 
 // continued adds a clause before the full stop.
 func (s Sentence) continued(clause string) Sentence {
+	s.stem = cmp.Or(s.stem, s.Text)
 	s.Text = strings.TrimSuffix(s.Text, ".") + ", " + clause + "."
 	return s
-}
-
-// Escalate gives a verdict the level of the most urgent step, if that is worse. Clusters that work can still
-// have problems, such as a lost voter.
-func Escalate(verdict Sentence, steps []Step) Sentence {
-	for _, s := range steps {
-		if s.Level != Unknown && CompareUrgency(s.Level, verdict.Level) < 0 {
-			verdict.Level = s.Level
-		}
-	}
-	return verdict
 }
 
 func policyFact(cl client.Cluster, policies []client.AutoPolicy) Fact {

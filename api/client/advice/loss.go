@@ -81,7 +81,7 @@ func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 	}
 	for _, cl := range clusters {
 		left := ClusterLoss{Naming: cl.Naming, Name: cl.Name, Members: membersWithout(l.Nodes, cl)}
-		left.Storage = slices.DeleteFunc(storageOf(cl), func(place string) bool { return named && lostWith(site, place, cl) })
+		left.Storage = slices.DeleteFunc(storageOf(cl), func(place string) bool { return named && q.isLostWith(site, place, cl) })
 		left.Problem = left.problem(cl)
 		l.Clusters = append(l.Clusters, left)
 	}
@@ -130,14 +130,24 @@ func storageOf(cl client.Cluster) []string {
 	return names
 }
 
-// lostWith reports whether a storage counts as lost with a site. That is the storage
-// whose name or backend id is the name of the site. If no storage has that name, the site
-// may be where the active storage is.
-func lostWith(site, place string, cl client.Cluster) bool {
-	if HasSite(cl, site) {
-		return place == cl.SiteID(site)
+// isLostWith reports whether a storage counts as lost with a site. If it is unknown where the active storage
+// is, it may be at any site that has a member and no other storage. So a witness takes no storage with it.
+func (q Quorum) isLostWith(site, storage string, cl client.Cluster) bool {
+	if location := q.locationOf(storage, cl); location != "" {
+		return location == site
 	}
-	return place == cl.ActiveBackendID && len(cl.Targets) > 0
+	hasStorage := slices.ContainsFunc(SiteNames(cl), func(other string) bool { return q.locationOf(other, cl) == site })
+	hasMember := slices.ContainsFunc(q.peers, func(p client.Peer) bool {
+		return p.Site == site && slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == p.ID })
+	})
+	return storage == cl.ActiveBackendID && len(cl.Targets) > 0 && hasMember && !hasStorage
+}
+
+// locationOf returns the site of the nodes at which a storage is, or "" if that is unknown.
+func (q Quorum) locationOf(storage string, cl client.Cluster) string {
+	outlook, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == storage })
+	namesake, _ := find(q.peers, func(p client.Peer) bool { return p.Site != "" && cl.SiteID(p.Site) == storage })
+	return cmp.Or(outlook.Location, namesake.Site)
 }
 
 // Problems says what the loss would stop, or returns "".

@@ -22,6 +22,8 @@ func TestWhatTheLossOfASiteLeaves(t *testing.T) {
 		return cl
 	}
 	plain := cluster(func(*client.Cluster) {})
+	targetAway := cluster(func(cl *client.Cluster) { cl.Replication = []client.Replication{{BackendID: "site-b"}} })
+	unnamed := []client.Peer{node("n1", "east"), node("n2", "north"), node("n3", "west")}
 	for name, tc := range map[string]struct {
 		site    string
 		peers   []client.Peer
@@ -40,9 +42,9 @@ func TestWhatTheLossOfASiteLeaves(t *testing.T) {
 		"the site beside an unreachable target": {"default", three, cluster(func(cl *client.Cluster) {
 			cl.Replication = []client.Replication{{BackendID: "site-b"}}
 		}), "c: no storage is left to which it could fail over now"},
-		"a site that may have the storage in use": {"west", three, cluster(func(cl *client.Cluster) {
-			cl.Replication = []client.Replication{{BackendID: "site-b"}}
-		}), "c: no storage is left to which it could fail over now"},
+		"the witness, beside an unreachable target":        {"west", three, targetAway, ""},
+		"a site that may have the storage in use":          {"east", unnamed, targetAway, "c: no storage is left to which it could fail over now"},
+		"the witness, if no site is named after a storage": {"west", unnamed, targetAway, ""},
 		"the storage in use, and no member can promote the other": {"default", three, cluster(func(cl *client.Cluster) {
 			cl.NotReady = []string{"site-b"}
 		}), "c: no storage is left to which it could fail over now"},

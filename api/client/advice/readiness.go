@@ -56,6 +56,18 @@ func (s Site) readiness(cl client.Cluster) client.Readiness {
 	return client.Readiness{State: client.TargetReady}
 }
 
+// plannedWord describes a target to which a failover can start in either mode. It says "ready" only if the
+// target would also do after the loss of the active site.
+func plannedWord(r client.Readiness) string {
+	switch r.State {
+	case client.TargetNotReady:
+		return "at risk"
+	case client.TargetUnknown:
+		return "not confirmed"
+	}
+	return "ready"
+}
+
 // canTakeOver reports whether a cluster could continue at a target if its active site were lost.
 func (s Site) canTakeOver(cl client.Cluster) bool {
 	if s.State == client.SiteStandby {
@@ -66,7 +78,8 @@ func (s Site) canTakeOver(cl client.Cluster) bool {
 		// The node cannot tell now, so go by what a member has last reported.
 		return s.State != client.SiteAway && !slices.Contains(cl.NotReady, s.Name)
 	}
-	return readiness.State == client.TargetReady
+	// A [Loss] counts the voters itself.
+	return readiness.State == client.TargetReady || readiness.Code == preflight.CodeNoSurvivingQuorum
 }
 
 // readinessSteps reports each target that is not ready for a reason that no other step covers. A new
@@ -79,6 +92,15 @@ func readinessSteps(cl client.Cluster) []Step {
 	var steps []Step
 	for _, o := range cl.Outlook {
 		if o.Readiness.State != client.TargetNotReady || slices.Contains(covered, o.Readiness.Code) {
+			continue
+		}
+		if o.Readiness.Code == preflight.CodeNoSurvivingQuorum { // one step serves all clusters and targets
+			steps = append(steps, Step{
+				Level:   Warn,
+				Problem: o.Readiness.Message,
+				Action:  "start each missing voter, or add a witness at a third site, and check",
+				Command: "lockstep node quorum show",
+			})
 			continue
 		}
 		steps = append(steps, Step{

@@ -169,7 +169,7 @@ func (s Site) asTarget(o client.Outlook) Site {
 	switch {
 	case o.Planned.Possible:
 		s.Mode = client.Planned
-		s.Ready = say(level, "ready")
+		s.Ready = Sentence{Level: level, Text: plannedWord(o.Readiness)}
 	case o.Forced.Possible:
 		s.Mode = client.Forced
 		s.Ready = say(level, readyForcedOnly)

@@ -145,7 +145,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 		w.Say("Its run is held up at " + p.WaitsFor)
 	}
 	w.Blank()
-	hasFailedOver := p.SiteLabel(p.Site) == p.SiteLabel(p.Target)
+	hasFailedOver := p.Failover != nil || p.SiteLabel(p.Site) == p.SiteLabel(p.Target)
 	fences := cmp.Or(p.SiteLabel(p.Site), "unknown")
 	if hasFailedOver {
 		fences = ""

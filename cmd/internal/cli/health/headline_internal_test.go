@@ -27,11 +27,11 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 	}{
 		"healthy":         {healthy, nil, "OK: a@ceph is active at the primary site."},
 		"only a tip":      {healthy, []advice.Step{{Action: "run a drill"}}, "OK: "},
-		"a warning":       {healthy, []advice.Step{{Level: advice.Warn}}, "WARNING: a@ceph is active at the primary site. See below for what needs attention."},
+		"a warning":       {healthy, []advice.Step{{Level: advice.Warn}}, "WARNING: a@ceph is active at the primary site, but the deployment needs a look. See below for what needs attention."},
 		"an alarm":        {healthy, []advice.Step{{Level: advice.Bad}, {Level: advice.Warn}}, "CRITICAL: "},
 		"one of two held": {health{Membership: []client.Cluster{working, {Name: "b@ceph", Held: true}}}, nil, "CRITICAL: b@ceph is blocked"},
 		"a failover":      {failingOver, nil, "IN PROGRESS: a@ceph is failing over to site-b."},
-		"a policy acts":   {fencing, []advice.Step{{Level: advice.Bad}}, "CRITICAL: a@ceph is active at the primary site. Policy p is fencing"},
+		"a policy acts":   {fencing, []advice.Step{{Level: advice.Bad}}, "CRITICAL: a@ceph is active at the primary site, but the deployment needs urgent attention. Policy p is fencing"},
 		"no leader":       {health{Membership: healthy.Membership, without: &term.Leaderless{}}, nil, "CRITICAL: "},
 		"a stale read":    {health{Membership: healthy.Membership, NotCurrent: "--stale"}, nil, "UNKNOWN: "},
 		"no permission":   {health{Status: client.Status{Clusters: 1}}, nil, "UNKNOWN: "},

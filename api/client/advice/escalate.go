@@ -1,0 +1,56 @@
+package advice
+
+import (
+	"cmp"
+	"strings"
+)
+
+// Escalate gives a verdict the level and the problem of the most urgent step, if that is worse. Clusters that
+// work can still have problems, such as a stopped run. The problem replaces what a [Glance] has added.
+func Escalate(verdict Sentence, steps []Step) Sentence {
+	level := verdict.Level
+	for _, s := range steps {
+		if s.Level != Unknown && CompareUrgency(s.Level, level) < 0 {
+			level = s.Level
+		}
+	}
+	if level == verdict.Level {
+		return verdict
+	}
+
+	conjunction := "and "
+	if verdict.Level == Good || verdict.stem != "" {
+		conjunction = "but "
+	}
+	verdict.Level = level
+	verdict.Text = cmp.Or(verdict.stem, verdict.Text)
+	return verdict.continued(conjunction + problemAt(level, steps))
+}
+
+// longestClause is the number of bytes that a headline takes from a step.
+const longestClause = 100
+
+// problemAt returns a clause about the first problem of a level that fits into a headline.
+func problemAt(level Level, steps []Step) string {
+	for _, s := range steps {
+		if clause := mainClause(s.Problem); s.Level == level && clause != "" && len(clause) <= longestClause {
+			return clause
+		}
+	}
+	return map[Level]string{
+		Warn: "the deployment needs a look",
+		Busy: "work is under way",
+		Bad:  "the deployment needs urgent attention",
+	}[level]
+}
+
+// mainClause returns the first problem of a step, without a name before it and without the details after it.
+func mainClause(problem string) string {
+	first, _, _ := strings.Cut(problem, "; ")
+	for part := range strings.SplitSeq(first, ": ") {
+		if strings.Contains(part, " ") {
+			return part
+		}
+	}
+	return ""
+}
