@@ -34,7 +34,7 @@ backends: [{name: files, cluster: prod@files, driver: file, options: {sites: {de
 	d.AwaitOutput(n, 0, "prod@files", "--addr", base, "cluster", "show", "prod@files")
 
 	follow(t, base+"/")(base + "/v3/")
-	follow(t, base+"/ui")(`hx-sse:connect="/volume/ui/live"`)
+	follow(t, base+"/ui")(`data-stream="/volume/ui/live"`)
 	events, page := follow(t, base+"/v1/events"), follow(t, base+"/ui/live/clusters/prod@files")
 	page(`href="/volume/ui/nodes"`)
 	d.Run(n, "--addr", base, "freeze", "prod@files")

@@ -77,7 +77,7 @@ export async function lost() {
   assert.equal(await raw.count(), 1, "how often the page has the error of three members");
   assert.ok(await raw.isHidden(), "the driver's text shows before the user asks for it");
   await page.locator(".faults summary").click();
-  await page.evaluate(() => new Promise((done) => document.addEventListener("htmx:sse:after:message", () => done())));
+  await page.evaluate(() => new Promise((done) => document.addEventListener("lockstep:message", () => done())));
   assert.ok(await raw.isVisible(), "an update has hidden the driver's text again");
 
   await page.getByRole("link", { name: "Fail over to site-c" }).click();
@@ -169,6 +169,6 @@ export async function failover() {
   say("Without a leader, the page says who is missing, and how old its content is.");
 
   process.kill(others[0].pid, "SIGTERM");
-  await page.getByRole("alert").filter({ hasText: "has lost its node" }).waitFor();
+  await page.getByRole("alert").filter({ hasText: "is not live" }).waitFor();
   say("Without its node, the page says that it is no longer live.");
 }

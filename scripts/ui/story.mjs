@@ -5,6 +5,7 @@ import { browser, problems, story } from "./browser.mjs";
 import { stale } from "./consent.mjs";
 import { cycle } from "./cycle.mjs";
 import { abort, failover, lost, run } from "./failover.mjs";
+import { stale } from "./live.mjs";
 import { picture } from "./picture.mjs";
 import { sessions } from "./sessions.mjs";
 

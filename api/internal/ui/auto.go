@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"time"
@@ -14,11 +15,13 @@ import (
 // showAuto shows each policy for automatic failovers with its checks. The one in the worst state gives the headline.
 func showAuto(x *web.Exchange, l *look) (sheet, error) {
 	policies, err := l.api.AutoPolicies(x.Context())
-	page := sheet{Title: "Automatic failover", Here: root + "/protection", Body: policies, Say: advice.Sentence{Level: advice.Busy, Text: "No auto-failover policy is in use, so an operator starts each failover."}}
+	page := sheet{Title: "Automatic failover", Here: root + "/protection", Say: advice.Sentence{Level: advice.Busy, Text: "No auto-failover policy is in use, so an operator starts each failover."}}
 	page.Countdowns = l.countdowns()
 	page.Buttons = l.policyButtons(policies)
+	var shown []shownPolicy
 	worst := -1
 	for _, p := range policies {
+		shown = append(shown, shownPolicy{AutoPolicy: p, Fencing: l.fencing(p)})
 		said := advice.Auto(p)
 		if rank := slices.Index([]advice.Level{advice.Good, advice.Warn, advice.Busy, advice.Bad}, said.Level); rank > worst {
 			page.Say, worst = said, rank
@@ -27,7 +30,28 @@ func showAuto(x *web.Exchange, l *look) (sheet, error) {
 	if !l.led {
 		page.Say = l.withoutLeader()
 	}
+	page.Body = shown
 	return page, err
+}
+
+// shownPolicy is a policy with what only its clusters tell.
+type shownPolicy struct {
+	client.AutoPolicy
+
+	Fencing string // a sentence about the site that it fences; may be empty
+}
+
+// fencing names the site that a policy has fenced, or would fence. After a failover, [client.AutoTerms].Site
+// is that of the target, which the policy never fences.
+func (l *look) fencing(p client.AutoPolicy) string {
+	first, _ := l.cluster(p.Clusters[0]) // a policy may outlive its cluster
+	switch {
+	case p.Failover != nil:
+		return "It has fenced " + first.SitePhrase(cmp.Or(locationOf(first, p.Failover.From), p.Failover.From)) + "."
+	case p.Site == "" || first.ActiveBackendID == p.Target:
+		return ""
+	}
+	return "It fences " + first.SitePhrase(p.Site) + "."
 }
 
 // countdown is a policy that waits for its detection timeout.

@@ -128,7 +128,7 @@ func TestEachFormIsGuardedRecordedAndSafeToRepeat(t *testing.T) {
 			t.Parallel()
 			var records []api.Decision
 			n, b := returned(t, func(c *api.Config) { c.Audit = func(d api.Decision) { records = append(records, d) } })
-			wantNoText(t, b.open(path, nil), "hx-sse:connect") // an update would empty the fields
+			wantNoText(t, b.open(path, nil), "data-stream") // an update would empty the fields
 			form, before := b.fill(path, tc.typed+"&reason=fire"), n.Count()
 			stranger, reader := *b, *b
 			stranger.site = "cross-site"

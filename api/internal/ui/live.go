@@ -17,6 +17,7 @@ const (
 	pause = 200 * time.Millisecond
 
 	// A page shows times that grow. While a failover runs or a policy counts down, each second counts.
+	// The style sheet turns a page grey after three times tickCalm without a message.
 	tickRunning = time.Second
 	tickCalm    = 5 * time.Second
 )

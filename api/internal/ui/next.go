@@ -80,9 +80,11 @@ func (v view) equipped() view {
 // asSummary gives a page's headline the level of its most urgent step, as in the terminal. It also shows
 // the countdowns of policies in place of their steps.
 func (l *look) asSummary(s sheet) sheet {
+	var steps []advice.Step
 	for _, next := range s.Next {
-		s.Say = advice.Escalate(s.Say, []advice.Step{next.Step})
+		steps = append(steps, next.Step)
 	}
+	s.Say = advice.Escalate(s.Say, steps)
 	s.Countdowns = l.countdowns()
 	if len(s.Countdowns) > 0 {
 		s.Next = slices.DeleteFunc(s.Next, func(next step) bool { return next.Task.Kind == advice.TaskCountdown })

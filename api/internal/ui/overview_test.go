@@ -71,10 +71,10 @@ func TestASlowLeaderLeavesTheLastGoodViewWithItsAge(t *testing.T) {
 		n := apitest.NewNode(t)
 		n.PeerList = []api.Peer{{ID: "vol1", Voter: true, Alive: true, LastIndex: 1}, {ID: "vol2", Voter: true, Leader: true, Alive: true, LastIndex: 1}}
 		b := newBrowser(t, apitest.NewServer(t, n).Handler())
-		wantText(t, b.open("/ui", nil), "All 2 clusters are up.")
+		wantText(t, b.open("/ui", nil), "All 2 clusters are up")
 		<-time.After(7 * time.Second)
 		n.LoseLeader() // the node still names it
-		wantText(t, b.open("/ui", nil), "All 2 clusters are up.", `class="old"`, `the last good view, from <span data-fact="age">8 s</span> ago`)
+		wantText(t, b.open("/ui", nil), "All 2 clusters are up", `class="old"`, `the last good view, from <span data-fact="age">8 s</span> ago`)
 		<-time.After(time.Minute)
 		wantText(t, b.open("/ui", nil), "The leader, vol2, is slow to answer vol1.", "was on default", "unknown without a leader")
 	})

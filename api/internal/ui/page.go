@@ -49,6 +49,8 @@ type frame struct {
 	Tenant  bool // the caller may see volumes at most, and not the deployment
 	Stream  string
 	Others  []door // the same page on other nodes
+
+	Leaderless bool // the content may be outdated
 }
 
 // door is a way to the pages of another node.
@@ -78,7 +80,7 @@ func (l *look) frameOf(x *web.Exchange) frame {
 	}
 	return frame{
 		Age: age, Node: l.status.Node, Release: l.status.Version, At: l.at, Quorum: l.quorum.Count(), User: cmp.Or(x.UserName, x.User), LogOut: loggedIn,
-		Tenant: isTenant(x),
+		Tenant: isTenant(x), Leaderless: !l.led,
 		MayAct: x.Allowed(mayFailOver) == nil, Others: l.doors(x), Stream: root + "/live" + x.Request.URL.EscapedPath()[len(root):],
 	}
 }

@@ -78,7 +78,7 @@ func TestPagesShowWhatIsTrue(t *testing.T) {
 		}
 	})
 	b := newBrowser(t, s.Handler())
-	wantText(t, b.open("/ui", nil), "All 2 clusters are up.", apitest.ClusterAA, "0.9 s behind", " s ago by vol2@aa")
+	wantText(t, b.open("/ui", nil), "All 2 clusters are up", apitest.ClusterAA, "0.9 s behind", " s ago by vol2@aa")
 	n.SetUp("vol3@aa", false)
 	wantText(t, b.open("/ui/clusters/"+apitest.ClusterAA, nil), "Empty the data directory of vol3") // it is no peer, as after a recovery
 	n.PeerList = []api.Peer{{ID: "vol1", Voter: true, Leader: true, Alive: true}, {ID: "vol2"}, {ID: "vol3"}}
@@ -227,7 +227,7 @@ func TestLogInWithKeystone(t *testing.T) {
 	if page := b.open("/ui/login", form); page.Status != http.StatusSeeOther {
 		t.Errorf("the right password: %d %s", page.Status, page.Body)
 	}
-	wantText(t, b.open("/ui", nil), "reader (may only look)", "All 2 clusters are up.")
+	wantText(t, b.open("/ui", nil), "reader (may only look)", "All 2 clusters are up")
 }
 
 func TestFailoverFromThePage(t *testing.T) {

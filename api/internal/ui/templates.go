@@ -45,7 +45,7 @@ func (h *Handlers) fill(x *web.Exchange, page, part string, data any) (string, e
 // below moves the links in HTML below the path of a proxy. A user's text cannot look like a
 // link, because its quotes are escaped.
 func below(prefix, html string) string {
-	for _, attribute := range []string{` href="`, ` src="`, ` action="`, ` hx-get="`, ` hx-sse:connect="`} {
+	for _, attribute := range []string{` href="`, ` src="`, ` action="`, ` hx-get="`, ` data-stream="`} {
 		html = strings.ReplaceAll(html, attribute+root, attribute+prefix+root)
 	}
 	return html

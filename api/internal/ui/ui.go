@@ -99,7 +99,7 @@ func views() []view {
 	return []view{
 		{name: "overview", path: "", show: showOverview},
 		{name: "cluster", path: "/clusters/:name", show: showCluster},
-		{name: "failovers", path: "/failovers", show: showFailovers},
+		{name: "failovers", path: "/failovers", show: unlessTroubled(showFailovers)},
 		{name: "failover", path: "/failovers/:id", show: showFailover},
 		{name: "run", path: "/runs/:id", policies: []string{"lockstep:runs:get"}, show: showRun},
 		{name: "drill", path: "/drills/:id", policies: []string{"lockstep:runs:get"}, show: showDrill},
@@ -110,7 +110,7 @@ func views() []view {
 		{name: "site", path: "/sites/:site", show: showSite},
 		{name: "auto", path: "/auto", show: showAuto},
 		{name: "nodes", path: "/nodes", show: showNodes},
-		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, costly: true, show: showAttachments},
+		{name: "attachments", path: "/attachments", policies: []string{"lockstep:attachments:get"}, costly: true, show: unlessTroubled(showAttachments)},
 	}
 }
 
