@@ -35,7 +35,8 @@ func TestSiteIsLostWithTheMajority(t *testing.T) {
 	t.Parallel()
 	d := foundAt(t, "a", "a", "b")
 	b := d.Nodes[2]
-	kept := d.replicated(b)
+	d.volume(b, kept)
+	d.AwaitOutput(b, 0, "site-b after a repair following", "cluster", "show", cluster) // no quorum would survive
 	d.refused(b, 9, "", "quorum", "simulate", "--lose", "a")
 	d.burn(d.Nodes[:2]...)
 	d.refused(b, 6, "no leader", "failover", cluster, "site-b", "--yes")

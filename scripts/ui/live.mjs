@@ -14,7 +14,7 @@ async function isStale(page, why) {
 async function isLive(page, why) {
   await message(page);
   assert.ok(await banner(page).isHidden(), `the banner shows ${why}`);
-  assert.equal(await filterOf(page), "none", `the colours ${why}`);
+  assert.equal(await filterOf(page), "grayscale(0)", `the colours ${why}`);
 }
 
 export async function stale() {

@@ -15,7 +15,7 @@ import (
 const (
 	readyYes         = "yes"            // a failover can work in either mode
 	readyAfterSync   = "after a sync"   // the target is not replicating or has no recent measurement, so a planned failover may have to copy data first
-	readyAfterRepair = "after a repair" // another readiness condition holds, such as a broken replica
+	readyAfterRepair = "after a repair" // another readiness condition holds, such as a broken replica or a missing witness
 	readyForcedOnly  = "forced only"    // a planned failover is impossible; the status also shows what a forced failover would lose
 	readyNo          = "no"             // no failover can work
 )

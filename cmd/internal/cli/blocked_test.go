@@ -40,6 +40,6 @@ func TestScreensNameAVolumeThatTheStorageHasFailedToTransfer(t *testing.T) {
 		"/v1/volumes/" + id + "/block":  client.VolumeBlock{BlockedVolume: volume, ProjectID: "new", Acceptable: true, Recipient: "new"},
 		"/v1/volumes/" + id + "/accept": jsonObject{},
 	})
-	s.expect("status", 0, map[string]int{"failed to transfer 1 volume": 1, "lockstep volume show " + id: 1})
+	s.expect("status", 0, map[string]int{"failed to transfer 1 volume": 2, "but the storage has failed": 1, "lockstep volume show " + id: 1})
 	s.expect("volume accept "+id, term.ExitUsage, map[string]int{"the former project's password": 1, "is usable": 0})
 }

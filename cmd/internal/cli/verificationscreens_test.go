@@ -96,7 +96,7 @@ func TestStatusNamesDamagedSnapshotsAndAFullTargetOnce(t *testing.T) {
 		"outlook":                outlookWith(client.Readiness{State: client.TargetNotReady, Code: "target_full", Message: "the pool is full"}),
 	}, nil)
 	s.expect("status", term.ExitDone, map[string]int{
-		"damaged 2 snapshots": 1, "lockstep cluster verification show c": 1, "site default is full": 1, "site default is not ready": 0,
+		"damaged 2 snapshots": 1, "lockstep cluster verification show c": 1, "c: site default is full": 1, "site default is not ready": 0,
 	})
 }
 
