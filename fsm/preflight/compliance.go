@@ -53,7 +53,7 @@ func CheckCompliance(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Compl
 	return all
 }
 
-// rpoLag returns the lag that an RPO target judges. An unreachable site has none, whatever the active site
+// rpoLag returns the lag that an RPO target judges. It is unknown for an unreachable site, whatever the active one
 // believes, because no failover can use its replicas.
 func (r Replication) rpoLag() time.Duration {
 	if r.Health == Broken && !r.Reachable {

@@ -94,7 +94,8 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 	for _, v := range []view{status, show} {
 		v.facts.withMembers(v.pairs(`^(node\d)@files  +\S+ +(\w+)`))
 		ready := v.find(`^(?:default|site-\w)  +(yes|after a sync|after a repair|forced only)  `)
-		v.facts[lostSite], v.facts[way] = v.find(`^(\S+)  +-  +lost `), wayOf(ready)
+		v.facts[lostSite] = v.find(`^(\S+)  +-  +lost `)
+		v.facts[way] = wayOf(ready)
 		// The page puts the purpose of a command before the command.
 		v.text = regexp.MustCompile(`next: (lockstep .*?), (.*)`).ReplaceAllString(v.text, "next: $2: $1")
 		v.facts[nextSteps] = plain(v.all(`^next: (.*)`)...)

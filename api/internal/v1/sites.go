@@ -122,7 +122,8 @@ func (h *Handlers) forgetSite(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	name, site := x.Param("name"), siteInPath(x)
+	name := x.Param("name")
+	site := siteInPath(x)
 	if err := x.Commit(name, fsm.ForgetSite{Cluster: name, BackendID: site}); err != nil {
 		return err
 	}
