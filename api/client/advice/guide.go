@@ -70,7 +70,7 @@ func returnStage(cl client.Cluster) Stage {
 	return stage
 }
 
-// awaitsDiscard reports whether the primary site has data that no other site has, and nobody has given them up.
+// awaitsDiscard reports whether the primary site has data that no other site has, and no operator has given them up.
 func awaitsDiscard(cl client.Cluster) bool {
 	return slices.Contains(DueSites(cl), fsm.DefaultBackendID) && !IsDiscarding(cl, fsm.DefaultBackendID)
 }

@@ -84,7 +84,7 @@ func armingStakes(p client.AutoPolicy) []string {
 		return []string{fmt.Sprintf("Its mode is %s, so it starts no failover of %s itself.", p.Mode, clusters)}
 	}
 	stakes := []string{fmt.Sprintf("If the active site does not respond for %s, the policy fences it, and forces a failover of %s to %s. "+
-		"It asks nobody, and unreplicated writes stay behind.", p.After, clusters, p.SiteName(p.Target))}
+		"It asks no operator, and unreplicated writes stay behind.", p.After, clusters, p.SiteName(p.Target))}
 	if len(p.AcceptedClusters) > 0 {
 		stakes = append(stakes, "Its fence may also stop the instances of "+strings.Join(p.AcceptedClusters, ", ")+", which it does not recover.")
 	}

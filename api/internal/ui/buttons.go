@@ -166,7 +166,7 @@ func (l *look) failoverButton(f *client.FailoverRequest) *button {
 	return nil
 }
 
-// moveLabel names the cluster if there are several, so that nobody takes its move for that of a site.
+// moveLabel names the cluster if there are several, so that no user takes its move for that of a site.
 func (l *look) moveLabel(cl client.Cluster, to advice.Site) string {
 	label := "Fail over"
 	if to.Mode == client.Planned {

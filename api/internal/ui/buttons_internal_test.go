@@ -56,7 +56,7 @@ func TestEveryTaskHasAButtonThatLeadsToAPage(t *testing.T) {
 		task := advice.Task{Kind: kind, Cluster: "a@b", Site: "site-b", ID: "x"}
 		b := l.taskButton(task)
 		if (b == nil) == (task.Where() == "") {
-			t.Errorf("task %s needs either a button or a reason why it has none", kind)
+			t.Errorf("task %s needs either a button or a word on where to type its command", kind)
 		}
 		if b == nil {
 			continue

@@ -62,7 +62,8 @@ func (l *look) history(ctx context.Context) (past history, _ error) {
 		if err != nil {
 			return past, faultOf(err)
 		}
-		if past.Rows = append(past.Rows, failoverRow(f)); len(past.Rows) > maxHistory {
+		past.Rows = append(past.Rows, failoverRow(f))
+		if len(past.Rows) > maxHistory {
 			break
 		}
 	}
