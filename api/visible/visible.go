@@ -28,6 +28,12 @@ func Text(s string) string {
 	return shown.String()
 }
 
+// Line is [Text] for an error or the output of a program, whose lines it joins with semicolons.
+func Line(s string) string {
+	lines := strings.FieldsFunc(s, func(r rune) bool { return r == '\n' || r == '\r' })
+	return Text(strings.Join(lines, "; "))
+}
+
 // plain reports whether s is printable ASCII, as nearly every line of a log is.
 func plain(s string) bool {
 	for i := range len(s) {

@@ -24,6 +24,13 @@ func TestOnlyWhatSteersAScreenIsEscaped(t *testing.T) {
 	}
 }
 
+func TestTheLinesOfAnErrorAreJoined(t *testing.T) {
+	t.Parallel()
+	if got, want := visible.Line("no copy\r\nno \x1bspace\n"), `no copy; no \x1bspace`; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestJSONKeepsItsValuesAndCanBeUndone(t *testing.T) {
 	t.Parallel()
 	const text = "\x1b\x7f\u009b\u2028<é\\u202e\\\u202e"

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // copyAll copies the volumes that earlier attempts have not reported.
@@ -20,7 +21,7 @@ func (a *attempt) copyAll(ctx context.Context) error {
 	d := a.run.Drill
 	due := a.due()
 	tested, chosen := len(d.Volumes), len(d.Volumes)+len(due)
-	if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen}); err != nil {
+	if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Drillable: a.drillable()}); err != nil {
 		return err
 	}
 	points := a.pointsToCopy()
@@ -42,6 +43,17 @@ func (a *attempt) copyAll(ctx context.Context) error {
 		return errors.New("there is no replicated volume to copy")
 	}
 	return nil
+}
+
+// drillable counts what a drill of the whole cluster would test. It is zero if the log format has no place for that.
+func (a *attempt) drillable() fsm.DrillableCount {
+	state := a.Log.Applied()
+	coverage := preflight.CoverageOf(state, &a.run)
+	count := fsm.DrillableCount{Total: coverage.Replicated, Disks: coverage.Disks}
+	if state.Supports(fsm.ReportDrill{Drillable: count}) != nil {
+		return fsm.DrillableCount{}
+	}
+	return count
 }
 
 // due returns the volumes that are still to be copied. Those of twins come first, whatever the scope.

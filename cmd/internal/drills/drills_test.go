@@ -26,6 +26,7 @@ func TestOnlyACompleteResultPasses(t *testing.T) {
 		"accepts no write":                 func(c *driverhost.DrillCopy) { c.Writable = false },
 		"differs":                          func(c *driverhost.DrillCopy) { c.Equal = false },
 		"behind, more than the RPO target": func(c *driverhost.DrillCopy) { c.Age = 61 * time.Second },
+		"no space; no lock":                func(c *driverhost.DrillCopy) { c.Problem = "no space\nno lock" },
 		"v1 (name-v1) " + strings.Repeat("ü", 100): func(c *driverhost.DrillCopy) { c.Problem = strings.Repeat("ü", 5000) + "\xff" },
 	} {
 		inWorld(t, 2, func(w *world) {
@@ -53,6 +54,9 @@ func TestAnotherAttemptGoesOnWithTheSameSample(t *testing.T) {
 		r := w.drill(fsm.DrillOptions{Sample: sample})
 		if r.State != fsm.RunDone || r.Steps[0].Tries != 2 || len(r.Drill.Volumes) != sample || r.Drill.Chosen != sample || len(w.asked) != sample {
 			w.Errorf("%s after %d tries, with %d results of %d calls", r.State, r.Steps[0].Tries, len(r.Drill.Volumes), len(w.asked))
+		}
+		if got, want := r.Drill.Drillable.Total, 3*fsm.MaxDrillBatch; got != want {
+			w.Errorf("the drill counts %d volumes that it could test, want %d", got, want)
 		}
 		if next := w.drill(fsm.DrillOptions{Sample: sample}); slices.EqualFunc(r.Drill.Volumes, next.Drill.Volumes, func(a, b fsm.DrilledVolume) bool { return a.ID == b.ID }) {
 			w.Error("the next drill has the same sample")

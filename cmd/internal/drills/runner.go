@@ -152,4 +152,4 @@ func (a *attempt) report(ctx context.Context, c fsm.ReportDrill) error {
 }
 
 // short makes a text of a driver or of Nova fit into the log.
-func short(text string) string { return fmt.Sprintf("%.255s", visible.Text(text)) }
+func short(text string) string { return fmt.Sprintf("%.255s", visible.Line(text)) }

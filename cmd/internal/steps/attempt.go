@@ -110,4 +110,4 @@ func (m *Member) report(ctx context.Context, end fsm.EndStep) error {
 	}
 }
 
-func forLog(message string) string { return fmt.Sprintf("%.*s", maxMessage, visible.Text(message)) }
+func forLog(message string) string { return fmt.Sprintf("%.*s", maxMessage, visible.Line(message)) }
