@@ -34,6 +34,8 @@ type DrillCoverage struct {
 	Replicated int    `json:"replicated"` // the volumes that a drill could test now
 	Tested     int    `json:"tested"`     // those that have passed the drill
 	Newer      int    `json:"newer"`      // those that were created after it
+
+	Disks int `json:"disks,omitempty"` // those of Replicated that Nova keeps itself
 }
 
 // FailoverSummary is the outcome of a [Failover] that has ended.

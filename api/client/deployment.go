@@ -203,6 +203,10 @@ type Cluster struct {
 
 	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`
+
+	// Disks and DisksOutOfReach are how many of Volumes and of OutOfReach are disks that Nova keeps itself.
+	Disks           uint64 `json:"disks,omitempty"`
+	DisksOutOfReach uint64 `json:"disks_out_of_reach,omitempty"`
 	// Pending has those of them that a repeated failover can still promote.
 	Pending []PendingVolumes `json:"pending,omitempty"`
 

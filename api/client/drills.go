@@ -21,6 +21,11 @@ type Drill struct {
 	Tested int `json:"tested"`
 	Failed int `json:"failed"`
 
+	// Drillable is how many volumes a drill of the whole cluster would have tested at that time, or 0 if that is
+	// unknown. DrillableDisks of them are disks that Nova keeps itself.
+	Drillable      int `json:"drillable,omitempty"`
+	DrillableDisks int `json:"drillable_disks,omitempty"`
+
 	KeptUntil    time.Time `json:"kept_until,omitzero"`      // only while its copies wait for a manual test
 	CleanUpError string    `json:"clean_up_error,omitempty"` // only while its clean-up fails
 

@@ -396,4 +396,6 @@ type PendingVolumes struct {
 	Group   string         `json:"group,omitempty"` // the request must name it, because it is at another site than its cluster
 	Count   int            `json:"count"`
 	Volumes []FailedVolume `json:"volumes"` // the first 50
+
+	Disks int `json:"disks,omitempty"` // those of Count that Nova keeps itself
 }

@@ -34,6 +34,8 @@ type Protection struct {
 
 	Servers     []ServerProtection `json:"servers"`      // the worst first, then by id
 	NextServers string             `json:"next_servers"` // marker for [Client.Protection]; empty on the last page
+
+	TotalServers int `json:"total_servers,omitempty"` // on this page and the following ones
 }
 
 // Inventory says how current a node's copy of Nova's list of instances is.
@@ -88,6 +90,7 @@ const (
 const (
 	CauseNoNova         = "no_nova"         // Nova is not configured on the node
 	CauseNovaSilent     = "nova_silent"     // Nova did not respond within 20 s (`--nova-wait`), or the node is still filling its inventory; the web UI waits 3 s, and then offers to wait longer
+	CauseNotChecked     = "not_checked"     // in a large cloud, the pages of instances use the node's periodic check, which has not included the instance
 	CauseNotInNova      = "not_in_nova"     // an attachment refers to an instance that Nova does not know
 	CauseImageUnchecked = "image_unchecked" // the instance is shelved, and Glance does not answer, or `openstack.image_stores` is not set
 	CauseEmptyProject   = "empty_project"   // `--project` matched no volume or instance; the flag takes an ID, not a name
@@ -147,6 +150,8 @@ type VolumeProtections struct {
 	Volumes     []VolumeProtection `json:"volumes"`
 	NextVolumes string             `json:"next_volumes"`       // marker for [Client.VolumeProtections]; empty on the last page
 	OwnOnly     bool               `json:"own_only,omitempty"` // the caller may list only the volumes of its own project
+
+	TotalVolumes int `json:"total_volumes,omitempty"` // on all pages; only with an order
 }
 
 // ServerProtection is the verdict on one server.
@@ -163,7 +168,7 @@ type ProtectionQuery struct {
 	Cluster, Project string // these narrow the counts, too
 
 	Cause  string // list only those with this code
-	Search string // list only those with this in their name or id
+	Search string // list only those with this in their name, or whose id begins with at least six such characters
 	All    bool   // also list the protected and the empty ones
 	Limit  int    // of each list; 0: as many as the node allows
 	Marker string

@@ -503,7 +503,7 @@ components:
         cleaning?: {is: [run], description: Earlier drills that still cannot clean up.}
         missing_steps?: {is: [text], description: A clause for each program that some node cannot start.}
         pending?:
-          is: [{record: {site: text, group?: text, count: number, volumes: [failed_volume]}}]
+          is: [{record: {site: text, group?: text, count: number, disks?: number, volumes: [failed_volume]}}]
           description: Volumes that have missed a forced failover because `site` could not promote them. Another forced failover to that site completes them, and must name the `group` if there is one. Each entry names the first 50.
         blocked?: {is: {record: {count: number, volumes: [{record: {id: text, name?: text, causes: [text]}}]}}, description: Volumes that a failover has blocked until an operator accepts them. It names the first 50.}
         strays?: {record: {count: number, volumes: [stray]}, description: Volumes that someone has switched at the storage. It names the first 1000.}
@@ -524,6 +524,8 @@ components:
         replication: {is: [replication], description: Last measurement by the member on this node; empty without one.}
         volumes: {is: number, description: Number of volumes in the log.}
         out_of_reach: {is: number, description: Number of volumes that failovers have left at other sites.}
+        disks?: {is: number, description: Those of `volumes` that Nova keeps itself.}
+        disks_out_of_reach?: {is: number, description: Likewise of `out_of_reach`.}
         changed_snapshot_count?: {is: number, description: Snapshots that replication has damaged. The cluster's verification lists them.}
         rescuable?: {is: number, description: "How many of those are unreplicated, have a restorable backup, and are not rescued yet."}
         groups: {is: [group_site], description: Replication groups that work at another site.}

@@ -39,6 +39,8 @@ components:
         chosen: {is: number, description: Volumes to copy.}
         tested: number
         failed: number
+        drillable?: {is: number, description: The volumes that a drill of the whole cluster would have tested at that time. Absent if unknown.}
+        drillable_disks?: {is: number, description: Those of `drillable` that Nova keeps itself.}
         kept_until?: {is: instant, description: Only while its copies wait for a manual test.}
         clean_up_error?: {is: text, description: Only while its clean-up fails.}
         volumes?: {is: [drilled_volume], description: Those that have failed come first. Lists and events leave them out.}

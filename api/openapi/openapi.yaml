@@ -94,7 +94,7 @@ components:
     protection_cluster: {in: query, name: cluster, schema: {type: string}}
     protection_project: {in: query, name: project_id, schema: {type: string}}
     with_cause: {in: query, name: cause, description: List only those with this code., schema: {type: string}}
-    protection_search: {in: query, name: search, description: List only those with this text in their name or ID., schema: {type: string}}
+    protection_search: {in: query, name: search, description: "List only those with this text in their name, or whose ID begins with it. An ID needs 6 characters.", schema: {type: string}}
     protection_all: {in: query, name: all, description: Also list the protected and the empty ones., schema: {type: string, enum: ["true", "false"]}}
     protection_limit: {in: query, name: limit, description: "Rows of each list. 0 means the most: 1000 volumes and 10000 servers.", schema: {type: integer, minimum: 0}}
     protection_volume: {in: query, name: volume_id, description: List only the volume with this ID., schema: {type: string}}

@@ -14,6 +14,27 @@ paths:
       description: An owner gets the volumes of its own project, without the cluster's name and the driver's words.
       query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, protection_volume, protection_sort, consistency]
       answers: {200: volume_protections}
+  /v1/protection/volumes/{id}:
+    get:
+      summary: Show a volume with its attachments, replicas, recovery points, backups and drills
+      description: >-
+        A part for which the caller lacks a policy is empty, and named in `unread`. An owner gets no name of a cluster or
+        a store, and no words of a driver. Operators may also give the ID of a disk that Nova keeps itself.
+      query: [consistency]
+      answers: {200: volume_report}
+  /v1/protection/instances:
+    get:
+      summary: List instances with their protection
+      description: >-
+        It waits 3 s for Nova. `sort` is `risk`, which is the default, or `name`. `marker` is the number of rows before the page.
+      query: [protection_cluster, protection_project, with_cause, protection_search, protection_all, protection_limit, protection_marker, protection_sort, consistency]
+      answers: {200: instance_list}
+  /v1/protection/instances/{id}:
+    get:
+      summary: Show an instance with its disks, their replicas, recovery points, backups and drills
+      description: It waits 3 s for Nova. A part that could not be read is named in `unread`.
+      query: [consistency]
+      answers: {200: instance_report}
   /v1/clusters/{name}/lag:
     get:
       summary: Show the lag of the last day or of the last 30 days
@@ -45,6 +66,7 @@ components:
         replicated: {type: integer, description: The volumes that a drill could test now.}
         tested: {type: integer, description: Those that have passed the drill.}
         newer: {type: integer, description: Those that were created after it.}
+        disks?: {type: integer, description: Those of `replicated` that Nova keeps itself.}
     failover_summary:
       record:
         id: text
@@ -106,6 +128,7 @@ components:
         volumes: {is: [volume_protection], description: "Newest first, unless `sort` is given."}
         next_volumes: {is: text, description: "Marker for `/v1/protection/volumes`; empty on the last page."}
         own_only?: {const: true, description: The caller may list only the volumes of its own project.}
+        total_volumes?: {is: number, description: On all pages. Only with `sort`.}
     protection:
       extends: volume_protections
       record:
@@ -119,6 +142,81 @@ components:
         inventory?: {is: inventory, description: "Absent without Nova, and until the node has read all instances."}
         servers: {is: [server_protection], description: "The worst first, then by ID."}
         next_servers: {is: text, description: "Marker for `/v1/protection`; empty on the last page."}
+        total_servers?: {is: number, description: On this page and the following ones.}
+    unread_part:
+      record:
+        part: {is: text, description: "nova, disks, attachments, points, backups or drills. Later releases may add parts."}
+        why: text
+    disk_report:
+      extends: volume_protection
+      record:
+        site: {is: text, description: Where it is.}
+        instance?: {is: text, description: "The owner of a disk that Nova keeps itself."}
+        attachments:
+          is: [{record: {id: text, instance: text, instance_name: text, host: text, device: text, status: text, site: text, stale: boolean}}]
+        replicas: [replica_protection]
+        backups: {is: [backup_summary], description: The newest 50.}
+        backup_count: number
+        drills: {is: [drill_finding], description: "Of the drills whose reports are whole, and of open faults. Newest first."}
+    replica_protection:
+      description: Its fields are those of a volume, for one site.
+      record:
+        site: text
+        verdict: protection_verdict
+        cause?: protection_cause
+        recovery_point?: {type: string, format: date-time}
+        lag?: duration
+        verification?: verification_result
+        verified_at?: {type: string, format: date-time}
+        changes_compared_at?: {type: string, format: date-time}
+    backup_summary:
+      record:
+        id: text
+        name: text
+        status: text
+        data_at?: {type: string, format: date-time}
+        store: text
+        schedule?: {is: text, description: That has made it.}
+        restorable: boolean
+        off_site: {is: boolean, description: It would outlive the site of the volume.}
+        problem?: text
+    drill_finding:
+      record:
+        drill: text
+        site: text
+        primary_site_name?: primary_site_name
+        at?: {type: string, format: date-time, description: Absent if the report of the drill is gone.}
+        problem: {is: text, description: Empty unless the volume or the test instance has failed.}
+        unchecked?: {is: boolean, description: Nothing shows that the guest of the test instance has booted.}
+        drill_failed?: {is: boolean, description: The drill as a whole.}
+        outdated?: {is: boolean, description: "It has tested a past recovery point, or a failover has happened since."}
+    volume_report:
+      extends: disk_report
+      record:
+        points: [point_history]
+        unread?: [unread_part]
+    instance_summary:
+      extends: server_protection
+      record:
+        host: text
+        status: {is: text, description: In Nova. Empty unless Nova has just told it.}
+        disk_count: {is: number, description: "Its volumes, and the disks of Nova that Lockstep has recorded."}
+    instance_list:
+      record:
+        instances: [instance_summary]
+        total: {is: number, description: That the query selects.}
+        counts: {is: protection_count, description: Of `cluster` and `project_id`.}
+        own_only?: {const: true, description: The caller may list only the instances of its own project.}
+        unread?: [unread_part]
+        check_age?: {is: duration, description: "In a large cloud, the age of the periodic check that tells whether Nova could recover an instance."}
+    instance_report:
+      extends: instance_summary
+      record:
+        check_age?: duration
+        disks: [disk_report]
+        points: [point_history]
+        test_instances: {is: [drill_finding], description: That drills have booted from copies of its disks.}
+        unread?: [unread_part]
     inventory:
       record:
         instances: number

@@ -137,7 +137,7 @@ func TestKilledDrillsLeaveNothing(t *testing.T) {
 		d.Kill(at)
 		leftovers += min(len(d.copies()), 1)
 		d.Start(at)
-		d.AwaitOutput(at, 0, "has passed with 5 volumes", "drills", "watch", r.ID)
+		d.AwaitOutput(at, 0, "has passed with 5 of ", "drills", "watch", r.ID)
 		if left := d.copies(); len(left) > 0 {
 			t.Fatalf("drill %s has left %q", r.ID, left)
 		}

@@ -12,9 +12,11 @@ import (
 // describeDrill is [Run] for a drill.
 func describeDrill(r client.Run) Sentence {
 	d := r.Drill
-	tested := explain.Count(d.Tested, "volume")
+	tested := DrillCoverage(d)
 	name := fmt.Sprintf("The drill of %s at %s", r.Cluster, r.Target)
 	switch {
+	case DrillFailed(r) && d.Drillable > 0:
+		return say(Bad, "%s has failed at step %s, after testing %s.", name, failedTestName(r), tested).with(r.Error)
 	case DrillFailed(r):
 		return say(Bad, "%s has failed at step %s.", name, failedTestName(r)).with(r.Error)
 	case d.Passed && Caveat(d) != "":
@@ -86,7 +88,10 @@ func DrillProgress(d *client.Drill) string {
 	if d.Chosen == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %s tested", d.Tested, explain.Count(d.Chosen, "volume"))
+	text := fmt.Sprintf("%d of %s tested", d.Tested, VolumesAndDisks(d.Chosen, d.DrillableDisks, ""))
+	if d.Chosen < d.Drillable {
+		text = fmt.Sprintf("%d of %d tested, chosen from %s", d.Tested, d.Chosen, VolumesAndDisks(d.Drillable, d.DrillableDisks, ""))
+	}
 	if d.Failed > 0 {
 		text += fmt.Sprintf(", %d failed", d.Failed)
 	}

@@ -87,11 +87,15 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 	fact.ID = cmp.Or(standing.Failed, standing.Passed)
 	switch {
 	case standing.Failed != "":
-		fact.Sentence = say(Bad, "failed at %s", site.Name)
+		fact.Sentence = say(Bad, "failed at %s", site.Name).with(coverageOfNewest(cl, standing.Failed))
 		fact.concern = "a drill of " + site.Name + " has failed"
 		return fact
 	case standing.Passed != "":
 		fact.addPassedDrill(cl, standing)
+	case cl.Drill != nil && cl.Drill.Drill.Passed && cl.Drill.Drill.Tested < cl.Drill.Drill.Drillable:
+		fact.ID = cl.Drill.ID
+		fact.Text = drillCounts(cl.Drill.Drill)
+		fact.More = "passed at " + cl.SiteName(cl.Drill.Target) + " on " + formatMinute(cl.Drill.RequestedAt) + ", which is not enough to count"
 	case cl.Drill != nil:
 		fact.Text = "none that counts"
 		fact.More = "none has passed at " + site.Name + " since the last switch, with as many volumes as required"
@@ -125,7 +129,7 @@ func (f *Fact) addPassedDrill(cl client.Cluster, standing client.Standing) {
 	f.More = "passed at " + standing.BackendID + " on " + formatMinute(standing.PassedAt)
 	drills := cmp.Or(cl.Coverage, &client.Coverage{}).Drills
 	if found, counted := find(drills, func(d client.DrillCoverage) bool { return d.Drill == standing.Passed }); counted {
-		coverage := preflight.DrillCoverage{Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer}
+		coverage := preflight.DrillCoverage{Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer, Disks: found.Disks}
 		f.Text = explain.DrillCoverage(coverage)
 		if coverage.Outdated() {
 			f.Level = Warn

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // namedPending is how many pending volumes a step names.
@@ -37,7 +36,7 @@ func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string)
 		steps = append(steps, Step{
 			Level: Bad,
 			Problem: fmt.Sprintf("%s could not promote %s of %s, whose failover is pending%s",
-				p.Site, explain.Count(p.Count, "volume"), cl.Name, details(p)),
+				p.Site, VolumesAndDisks(p.Count, p.Disks, ""), cl.Name, details(p)),
 			Action:  "repair the storage at " + p.Site + ", and complete the failover",
 			Command: command + " --wait",
 		})
@@ -72,6 +71,15 @@ func namePending(p client.PendingVolumes) string {
 		text += " (" + p.Volumes[i].Reason + ")"
 	}
 	return text
+}
+
+// leftBehindDisks counts the disks of Nova among [leftBehind].
+func leftBehindDisks(cl client.Cluster) uint64 {
+	count := cl.DisksOutOfReach
+	for _, p := range cl.Pending {
+		count -= min(count, uint64(p.Disks)) //nolint:gosec // a count is not negative
+	}
+	return count
 }
 
 // leftBehind counts the volumes that only a failover to another site brings back.

@@ -189,5 +189,5 @@ func pointDrillCaveat(d *client.Drill) string {
 	if later == 0 || d.Asked.Point.IsZero() {
 		return ""
 	}
-	return explain.Count(later, "volume") + " had no recovery point from before " + explain.Clock(d.Asked.Point)
+	return explain.Count(later, "tested replica") + " had no recovery point from before " + explain.Clock(d.Asked.Point)
 }

@@ -101,6 +101,9 @@ func countWithVerb(volumes, servers int) string {
 // OwnOnly explains [client.VolumeProtections.OwnOnly].
 const OwnOnly = "Your role may list only the volumes and instances of its own project."
 
+// OwnInstancesOnly explains [client.InstanceList.OwnOnly].
+const OwnInstancesOnly = "Your role may list only the instances of its own project."
+
 // Protect returns a cause with its remedy. The blocker of an instance has its remedy in its message.
 func Protect(c client.SharedCause) Step {
 	step := remedyFor(c.Cause)
@@ -214,8 +217,9 @@ func serverRemedy(c client.Cause) Step {
 			Action:  "check Nova, or give a large cloud more time",
 			Command: "lockstep protection --nova-wait " + explain.Span(client.ServerListTime),
 		},
-		client.CauseNotInNova: {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},
-		client.CauseNoVolumes: {Action: "recreate those that matter, with all their disks on replicated volumes"},
+		client.CauseNotChecked: {Action: "check it now", Command: "lockstep protection --all --search INSTANCE"},
+		client.CauseNotInNova:  {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},
+		client.CauseNoVolumes:  {Action: "recreate those that matter, with all their disks on replicated volumes"},
 		client.CauseOldConnection: {
 			Action:  "recover the instances",
 			Command: "lockstep instances recover " + c.Cluster + " --wait",

@@ -208,7 +208,7 @@ func failbackStep(cl client.Cluster) Step {
 }
 
 func leftBehindStep(cl client.Cluster) Step {
-	volumes := explain.Count(leftBehind(cl), "volume")
+	volumes := VolumesAndDisks(leftBehind(cl), leftBehindDisks(cl), "")
 	step := Step{
 		Level:   Warn,
 		Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),

@@ -104,8 +104,8 @@ func (s Site) Replicas() string {
 	if n.Syncing+n.Broken == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s replicating, %d syncing, %d broken; the lag covers only the replicating ones",
-		explain.Count(n.Replicating, "volume"), n.Syncing, n.Broken)
+	return fmt.Sprintf("%s working, %d syncing, %d broken; the lag covers only the working ones",
+		explain.Count(n.Replicating, "replica"), n.Syncing, n.Broken)
 }
 
 // RecoveryNotes returns what the lag of [client.Failover.LostWrites] leaves out: blocked volumes, changed snapshots, possible damage,
@@ -136,7 +136,7 @@ func RecoveryNotes(f client.Failover) []string {
 		notes = append(notes, explain.Replica(e.ID, fsm.RecoveryCause(e.Cause), e.RecoveryPoint)+lost)
 	}
 	if named := uint64(len(r.Exceptions)); r.ExceptionCount > named {
-		notes = append(notes, explain.Count(r.ExceptionCount-named, "further volume")+lost+", by an unknown amount")
+		notes = append(notes, explain.Count(r.ExceptionCount-named, "further replica")+lost+", by an unknown amount")
 	}
 	if r.Unmeasured && r.Lag != "" {
 		notes = append(notes, "any volume whose first copy was still running may have lost more: the executor had no measurement")

@@ -144,7 +144,7 @@ func StayedWhole(cl client.Cluster) string {
 	if cl.OutOfReach == 0 {
 		return ""
 	}
-	return explain.Count(cl.OutOfReach, "volume") + " stayed at another site as a whole: " +
+	return VolumesAndDisks(cl.OutOfReach, cl.DisksOutOfReach, "") + " stayed at another site as a whole: " +
 		"reprotect keeps such volumes, and they return with a failover to that site"
 }
 

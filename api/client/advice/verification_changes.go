@@ -31,13 +31,13 @@ func Changes(c client.ComparedChanges) Sentence {
 		details = append(details, "with snapshot mirroring "+c.AtRiskAge+" ago")
 	}
 	if c.Pending > 0 && c.Age != "" {
-		details = append(details, "first pass pending for "+explain.Count(c.Pending, "volume"))
+		details = append(details, "first pass pending for "+explain.Count(c.Pending, "replica"))
 	}
 	if c.UncomparedSnapshots > 0 {
 		details = append(details, explain.Count(c.UncomparedSnapshots, "snapshot")+" not compared yet")
 	}
 	if c.Late > 0 {
-		details = append(details, "late for "+explain.Count(c.Late, "volume"))
+		details = append(details, "late for "+explain.Count(c.Late, "replica"))
 	}
 	s.More = strings.Join(details, "; ")
 	switch {
@@ -67,7 +67,7 @@ func lateChanges(c *client.ComparedChanges) string {
 	switch {
 	case c == nil:
 	case c.Late > 0:
-		return "the comparison of changes is late for " + explain.Count(c.Late, "volume")
+		return "the comparison of changes is late for " + explain.Count(c.Late, "replica")
 	case c.LateSnapshots > 0:
 		return fmt.Sprintf("the comparison of %s is late", explain.Count(c.LateSnapshots, "snapshot"))
 	}

@@ -80,7 +80,7 @@ func (p PeriodReport) WriteMarkdown(w io.Writer) error {
 	}
 	for _, r := range p.Drills {
 		said := advice.DrillVerdict(r)
-		writeRow(&page, r.RequestedAt.UTC().Format(time.DateTime), r.Cluster, r.SiteLabel(r.Target), said.Text, fmt.Sprint(r.Drill.Tested),
+		writeRow(&page, r.RequestedAt.UTC().Format(time.DateTime), r.Cluster, r.SiteLabel(r.Target), said.Text, advice.DrillCoverageCell(r.Drill),
 			r.Drill.Oldest, r.Drill.MaxLoss, requester(r), said.More, r.ID)
 		blocks.WriteString(block(runFence, r.Record))
 	}

@@ -57,7 +57,7 @@ func (n *Node) Work(t *testing.T) {
 }
 
 // End ends every pending operation of the services in the same way.
-func (n *Node) End(t *testing.T, end fsm.EndOperation) {
+func (n *Node) End(t testing.TB, end fsm.EndOperation) {
 	t.Helper()
 	var ends []fsm.Command
 	n.View(func(s *fsm.State) {
@@ -73,13 +73,13 @@ func (n *Node) End(t *testing.T, end fsm.EndOperation) {
 }
 
 // Locate ends every operation that the services owe, with a place for the volume.
-func (n *Node) Locate(t *testing.T) {
+func (n *Node) Locate(t testing.TB) {
 	t.Helper()
 	n.End(t, fsm.EndOperation{Update: fsm.VolumeUpdate{ProviderLocation: "/dev/v"}})
 }
 
 // Upgraded finalizes the newest format, and lets every driver offer all optional calls.
-func (n *Node) Upgraded(t *testing.T) {
+func (n *Node) Upgraded(t testing.TB) {
 	t.Helper()
 	if n.Known().Format() < fsm.Format {
 		n.Do(t, fsm.FinalizeFormat{Format: fsm.Format})
@@ -93,7 +93,7 @@ func (n *Node) Upgraded(t *testing.T) {
 }
 
 // Report lets every member of a cluster report what its driver can do.
-func (n *Node) Report(t *testing.T, cluster string, able fsm.Abilities) {
+func (n *Node) Report(t testing.TB, cluster string, able fsm.Abilities) {
 	t.Helper()
 	for svc := range n.Known().Members(cluster) {
 		n.Do(t, fsm.ReportAbilities{Host: svc.Host, Abilities: able})

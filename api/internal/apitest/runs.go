@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 const stepper = "vol1@aa"
@@ -54,7 +55,10 @@ func (n *Node) Drillable(t *testing.T) {
 func (n *Node) TestDrill(t *testing.T, found ...fsm.DrilledVolume) {
 	t.Helper()
 	task := n.ClaimStep(t)
-	n.Do(t, fsm.ReportDrill{Task: task, Chosen: len(found), Volumes: found}, fsm.EndStep{Task: task})
+	drill, _ := n.Known().OpenDrill(ClusterAA)
+	all := preflight.CoverageOf(n.Known(), &drill)
+	drillable := fsm.DrillableCount{Total: all.Replicated, Disks: all.Disks}
+	n.Do(t, fsm.ReportDrill{Task: task, Chosen: len(found), Volumes: found, Drillable: drillable}, fsm.EndStep{Task: task})
 	task, staying := n.ClaimStep(t), fsm.Stragglers{Count: 2, Named: []fsm.Straggler{{ID: "plain", Why: "it is not replicated"}}}
 	n.Do(t, fsm.ReportDrill{Task: task, StayingVolumes: staying, StayingServers: staying}, fsm.EndStep{Task: task})
 }

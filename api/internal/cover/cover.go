@@ -30,7 +30,8 @@ type Census struct {
 	ServerCauses   func(*servers.Server) []client.Cause // adds what the state cannot tell; may be nil
 	WithoutDrivers bool                                 // no driver has told the state whether it takes recovery points
 
-	sets map[string]*clusterSets // by cluster; see [Census.setsOf]
+	sets   map[string]*clusterSets // by cluster; see [Census.setsOf]
+	around []string                // unless it is nil, only the sets with these volumes matter
 }
 
 // Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.
@@ -93,8 +94,17 @@ func (c *Census) storageWarnings() []string {
 
 // lists reports whether the query selects a volume or a server, apart from its causes.
 func (c *Census) lists(verdict, id, name string) bool {
-	search := strings.ToLower(c.Query.Search)
-	return (c.Query.All || atRisk(verdict)) && (strings.Contains(id, search) || strings.Contains(strings.ToLower(name), search))
+	return (c.Query.All || atRisk(verdict)) && matches(strings.ToLower(c.Query.Search), id, name)
+}
+
+// shortestID is the fewest characters that a search takes for the start of an ID. Words such as db and cafe
+// would begin some ID in a large cloud.
+const shortestID = 6
+
+// matches reports whether a search, in lower case, is a part of a name or the start of an ID.
+func matches(search, id, name string) bool {
+	beginsID := len(search) >= min(shortestID, len(id)) && strings.HasPrefix(id, search)
+	return search == "" || beginsID || strings.Contains(strings.ToLower(name), search)
 }
 
 func (c *Census) counts(project string) bool {

@@ -70,7 +70,7 @@ func (c *Census) drillCoverage(cl *fsm.Cluster) (all []client.DrillCoverage) {
 	for _, standing := range c.State.Standings(cl) {
 		if drill, ok := c.State.Run(standing.Passed); ok {
 			found := preflight.CoverageOf(c.State, &drill)
-			all = append(all, client.DrillCoverage{Drill: drill.ID, Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer})
+			all = append(all, client.DrillCoverage{Drill: drill.ID, Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer, Disks: found.Disks})
 		}
 	}
 	return all

@@ -101,13 +101,27 @@ func addFailoverEffect(in *client.InstanceDisks, state *fsm.State, cl *fsm.Clust
 	case v.PendingAt != "":
 		in.Stage = client.DisksPending
 		in.Problem = "the failover could not promote a replica at " + v.PendingAt + ": take the next step of `lockstep status`"
-	case v.Missed(), !v.Replicated && v.Site != cl.ActiveBackendID:
+	case isLeftBehind(cl, v):
 		in.Stage = client.DisksLeftBehind
 		in.Problem = cmp.Or(v.Disk.Owner.Problem, "a failover has left the disks at another site: see `lockstep protection "+cl.Name+"`")
 	case in.Stage == client.DisksReplicated && !state.IsReprotected(cl.Name):
 		in.Stage = client.DisksNotReprotected
 		in.Problem = cmp.Or(in.Problem, awaitsReprotect)
 	}
+}
+
+// DisksOutOfReach counts the disks of Nova that failovers have left at other sites of a cluster.
+func DisksOutOfReach(state *fsm.State, cl *fsm.Cluster) (count uint64) {
+	for v := range state.Disks() {
+		if clusterOf(&v) == cl.Name && isLeftBehind(cl, &v) {
+			count++
+		}
+	}
+	return count
+}
+
+func isLeftBehind(cl *fsm.Cluster, v *fsm.Volume) bool {
+	return v.Missed() || (!v.Replicated && v.Site != cl.ActiveBackendID)
 }
 
 // UnmeasuredInstances counts the replicated instances of a cluster with a disk whose protection is unknown.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -22,6 +23,9 @@ type forecast struct {
 	novaDisks  servers.NovaDisks
 	images     images
 	missing    client.Cause // why there is no forecast
+
+	isPeriodic bool          // the verdicts are those of the node's periodic check
+	age        time.Duration // of that check; 0 if there is none
 }
 
 // trip identifies the move of one server in the failover of a cluster to a target.
@@ -40,21 +44,27 @@ func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
 	glance.Go(func() { found = listImages(glanceCtx, nova) })
 	f, err := c.ask(ctx, nova)
 	if err != nil {
-		f = forecast{missing: doubt(client.CauseNovaSilent, "Nova did not list the instances")}
-		f.missing.Detail = fmt.Sprintf("%.400v", err)
-		if ctx.Err() != nil {
-			f.missing.Detail = "its answer did not arrive in time"
-		}
-		for _, unready := range []error{servers.ErrInventoryCold, servers.ErrInventoryDistrusted} {
-			if errors.Is(err, unready) {
-				f.missing.Detail = unready.Error()
-			}
-		}
+		f = forecast{missing: novaSilent(ctx, err)}
 		cancel()
 	}
 	glance.Wait()
 	f.images = found
 	return f
+}
+
+// novaSilent returns the cause for an error of a request to Nova.
+func novaSilent(ctx context.Context, err error) client.Cause {
+	cause := doubt(client.CauseNovaSilent, "Nova did not list the instances")
+	cause.Detail = fmt.Sprintf("%.400v", err)
+	if ctx.Err() != nil {
+		cause.Detail = "its answer did not arrive in time"
+	}
+	for _, unready := range []error{servers.ErrInventoryCold, servers.ErrInventoryDistrusted} {
+		if errors.Is(err, unready) {
+			cause.Detail = unready.Error()
+		}
+	}
+	return cause
 }
 
 // doubt returns a cause that leaves the protection unknown.
@@ -131,6 +141,8 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 		return []client.Cause{f.missing}
 	case v == nil && lacksReplicas: // a plan ignores disks whose replication has not begun
 		return nil
+	case v == nil && f.isPeriodic && f.servers[t.server] != nil:
+		return []client.Cause{doubt(client.CauseNotChecked, "this node's periodic check has not found out whether Nova can recover it")}
 	case v == nil:
 		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
 	}

@@ -149,7 +149,11 @@ func (c *Census) setsOf(cluster string) *clusterSets {
 		return found
 	}
 	found := &clusterSets{byInstance: map[string]*fsm.PointSet{}}
-	if !c.WithoutDrivers && preflight.HasPoints(c.State) {
+	switch {
+	case c.WithoutDrivers || !preflight.HasPoints(c.State):
+	case c.around != nil:
+		found.all = c.State.PointSetsAround(cluster, c.around)
+	default:
 		found.all = c.State.PointSets(cluster)
 	}
 	for i, set := range found.all {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -49,6 +50,7 @@ func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally
 		}
 	}
 	slices.SortStableFunc(p.Servers, func(a, b client.ServerProtection) int { return rank(a.Verdict) - rank(b.Verdict) })
+	p.TotalServers = len(p.Servers)
 	if limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers); !c.Unpaged && len(p.Servers) > limit {
 		p.Servers, p.NextServers = p.Servers[:limit], markerOf(&p.Servers[limit-1])
 	}
@@ -82,8 +84,13 @@ func inventoryView(nova servers.Compute) *client.Inventory {
 func markerOf(s *client.ServerProtection) string { return strconv.Itoa(rank(s.Verdict)) + "." + s.ID }
 
 func (c *Census) listsServer(s *client.ServerProtection) bool {
+	return c.selectsServer(s) && markerOf(s) > c.Query.Marker
+}
+
+// selectsServer reports whether the query has a server on any of its pages.
+func (c *Census) selectsServer(s *client.ServerProtection) bool {
 	asked := func(cause client.Cause) bool { return cause.Code == c.Query.Cause }
-	return c.lists(s.Verdict, s.ID, s.Name) && markerOf(s) > c.Query.Marker && (c.Query.Cause == "" || slices.ContainsFunc(s.Causes, asked))
+	return c.lists(s.Verdict, s.ID, s.Name) && (c.Query.Cause == "" || slices.ContainsFunc(s.Causes, asked))
 }
 
 // disks returns the servers to judge, with their volumes and recorded disks. A server without any belongs to no cluster.
@@ -96,18 +103,36 @@ func (c *Census) disks(f *forecast) map[string][]disk {
 	}
 	optOuts := preflight.OptOutsOf(c.State)
 	for a := range c.State.EveryAttachment(0) {
-		if v, _ := c.State.Volume(a.VolumeID); a.Instance != "" && c.Covers[clusterOf(&v)] != nil {
-			_, stale := c.State.Stale(&a)
+		if d, counts := c.attachedDisk(&a, optOuts); counts {
 			id := strings.ToLower(a.Instance)
-			all[id] = append(all[id], disk{v.ID, clusterOf(&v), v.ProjectID, stale, optOuts.Has(&v)})
+			all[id] = append(all[id], d)
 		}
 	}
 	for v := range c.State.Disks() {
-		if owner := &v.Disk.Owner; !isOrphaned(owner) && c.Covers[clusterOf(&v)] != nil {
-			all[owner.ID] = append(all[owner.ID], disk{volume: v.ID, cluster: clusterOf(&v), project: owner.Project, stale: c.State.IsDiskStale(&v)})
+		if d, counts := c.novaDisk(&v); counts {
+			all[v.Disk.Owner.ID] = append(all[v.Disk.Owner.ID], d)
 		}
 	}
 	return all
+}
+
+// attachedDisk reports false unless an attachment gives a server a volume of a cluster that is judged.
+func (c *Census) attachedDisk(a *fsm.Attachment, optOuts preflight.OptOuts) (disk, bool) {
+	v, _ := c.State.Volume(a.VolumeID)
+	if a.Instance == "" || c.Covers[clusterOf(&v)] == nil {
+		return disk{}, false
+	}
+	_, stale := c.State.Stale(a)
+	return disk{volume: v.ID, cluster: clusterOf(&v), project: v.ProjectID, stale: stale, optedOut: optOuts.Has(&v)}, true
+}
+
+// novaDisk is like [Census.attachedDisk] for a disk that Nova keeps itself.
+func (c *Census) novaDisk(v *fsm.Volume) (disk, bool) {
+	owner := &v.Disk.Owner
+	if isOrphaned(owner) || c.Covers[clusterOf(v)] == nil {
+		return disk{}, false
+	}
+	return disk{volume: v.ID, cluster: clusterOf(v), project: owner.Project, stale: c.State.IsDiskStale(v)}, true
 }
 
 // judgeServer gives a server the causes that it has in any of its clusters, each once.

@@ -16,7 +16,7 @@ func Orders() []string {
 	return []string{client.SortByRisk, client.SortByLag, client.SortByName, client.SortBySize}
 }
 
-// sortKey is what the orders compare of a volume.
+// sortKey is what the orders compare of a volume or an instance.
 type sortKey struct {
 	id, name string
 	rank     int
@@ -36,6 +36,25 @@ func (a *sortKey) compare(b *sortKey, order string) int {
 	return 0
 }
 
+// sortBy orders rows as a value of [client.ProtectionQuery].Sort says.
+func sortBy[T any](rows []T, sort string, keyOf func(T) *sortKey) {
+	order, reversed := strings.CutPrefix(sort, "-")
+	slices.SortFunc(rows, func(one, other T) int {
+		a := keyOf(one)
+		b := keyOf(other)
+		return cmp.Or(a.compare(b, order), strings.Compare(a.name, b.name), strings.Compare(a.id, b.id))
+	})
+	if reversed {
+		slices.Reverse(rows)
+	}
+}
+
+// pageOf returns up to size rows, after the first ones.
+func pageOf[T any](rows []T, offset uint64, size int) []T {
+	rows = rows[min(offset, uint64(len(rows))):]
+	return rows[:min(len(rows), size)]
+}
+
 // addSorted fills a page in the query's order. Its marker counts the rows before it, so a volume whose
 // place changes between two pages may be missed or repeated.
 func (c *Census) addSorted(page *client.VolumeProtections, marker uint64) {
@@ -47,20 +66,14 @@ func (c *Census) addSorted(page *client.VolumeProtections, marker uint64) {
 		}
 		keys = append(keys, key)
 	}
-	order, reversed := strings.CutPrefix(c.Query.Sort, "-")
-	slices.SortFunc(keys, func(a, b *sortKey) int {
-		return cmp.Or(a.compare(b, order), strings.Compare(a.name, b.name), strings.Compare(a.id, b.id))
-	})
-	if reversed {
-		slices.Reverse(keys)
-	}
+	sortBy(keys, c.Query.Sort, func(key *sortKey) *sortKey { return key })
 
-	keys = keys[min(marker, uint64(len(keys))):]
-	if len(keys) > c.pageSize() {
-		keys = keys[:c.pageSize()]
-		page.NextVolumes = strconv.FormatUint(marker+uint64(len(keys)), 10)
+	page.TotalVolumes = len(keys)
+	shown := pageOf(keys, marker, c.pageSize())
+	if next := marker + uint64(len(shown)); next < uint64(len(keys)) {
+		page.NextVolumes = strconv.FormatUint(next, 10)
 	}
-	for _, key := range keys {
+	for _, key := range shown {
 		v, _ := c.State.Volume(key.id)
 		page.Volumes = append(page.Volumes, c.row(&v, c.Covers[clusterOf(&v)].Best(&v)))
 	}

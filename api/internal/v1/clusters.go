@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -88,6 +89,9 @@ type clusterView struct {
 
 	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
 
+	Disks           uint64 `json:"disks,omitempty"`
+	DisksOutOfReach uint64 `json:"disks_out_of_reach,omitempty"`
+
 	SiteUnknown bool `json:"site_unknown,omitempty"`
 
 	Situation string `json:"situation,omitempty"`
@@ -147,6 +151,10 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		ReplicationStatus: cl.ReplicationStatus, Frozen: cl.Frozen, Disabled: cl.Disabled, DisabledReason: cl.DisabledReason,
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held, Error: explain.Refusal(t.AheadReason(cl.Name)),
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
+	}
+	v.Disks = t.DisksIn(cl.Name)
+	if v.OutOfReach > 0 {
+		v.DisksOutOfReach = cover.DisksOutOfReach(t.State, cl)
 	}
 	v.Groups, v.Move, v.Nova = t.groupsElsewhere(cl), movePhase(t.State), t.HasNova(cl.Name)
 	if v.Nova {

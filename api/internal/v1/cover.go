@@ -78,17 +78,20 @@ func (h *Handlers) listOwnProtection(x *web.Exchange, marker uint64) (any, error
 	return page, nil
 }
 
-// census reads the query, and gathers the evidence about its clusters.
-func (h *Handlers) census(x *web.Exchange) (*cover.Census, error) {
+// census reads the query, and gathers the evidence about its clusters. Without orders, it allows those of volumes.
+func (h *Handlers) census(x *web.Exchange, orders ...string) (*cover.Census, error) {
 	all, badFlag := x.Flag("all")
 	limit, badLimit := x.Number("limit", 0)
 	if err := cmp.Or(badFlag, badLimit); err != nil {
 		return nil, err
 	}
+	if len(orders) == 0 {
+		orders = cover.Orders()
+	}
 	order := x.Query.Get("sort")
-	if order != "" && !slices.Contains(cover.Orders(), strings.TrimPrefix(order, "-")) {
-		message := fmt.Sprintf("sort %q must be one of %s; a leading - reverses the order", web.Cut(order), strings.Join(cover.Orders(), ", "))
-		return nil, web.FieldFault("sort", order, message, cover.Orders()...)
+	if order != "" && !slices.Contains(orders, strings.TrimPrefix(order, "-")) {
+		message := fmt.Sprintf("sort %q must be one of %s; a leading - reverses the order", web.Cut(order), strings.Join(orders, ", "))
+		return nil, web.FieldFault("sort", order, message, orders...)
 	}
 	t, err := h.fresh(x)
 	if err != nil {

@@ -43,7 +43,7 @@ func TestOldDrillsAreListedInPagesAndReported(t *testing.T) {
 	}
 	all := find(client.DrillQuery{})
 	said := strings.Join(append(postmortem.NewDrill(old).Summary, postmortem.NewPeriod(client.DrillQuery{}, all).Summary...), " ")
-	for _, want := range []string{"passed with 1 volume", "at most 3s behind", "is abridged", "at site-b had 280 drills", "280 passed"} {
+	for _, want := range []string{"passed with 1 of 1 volume", "at most 3s behind", "is abridged", "at site-b had 280 drills", "280 passed"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("the reports lack %q: %s", want, said)
 		}

@@ -20,6 +20,10 @@ func drillView(r *fsm.Run) *client.Drill {
 		Chosen: d.Chosen, Tested: totals.Tested, Failed: totals.Failed, KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
 		Operator: d.Operator, Oldest: explain.Lag(totals.Oldest), Abridged: d.Abridged != nil, Alike: d.Alike,
 	}
+	if d.Drillable.Total > 0 { // a later attempt may have tested volumes that are gone since
+		v.Drillable = max(d.Drillable.Total, totals.Tested)
+		v.DrillableDisks = d.Drillable.Disks
+	}
 	v.Asked.Point = d.Asked.Before.Time()
 	v.StayingVolumes.Count, v.StayingServers.Count = d.StayingVolumes.Count, d.StayingServers.Count
 	v.UnknownServers.Count, v.Warnings = d.UnknownServers.Count, drillWarnings(r)

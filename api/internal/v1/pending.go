@@ -24,6 +24,9 @@ func pendingOf(state *fsm.State, cl *fsm.Cluster) (all []client.PendingVolumes) 
 			all = append(all, client.PendingVolumes{Site: v.PendingAt, Group: group})
 		}
 		all[i].Count++
+		if v.Disk != nil {
+			all[i].Disks++
+		}
 		if all[i].Count <= maxNamedPending {
 			all[i].Volumes = append(all[i].Volumes, client.FailedVolume{ID: v.ID, Reason: v.ReplicationExtendedStatus, Name: explain.DiskName(state, v.ID)})
 		}

@@ -32,9 +32,9 @@ func TestEveryScreenShowsTheAgeOfTheLastPassOverTheChanges(t *testing.T) {
 
 		// The full pass is still recent, but that must not hide the changes.
 		time.Sleep(9 * time.Minute)
-		l.shows("/v1/protection", `"verified":1`, "the comparison of changes is late for 1 volume")
+		l.shows("/v1/protection", `"verified":1`, "the comparison of changes is late for 1 replica")
 		l.shows(verificationPath, `"late_replicas":[{"volume_id":`)
-		l.shows("/ui/clusters/mycluster@aa", "changes compared 11m ago", "late for 1 volume")
+		l.shows("/ui/clusters/mycluster@aa", "changes compared 11m ago", "late for 1 replica")
 		l.shows("/metrics", changesMetric+`"compared"} 0`, changesMetric+`"late"} 1`)
 	})
 }

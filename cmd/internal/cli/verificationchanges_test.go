@@ -32,5 +32,5 @@ func TestScreensShowTheAgeOfTheLastPassOverTheChanges(t *testing.T) {
 		State: "on", Compared: 1, Late: 1, Age: "42m", LateReplicas: []client.LateReplica{{VolumeID: "v1", Site: "default", ComparedAt: at}},
 	})
 	late.expect("status", term.ExitDone, map[string]int{"verification ! changes compared 42m ago": 1, show: 1})
-	late.expect("verification show c", term.ExitDone, map[string]int{"late for 1 volume": 1, "v1 default": 1})
+	late.expect("verification show c", term.ExitDone, map[string]int{"late for 1 replica": 1, "v1 default": 1})
 }

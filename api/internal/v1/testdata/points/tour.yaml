@@ -1,6 +1,9 @@
 - {request: "GET /v1/jobs", then: point}
 - {request: "PUT /v1/clusters/mycluster@aa/points", body: '{"history": "7d"}'}
 - {request: "GET /v1/points?subject={instance}"}
+- {request: "GET /v1/protection/instances?all=true"}
+- {request: "GET /v1/protection/instances/{instance}"}
+- {request: "GET /v1/protection/volumes/data"}
 - {request: "POST /v1/clusters/mycluster@aa/points/{instance}/copies", body: '{"point": "p1", "volume_id": "data"}', then: work}
 - {request: "POST /v1/clusters/mycluster@aa/points/{instance}/rollback", body: '{"point": "p1", "volumes": ["data", "root"]}'}
 - {request: "GET /v1/clusters/mycluster@aa/points/{instance}/rollback", then: return}
