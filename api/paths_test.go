@@ -88,7 +88,7 @@ func TestHeadIsAnsweredWhereGetIs(t *testing.T) {
 	c := apitest.NewClient(t, s)
 	created := c.Do(http.MethodPost, "/v3/volumes", obj{"volume": obj{"size": 1}})
 	id, _ := created.At(t, "volume", "id").(string)
-	streams := []string{"/v1/events", "/v1/snapshot", "/metrics", "/ui/live", "/ui/live/failovers", "/ui/live/nodes", "/ui/live/attachments", "/ui/live/auto"}
+	streams := []string{"/v1/events", "/v1/snapshot", "/metrics", "/ui/live", "/ui/live/failovers", "/ui/live/nodes", "/ui/live/attachments", "/ui/live/auto", "/ui/live/drills"}
 	paths := []string{"/v3/volumes/" + id, "/v3/volumes/nowhere", "/v1/clusters/" + apitest.ClusterAA}
 	for _, use := range s.Uses() {
 		if use.Method == http.MethodGet && !slices.Contains(streams, use.Path) && use.Path != "/healthcheck" {

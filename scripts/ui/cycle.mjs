@@ -70,7 +70,7 @@ async function drill(page) {
   await page.keyboard.press("Tab");
   await page.getByText("a sample of 5").waitFor();
   await press(page, "Start the drill");
-  await headline(page, "has passed with 1 volume");
+  await headline(page, "has passed with 1 of 1 volume");
   await page.getByText("All test copies and snapshots were removed").waitFor();
   await follow(page, "Show the cluster");
   await follow(page, "All reports");

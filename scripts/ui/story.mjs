@@ -4,13 +4,14 @@ import assert from "node:assert/strict";
 import { browser, problems, story } from "./browser.mjs";
 import { stale } from "./consent.mjs";
 import { cycle } from "./cycle.mjs";
+import { details } from "./details.mjs";
 import { abort, failover, lost, run } from "./failover.mjs";
 import { stale } from "./live.mjs";
 import { picture } from "./picture.mjs";
 import { sessions } from "./sessions.mjs";
 
 try {
-  await { failover, abort, lost, run, cycle, picture, sessions, stale }[story]();
+  await { failover, abort, lost, run, cycle, details, picture, sessions, stale }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const [i, context] of browser.contexts().entries()) {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -9,16 +10,16 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
-// maxDrilled is the number of volumes that the page of a drill shows. Those that have failed come first.
-const maxDrilled = 200
+// openStragglers is fewer than [openRows], because a drill has three such lists.
+const openStragglers = 3
 
 // drilled is the content of the page of a drill.
 type drilled struct {
 	client.Run
 
 	Report     postmortem.DrillReport
-	Volumes    []client.DrilledVolume
-	More       int
+	Failures   section
+	Findings   []section
 	MayCancel  bool
 	MayAbandon bool
 }
@@ -39,10 +40,10 @@ func showDrill(x *web.Exchange, l *look) (sheet, error) {
 	if err != nil {
 		return sheet{}, err
 	}
-	n := min(len(r.Drill.Volumes), maxDrilled)
+	failed, passed := drilledSections(r)
 	cleans := r.Steps[len(r.Steps)-1].State != client.StepWaiting
-	s := sheet{Title: "Drill of " + r.Cluster, Here: root, Say: advice.Run(r), Body: drilled{
-		Run: r, Report: postmortem.NewDrill(r), Volumes: r.Drill.Volumes[:n], More: len(r.Drill.Volumes) - n,
+	s := sheet{Title: "Drill of " + r.Cluster, Here: root + "/drills", Say: advice.Run(r), Body: drilled{
+		Run: r, Report: postmortem.NewDrill(r), Failures: failed, Findings: append(forecastSections(r), passed),
 		MayCancel:  !cleans && x.Allowed("lockstep:runs:update") == nil,
 		MayAbandon: r.Drill.CleanUpError != "" && x.Allowed("lockstep:runs:update") == nil,
 	}}
@@ -52,33 +53,62 @@ func showDrill(x *web.Exchange, l *look) (sheet, error) {
 	return s, nil
 }
 
-// drills is the content of the page with the drills of a cluster.
-type drills struct {
-	Newest []client.Run
-	More   bool // there are older ones
+// drilledSections returns the volumes of a drill. Those that have passed are folded, unless they are few.
+func drilledSections(r client.Run) (failed, passed section) {
+	var failedRows, passedRows []item
+	for _, v := range r.Drill.Volumes {
+		row := item{Name: cmp.Or(v.Name, v.ID), Link: volumePath(v.ID), Detail: v.ID, Note: advice.DrilledCopy(v)}
+		if !r.Drill.KeptUntil.IsZero() && v.Location != "" {
+			row.Note += "; the copy is " + v.Location
+		}
+		if row.Say = advice.DrillFinding(client.DrillFinding{Problem: v.Problem}); v.Problem != "" {
+			failedRows = append(failedRows, row)
+		} else {
+			passedRows = append(passedRows, row)
+		}
+	}
+
+	open := 0
+	if len(passedRows) <= openRows {
+		open = openRows
+	}
+	failed = section{ID: "failed", Title: "Failed", Total: r.Drill.Failed, Beyond: wholeReport(r)}
+	passed = section{ID: "volumes", Title: "Passed", Total: r.Drill.Tested - r.Drill.Failed, Beyond: wholeReport(r)}
+	return failed.filled(failedRows, openRows), passed.filled(passedRows, open)
 }
 
-func showDrills(x *web.Exchange, l *look) (sheet, error) {
-	cl, err := l.cluster(x.Param("name"))
-	if err != nil {
-		return sheet{}, err
+// wholeReport returns the command that has all rows of a drill. It is empty if the record lacks them.
+func wholeReport(r client.Run) string {
+	if r.Drill.Abridged {
+		return ""
 	}
-	var past drills
-	for r, err := range l.api.Drills(x.Context(), cl.Name) {
-		if err != nil {
-			return sheet{}, faultOf(err)
+	return "lockstep history drills export " + r.ID
+}
+
+// forecastSections returns the test instances of a drill, and what a failover would or might leave behind.
+func forecastSections(r client.Run) []section {
+	d := r.Drill
+	var twins []item
+	for _, t := range d.Twins {
+		row := item{Say: advice.Twin(t), Name: cmp.Or(t.Name, t.Server), Link: instancePath(t.Server), Detail: t.Server}
+		if t.ID != "" {
+			row.Note = "test instance " + t.ID
 		}
-		if past.More = len(past.Newest) == maxHistory; past.More {
-			break
+		twins = append(twins, row)
+	}
+	stragglers := func(id, title, word string, all client.Stragglers, pathOf func(string) string) section {
+		var rows []item
+		for _, s := range all.Named {
+			rows = append(rows, item{Say: advice.Sentence{Level: advice.Warn, Text: word, More: s.Why}, Name: cmp.Or(s.Name, s.ID), Link: pathOf(s.ID), Detail: s.ID})
 		}
-		past.Newest = append(past.Newest, r)
+		return section{ID: id, Title: title, Total: all.Count, Beyond: wholeReport(r)}.filled(rows, openStragglers)
 	}
-	s := sheet{Title: "Drills of " + cl.Name, Here: root, Say: advice.Sentence{Level: advice.Warn, Text: cl.Name + " has had no drill yet."}, Body: past}
-	if len(past.Newest) > 0 {
-		s.Say = advice.Run(past.Newest[0])
+	return []section{
+		section{ID: "twins", Title: "Test instances"}.filled(urgentItemsFirst(twins), openRows),
+		stragglers("stay", "Volumes that would stay behind", "stays", d.StayingVolumes, volumePath),
+		stragglers("stay-instances", "Instances that would stay behind", "stays", d.StayingServers, instancePath),
+		stragglers("unknown", "Instances whose readiness is unknown", "unknown", d.UnknownServers, instancePath),
 	}
-	s.offer(l.taskButton(advice.Task{Kind: advice.TaskDrill, Cluster: cl.Name}))
-	return s, nil
 }
 
 // exportDrill answers GET /ui/drills/{id}/report.md with the page that the command line exports.

@@ -15,7 +15,7 @@ func TestADrillIsReadAndEndedOnThePage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, b := cloud(t)
-		wantNoText(t, b.open(clusterPage, nil), "Drills")
+		wantNoText(t, b.open(clusterPage, nil), "Drills</h2>")
 		n.Drillable(t)
 		n.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: 5 * time.Minute}},
 			fsm.RequestDrill{ID: "d1", Cluster: apitest.ClusterAA, Target: "site-b", Options: fsm.DrillOptions{Keep: time.Hour}})

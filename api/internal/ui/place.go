@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // siteMap is the picture of a cluster. Each site keeps its position through a failover, and each node is
@@ -196,7 +195,8 @@ func placeOf(cl client.Cluster, s advice.Site) place {
 	}
 	if s.InUse {
 		p.Faults = advice.Faults(cl)
-		p.Details = append(p.Details, fmt.Sprintf("epoch %d", cl.Epoch), explain.Count(int(cl.Volumes-min(cl.OutOfReach, cl.Volumes)), "volume")) //nolint:gosec // at most a few million
+		here := advice.VolumesAndDisks(cl.Volumes-min(cl.OutOfReach, cl.Volumes), cl.Disks-min(cl.DisksOutOfReach, cl.Disks), "")
+		p.Details = append(p.Details, fmt.Sprintf("epoch %d", cl.Epoch), here)
 	} else if r := s.Measured; r != nil {
 		p.Details = append(p.Details, fmt.Sprintf("measured %s by %s", ago(r.Age), r.SeenBy))
 	}

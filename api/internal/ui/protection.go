@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -12,24 +11,21 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
-const (
-	protectionRows = 50              // of each list on a page
-	novaGlance     = 3 * time.Second // how long a page waits for Nova unless the user asks for more
-)
+// novaGlance is how long a page waits for Nova unless the user asks for more.
+const novaGlance = 3 * time.Second
 
-// coverage is the content of the pages about protection.
+// coverage is the content of the page about protection.
 type coverage struct {
 	client.Protection
 
 	Asked    client.ProtectionQuery
 	Remedies []remedy
-	Clusters []client.Cluster
-	Hidden   string // why volumes may be missing
+
+	VolumeTable volumeTable
+	Instances   section
 
 	// Links; empty if they do not apply.
-	MoreVolumes, MoreServers, Wait string
-
-	Columns []column // of the volumes' table
+	AllInstances, Wait string
 }
 
 // remedy is a cause, and the link to its volumes and servers.
@@ -39,49 +35,6 @@ type remedy struct {
 	Verdict, Detail, Link string
 
 	Way step // with its button
-}
-
-func linkTo(page string, q client.ProtectionQuery) string {
-	q.Limit = 0
-	return root + "/" + page + "?" + q.Values().Encode()
-}
-
-// showCoverage answers with a page that does not follow the state, because each look may judge all volumes.
-func (h *Handlers) showCoverage(x *web.Exchange, page string, read func(*client.Client, *coverage) (advice.Sentence, error)) error {
-	l, err := h.look(x)
-	if err != nil {
-		return err
-	}
-	c := &coverage{Clusters: l.clusters, Asked: client.ProtectionQuery{
-		Cluster: x.Query.Get("cluster"), Project: strings.TrimSpace(x.Query.Get("project_id")), Cause: x.Query.Get("cause"),
-		Search: strings.TrimSpace(x.Query.Get("search")), All: x.Query.Get("all") == "true", Marker: x.Query.Get("marker"), Limit: protectionRows,
-		Sort: x.Query.Get("sort"),
-	}}
-	var say advice.Sentence
-	err = l.patiently(func(api *client.Client) (err error) {
-		say, err = read(api, c)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	c.Columns = columnsOf(c.Asked)
-	if !l.led {
-		say = l.withoutLeader()
-	}
-	if next := c.Asked; c.NextVolumes != "" {
-		next.Marker = c.NextVolumes
-		c.MoreVolumes = linkTo("volumes", next)
-	}
-	if c.OwnOnly {
-		c.Hidden = advice.OwnOnly
-	}
-	s := sheet{Title: capital(page), Here: root + "/" + page, Say: say, Body: c}
-	for i, r := range c.Remedies {
-		c.Remedies[i].Way = l.stepOf(r.Step)
-		s.Inner = append(s.Inner, buttonsOf([]step{c.Remedies[i].Way})...)
-	}
-	return h.renderForm(x, l, http.StatusOK, page, s)
 }
 
 // patiently reads through the leader, so that a slow one does not make every verdict unknown. Without a leader,
@@ -96,19 +49,61 @@ func (l *look) patiently(read func(*client.Client) error) error {
 	return faultOf(read(l.api))
 }
 
-// showProtection answers GET /ui/protection.
+// showProtection answers GET /ui/protection. The page does not follow the state, because each look judges all volumes.
 func (h *Handlers) showProtection(x *web.Exchange) error {
 	wait, keep := novaGlance, ""
 	if x.Query.Has("patient") {
 		wait, keep = client.ServerListTime, patient
 	}
 	return x.Within(wait+patience, func() error {
-		return h.showCoverage(x, "protection", func(api *client.Client, c *coverage) (_ advice.Sentence, err error) {
+		l, err := h.look(x)
+		if err != nil {
+			return err
+		}
+
+		// The page has the first rows that are at risk. The tables of volumes and of instances have the others.
+		f := filterOf(x, l, "volumes")
+		f.Asked.All = x.Query.Get("all") == "true"
+		f.Asked.Marker = ""
+		c := &coverage{Asked: f.Asked}
+		err = l.patiently(func(api *client.Client) (err error) {
 			c.Protection, err = api.Protection(x.Context(), c.Asked, wait)
-			c.link(keep)
-			return advice.Protection(c.Protection), err
+			return err
 		})
+		if err != nil {
+			return err
+		}
+		c.VolumeTable = volumeTableOf(f, c.VolumeProtections)
+		c.addInstances()
+		c.link(keep)
+
+		s := sheet{Title: "Protection", Here: root + "/protection", Say: advice.Protection(c.Protection), Body: c}
+		for i, r := range c.Remedies {
+			c.Remedies[i].Way = l.stepOf(r.Step)
+			s.Inner = append(s.Inner, buttonsOf([]step{c.Remedies[i].Way})...)
+		}
+		if !l.led {
+			s.Say = l.withoutLeader()
+		}
+		return h.renderForm(x, l, http.StatusOK, "protection", s)
 	})
+}
+
+func (c *coverage) addInstances() {
+	var rows []item
+	for _, s := range c.Servers {
+		row := item{Say: advice.Instance(s), Name: cmp.Or(s.Name, "(name unknown)"), Link: instancePath(s.ID), Detail: s.ID}
+		if s.Project != "" {
+			row.Note = "project " + s.Project
+		}
+		rows = append(rows, row)
+	}
+	c.Instances = section{ID: "servers", Title: "Instances", Total: c.TotalServers}.filled(rows, 2*openRows)
+	if c.NextServers != "" {
+		all := c.Asked
+		all.Sort = ""
+		c.AllInstances = linkTo("instances", all)
+	}
 }
 
 // patient ends a link to a page that waits for Nova as long as a node allows.
@@ -127,9 +122,5 @@ func (c *coverage) link(keep string) {
 		if c.Remedies = append(c.Remedies, r); cause.Code == client.CauseNovaSilent {
 			c.Wait = linkTo("protection", c.Asked) + patient
 		}
-	}
-	if next := c.Asked; c.NextServers != "" {
-		next.Marker = c.NextServers
-		c.MoreServers = linkTo("protection", next) + keep + "#servers"
 	}
 }

@@ -36,11 +36,11 @@ func TestThePageLeadsFromACauseToEachOfItsVolumes(t *testing.T) {
 	}
 	page := click(b.open("/ui", nil), "Protection")
 	wantText(t, page, "52 volumes are not protected.", "1 volume is protected. No instance was checked", "lockstep volume retype", "disk-52")
-	if last := click(click(page, "Show them"), "More volumes"); bytes.Count(last.Body, []byte(">disk-")) != 2 {
+	if last := click(click(page, "Show them"), "Next page"); bytes.Count(last.Body, []byte(">disk-")) != 2 {
 		t.Errorf("want the last 2 volumes: %s", last.Body)
 	}
 	all := click(page, "List all volumes")
-	wantText(t, click(all, "More volumes"), "disk-0", "replicates to site-b")
+	wantText(t, click(all, "Next page"), "disk-0", "replicates to site-b")
 	wantText(t, b.open("/ui/volumes?search=typo", nil), "No volume matches.")
 
 	first := func(of apitest.Answer) string {

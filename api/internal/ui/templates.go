@@ -86,7 +86,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"drilled":      advice.Drilled,
 		"copyValue":    copyValue,
 		"stayedWhole":  advice.StayedWhole,
-		"twin":         advice.Twin,
+		"instance":     advice.Instance,
 		"verdict":      advice.Verdict,
 		"verification": advice.Verification,
 		"drillResult":  advice.DrillResult,

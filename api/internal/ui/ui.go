@@ -63,13 +63,13 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	pages := append(names(views()), "protection", "volumes", "volume", "refused", "request", "servers", "forms/site", "forms/action")
+	pages := append(names(views()), "protection", "volumes", "volume", "instances", "instance", "refused", "request", "servers", "forms/site", "forms/action")
 	for _, f := range forms() {
 		pages = append(pages, f.template())
 	}
 	for _, name := range pages {
 		h.pages[name] = sync.OnceValues(func() (*template.Template, error) {
-			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", "shared/lag", "shared/auto", "shared/volumes", name)
+			return h.parse("shared/page", "shared/cluster", "shared/servers", "shared/form", "shared/lag", "shared/auto", "shared/volumes", "shared/sections", name)
 		})
 	}
 	return h, nil
@@ -103,6 +103,7 @@ func views() []view {
 		{name: "failover", path: "/failovers/:id", show: showFailover},
 		{name: "run", path: "/runs/:id", policies: []string{"lockstep:runs:get"}, show: showRun},
 		{name: "drill", path: "/drills/:id", policies: []string{"lockstep:runs:get"}, show: showDrill},
+		{name: "drills", path: "/drills", policies: []string{"lockstep:runs:get"}, costly: true, show: showAllDrills},
 		{name: "drills", path: "/clusters/:name/drills", policies: []string{"lockstep:runs:get"}, show: showDrills},
 		{name: "rescue", path: "/clusters/:name/rescues/:id", policies: []string{mayListLost}, show: showRescue},
 		{name: "rescues", path: "/clusters/:name/rescues", policies: []string{mayListLost}, costly: true, show: showRescues},
@@ -137,6 +138,8 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: get, Path: root + "/protection", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showProtection},
 		{Method: get, Path: root + "/volumes", Access: web.Needs("volume:get_all"), Waits: true, Handle: h.showVolumes},
 		{Method: get, Path: root + "/volumes/:id", Access: web.Needs("volume:get_all"), Waits: true, Handle: h.showVolume},
+		{Method: get, Path: root + "/instances", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showInstances},
+		{Method: get, Path: root + "/instances/:id", Access: with("volume:get_all", "lockstep:servers:get"), Waits: true, Handle: h.showInstance},
 		{Method: post, Path: root + "/auto/:id/pause", Access: web.Needs(mayPause), Handle: change(h.pausePolicy)},
 		{Method: get, Path: root + "/clusters/:name/servers", Access: with("lockstep:servers:get"), Waits: true, Handle: h.showServers},
 		{Method: post, Path: root + "/clusters/:name/servers", Access: with(mayFollow), Handle: change(h.sendFollow)},

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"strings"
 
@@ -10,78 +11,97 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
-// column is a heading in the table of volumes.
-type column struct {
-	Title  string
-	Link   string // sorts by the column, or reverses its order; empty if it cannot
-	Sorted string // the value of aria-sort; empty unless the table is sorted by it
+// volumeTable is a page of volumes.
+type volumeTable struct {
+	client.VolumeProtections
+
+	filter
+
+	Columns []column
+	Pager   pager
+	Hidden  string // why volumes may be missing
 }
 
-func columnsOf(asked client.ProtectionQuery) []column {
-	current, reversed := strings.CutPrefix(asked.Sort, "-")
-	sortable := func(title, order string) column {
-		c := column{Title: title}
-		query := asked
-		query.Marker = ""
-		query.Sort = order
-		if order == current {
-			c.Sorted = "descending"
-			if (order == client.SortByName) != reversed {
-				c.Sorted = "ascending"
-			}
-			if !reversed {
-				query.Sort = "-" + order
-			}
-		}
-		c.Link = linkTo("volumes", query)
-		return c
-	}
-	return []column{
-		sortable("Volume", client.SortByName), sortable("Protection", client.SortByRisk), sortable("Lag", client.SortByLag),
-		sortable("Size", client.SortBySize),
+func volumeTableOf(f filter, page client.VolumeProtections) volumeTable {
+	t := volumeTable{VolumeProtections: page, filter: f, Pager: f.pager(len(page.Volumes), page.TotalVolumes)}
+	t.Columns = []column{
+		f.sortable("Volume", client.SortByName), f.sortable("Protection", client.SortByRisk), f.sortable("Lag", client.SortByLag),
+		f.sortable("Size", client.SortBySize),
+		{Title: "Project"},
 		{Title: "Cluster"},
 		{Title: "Note"},
 	}
+	if page.OwnOnly {
+		t.Hidden = advice.OwnOnly
+	}
+	return t
 }
 
-// showVolumes answers GET /ui/volumes.
+// showVolumes answers GET /ui/volumes. The page does not follow the state, because each look judges all volumes.
 func (h *Handlers) showVolumes(x *web.Exchange) error {
 	return x.Within(patience, func() error {
-		return h.showCoverage(x, "volumes", func(api *client.Client, c *coverage) (_ advice.Sentence, err error) {
-			c.Asked.All = c.Asked.All || len(x.Query) == 0
-			if c.Asked.Marker == "" { // a list without an order continues without one
-				c.Asked.Sort = cmp.Or(c.Asked.Sort, client.SortByRisk)
-			}
-			c.VolumeProtections, err = api.VolumeProtections(x.Context(), c.Asked)
-			return advice.Sentence{Level: advice.Busy, Text: "How is each volume protected?"}, err
+		l, err := h.look(x)
+		if err != nil {
+			return err
+		}
+		f := filterOf(x, l, "volumes")
+		var page client.VolumeProtections
+		err = l.patiently(func(api *client.Client) (err error) {
+			page, err = api.VolumeProtections(x.Context(), f.Asked)
+			return err
 		})
+		if err != nil {
+			return err
+		}
+		s := sheet{Title: "Volumes", Here: root + "/volumes", Body: volumeTableOf(f, page)}
+		s.Say = advice.Sentence{Level: advice.Busy, Text: "How is each volume protected?"}
+		if !l.led {
+			s.Say = l.withoutLeader()
+		}
+		return h.renderForm(x, l, http.StatusOK, "volumes", s)
 	})
 }
 
-// showVolume answers GET /ui/volumes/{id}.
+// volumePage is the content of the page of a volume.
+type volumePage struct {
+	client.VolumeReport
+
+	LastDrill advice.Sentence
+	Sections  []section
+}
+
+// showVolume answers GET /ui/volumes/{id}. A disk that Nova keeps itself is on the page of its instance.
 func (h *Handlers) showVolume(x *web.Exchange) error {
 	return x.Within(patience, func() error {
 		l, err := h.look(x)
 		if err != nil {
 			return err
 		}
-		var found client.VolumeProtections
+		var found client.VolumeReport
 		err = l.patiently(func(api *client.Client) (err error) {
-			found, err = api.VolumeProtections(x.Context(), client.ProtectionQuery{Volume: x.Param("id"), All: true})
+			found, err = api.VolumeReport(x.Context(), x.Param("id"))
 			return err
 		})
+		if fault, ok := errors.AsType[*web.Fault](err); ok && fault.Status == http.StatusNotFound {
+			return web.NewFault(http.StatusNotFound, "There is no volume %s that you may see. Search the list of volumes.", web.Cut(x.Param("id")))
+		}
 		if err != nil {
 			return err
 		}
-		if len(found.Volumes) == 0 {
-			return web.NewFault(http.StatusNotFound, "There is no volume %s that you may see. Search the list of volumes.", web.Cut(x.Param("id")))
+		if found.Instance != "" {
+			return redirect(x, instancePath(found.Instance))
 		}
-		return h.renderForm(x, l, http.StatusOK, "volume", volumeSheet(found.Volumes[0]))
+		return h.renderForm(x, l, http.StatusOK, "volume", volumeSheet(found))
 	})
 }
 
-func volumeSheet(v client.VolumeProtection) sheet {
-	s := sheet{Title: cmp.Or(v.Name, v.ID), Here: root + "/volumes", Say: advice.VolumeProtection(v), Body: v}
+func volumeSheet(v client.VolumeReport) sheet {
+	r := report{disks: []client.DiskReport{v.DiskReport}, points: v.Points, unread: v.Unread}
+	s := sheet{Title: cmp.Or(v.Name, v.ID), Here: root + "/volumes", Say: advice.VolumeProtection(v.VolumeProtection), Body: volumePage{
+		VolumeReport: v,
+		LastDrill:    advice.LastDrillOf(v),
+		Sections:     []section{r.attachments(), r.replicas(), r.recoveryPoints(), r.backups(), r.drills(nil)},
+	}}
 	if remedy := advice.Protect(client.SharedCause{Cause: v.Cause}); remedy.String() != "" {
 		remedy.Problem = ""
 		remedy.Command = strings.ReplaceAll(remedy.Command, "VOLUME", v.ID)
