@@ -55,8 +55,8 @@ func (n *watchedNova) Servers(ctx context.Context, since time.Time) ([]servers.S
 	return n.Nova.Servers(ctx, since)
 }
 
-// shop is a cloud with the instance shop, whose volumes have a recovery point, and an instance of another project.
-type shop struct {
+// shopCloud is one with the instance shop, whose volumes have a recovery point, and an instance of another project.
+type shopCloud struct {
 	*apitest.Node
 
 	nova   *watchedNova
@@ -64,7 +64,7 @@ type shop struct {
 	plan   servers.Plan // of the periodic check
 }
 
-func newShop(t *testing.T) *shop {
+func newShop(t *testing.T) *shopCloud {
 	t.Helper()
 	n := apitest.NewNode(t)
 	n.Offer(t)
@@ -72,7 +72,7 @@ func newShop(t *testing.T) *shop {
 		Points: true, Drill: true, Disks: true, Blocks: true,
 		Stores: []fsm.BackupStore{{Name: "vault", Service: "cinder.backup.drivers.posix.PosixBackupDriver", Site: "site-b"}},
 	})
-	s := &shop{Node: n, nova: &watchedNova{Nova: novatest.New(func(cmd fsm.Command) error { n.Do(t, cmd); return nil }, "c1", "c2")}}
+	s := &shopCloud{Node: n, nova: &watchedNova{Nova: novatest.New(func(cmd fsm.Command) error { n.Do(t, cmd); return nil }, "c1", "c2")}}
 	for id, project := range map[string]string{"data": apitest.Project, "root": apitest.Project, "ledger": "other"} {
 		n.Do(t, replicatedVolume(id, "vol-"+id, project))
 		n.Locate(t)
@@ -94,7 +94,7 @@ func newShop(t *testing.T) *shop {
 	return s
 }
 
-func (s *shop) browserOf(t *testing.T, role string) *browser {
+func (s *shopCloud) browserOf(t *testing.T, role string) *browser {
 	t.Helper()
 	b := newBrowser(t, s.server.Handler())
 	b.open("/ui/login", url.Values{"token": {role}})
