@@ -143,7 +143,7 @@ async function unprotectedAway(page) {
 async function loseSite(page) {
   await follow(page, "Overview");
   renameSync(sites.default, away);
-  await headline(page, "The primary site is down. Fail over its 2 clusters to site-b.");
+  await headline(page, named("The primary site is down. Fail over its 2 clusters to site-b."));
   await both(page, "site site-b", "standby");
   await both(page, "fault", "None of the 3 members");
   write(fileOf(away, "db"), "the last order");

@@ -45,6 +45,7 @@ func commandForms() []commandForm {
 		{words: "lockstep instances list CLUSTER", kind: TaskShowInstances},
 		{words: "lockstep instances recover CLUSTER", kind: TaskServers},
 		{words: "lockstep lost-writes list CLUSTER SITE", kind: TaskLostWrites},
+		{words: "lockstep node quorum show", kind: TaskShowNodes},
 		{words: "lockstep node remove ID", kind: TaskRemoveNode},
 		{words: "lockstep points set CLUSTER", kind: TaskPointSettings},
 		{words: "lockstep protection CLUSTER", kind: TaskShowProtection},

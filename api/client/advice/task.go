@@ -58,6 +58,7 @@ const (
 	TaskShowDrill      TaskKind = "show-drill"
 	TaskShowFailover   TaskKind = "show-failover" // without an ID, all failovers
 	TaskShowInstances  TaskKind = "show-instances"
+	TaskShowNodes      TaskKind = "show-nodes"
 	TaskShowPolicy     TaskKind = "show-policy"
 	TaskShowProtection TaskKind = "show-protection"
 	TaskShowRun        TaskKind = "show-run"

@@ -126,6 +126,7 @@ func pageButton(t advice.Task) *button {
 		advice.TaskShowDrill:      {"Show the drill", root + "/drills/" + id},
 		advice.TaskShowFailover:   {"Show the record", strings.TrimSuffix(root+"/failovers/"+id, "/")},
 		advice.TaskShowInstances:  {"Show the instances", clusterPath(t.Cluster) + "/servers"},
+		advice.TaskShowNodes:      {"Show the nodes", root + "/nodes"},
 		advice.TaskShowPolicy:     {"Show the policy", policiesPath},
 		advice.TaskShowProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{Cluster: t.Cluster})},
 		advice.TaskShowRun:        {"Show the run", root + "/runs/" + id},
