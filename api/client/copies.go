@@ -46,6 +46,8 @@ func (c *Client) Settle(ctx context.Context, cluster string, volumes []string) e
 
 // LostCopy is a copy of a volume or a snapshot with data that only one site has.
 type LostCopy struct {
+	Naming
+
 	BackendID string    `json:"backend_id"`
 	Reference string    `json:"reference"` // the driver's name for it
 	ID        string    `json:"id"`        // of the volume or snapshot

@@ -389,6 +389,7 @@ components:
         error: {is: text, description: Why that has failed.}
     lost_copy:
       record:
+        primary_site_name?: primary_site_name
         backend_id: text
         reference: text
         id: {is: text, description: Of the volume or snapshot.}

@@ -128,7 +128,7 @@ func (o *operator) follow() bool {
 		return false
 	}
 	o.Logf("the status advises:\n%s", strings.Join(steps, "\n\n"))
-	if strings.Contains(steps[0], "next: make default reachable again") {
+	if strings.Contains(steps[0], "next: make the primary site reachable again") {
 		if len(steps) > 1 {
 			o.Errorf("%d steps for one lost site", len(steps))
 		}

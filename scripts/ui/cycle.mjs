@@ -216,7 +216,7 @@ async function rescue(page) {
 async function reprotect(page) {
   const aside = () => readdirSync(`${sites.default}/db`, { recursive: true }).some((path) => path.startsWith("aside/") && path.includes(volumes.db));
   await visit(page, "db");
-  await follow(page, "Reprotect default");
+  await follow(page, "Reprotect the primary site");
   await press(page, "Discard and reprotect");
   await page.getByRole("alert").filter({ hasText: "Not confirmed" }).waitFor();
   await shoot(page, "reprotect");

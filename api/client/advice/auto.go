@@ -21,16 +21,16 @@ func Auto(p client.AutoPolicy) Sentence {
 			return readyWithoutDrill(p)
 		}
 		if p.Mode == string(fsm.AutoAdvise) {
-			return say(Good, "%s monitors the active site, and would only advise a failover to %s.", name, p.Target)
+			return say(Good, "%s monitors the active site, and would only advise a failover to %s.", name, p.SiteName(p.Target))
 		}
-		return say(Good, "%s would fail over to %s if the active site were lost.", name, p.Target)
+		return say(Good, "%s would fail over to %s if the active site were lost.", name, p.SiteName(p.Target))
 	case fsm.AutoUnready:
 		return say(Warn, "%s could not fail over now.", name).with(p.Why)
 	case fsm.AutoPaused:
 		return say(Warn, "%s is paused until %s UTC, and decides at once if the active site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
 		if f := p.Failover; f != nil {
-			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, f.Target, f.At.UTC().Format(time.DateTime), wholeLoss(*f)).
+			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, p.SiteName(f.Target), f.At.UTC().Format(time.DateTime), wholeLoss(*f)).
 				with("It is disarmed, and will not act again until you arm it.")
 		}
 		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
@@ -42,9 +42,9 @@ func Auto(p client.AutoPolicy) Sentence {
 		}
 		return say(Bad, "%s has found the active site unreachable, and does not fail over.", name).with(p.Why)
 	case fsm.AutoDue:
-		return say(Bad, "%s advises a failover to %s.", name, p.Target)
+		return say(Bad, "%s advises a failover to %s.", name, p.SiteName(p.Target))
 	case fsm.AutoActing:
-		return say(Busy, "%s is fencing the active site, and failing over to %s.", name, p.Target)
+		return say(Busy, "%s is fencing the active site, and failing over to %s.", name, p.SiteName(p.Target))
 	case client.AutoUnknown:
 		return say(Busy, "%s has not been evaluated yet. The leader evaluates it within 10 s.", name)
 	default:
@@ -92,7 +92,7 @@ func readyWithoutDrill(p client.AutoPolicy) Sentence {
 	if p.Mode == string(fsm.AutoAdvise) {
 		action = "advise a failover"
 	}
-	return Sentence{Text: "Policy " + p.Name + " would " + action + " to " + p.Target + " if the active site were lost, " +
+	return Sentence{Text: "Policy " + p.Name + " would " + action + " to " + p.SiteName(p.Target) + " if the active site were lost, " +
 		"although no drill tests the replicas of " + strings.Join(p.UndrilledClusters, ", ") + "."}
 }
 

@@ -55,14 +55,14 @@ func Rescues(cluster string, r client.Rescues) Sentence {
 
 // Group describes the replication of a group that is active at another site than its cluster.
 func Group(r client.GroupReplication) Sentence {
-	group := fmt.Sprintf("group %s at %s", cmp.Or(r.Group.Name, r.Group.ID), r.Group.Site)
+	group := fmt.Sprintf("group %s at %s", cmp.Or(r.Group.Name, r.Group.ID), r.SiteName(r.Group.Site))
 	switch {
 	case r.Health == string(preflight.Broken):
-		return say(Warn, "%s does not replicate from %s", r.BackendID, group).with(r.Error)
+		return say(Warn, "%s does not replicate from %s", r.SiteName(r.BackendID), group).with(r.Error)
 	case r.Health != string(preflight.Follows):
-		return say(Unknown, "no member can tell whether %s replicates from %s", r.BackendID, group)
+		return say(Unknown, "no member can tell whether %s replicates from %s", r.SiteName(r.BackendID), group)
 	}
-	return say(Good, "%s replicates from %s", r.BackendID, group).with("lag " + cmp.Or(r.Lag, "unknown"))
+	return say(Good, "%s replicates from %s", r.SiteName(r.BackendID), group).with("lag " + cmp.Or(r.Lag, "unknown"))
 }
 
 // groupReplicationSteps omits a group whose site is unreachable, which has a more urgent step.

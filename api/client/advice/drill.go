@@ -13,7 +13,7 @@ import (
 func describeDrill(r client.Run) Sentence {
 	d := r.Drill
 	tested := DrillCoverage(d)
-	name := fmt.Sprintf("The drill of %s at %s", r.Cluster, r.Target)
+	name := fmt.Sprintf("The drill of %s at %s", r.Cluster, r.SiteName(r.Target))
 	switch {
 	case DrillFailed(r) && d.Drillable > 0:
 		return say(Bad, "%s has failed at step %s, after testing %s.", name, failedTestName(r), tested).with(r.Error)
@@ -205,7 +205,7 @@ func drillSteps(r client.Run) []Step {
 func DrillStakes(r client.DrillRequest) []string {
 	lines := []string{
 		fmt.Sprintf("This copies %s of %s at %s, and runs your drill hooks on the copies.",
-			DrillScope(r.DrillOptions), r.Cluster, r.BackendID),
+			DrillScope(r.DrillOptions), r.Cluster, client.Naming{}.SiteName(r.BackendID)),
 		"Instances keep working. The storage gets more load, and may take a snapshot of each volume.",
 	}
 	if r.Boot != nil {

@@ -20,7 +20,7 @@ func AwaitedReturn(cl client.Cluster) string {
 	case primary.InUse || !isServing(cl):
 		return ""
 	case primary.State == client.SiteAway:
-		return fmt.Sprintf("site %s of %s is unreachable: start its storage, and keep its old instances off", primary.Name, cl.Name)
+		return fmt.Sprintf("%s of %s is unreachable: start its storage, and keep its old instances off", primary.Phrase(), cl.Name)
 	case slices.Contains(DueSites(cl), primary.Name):
 		return Unclosed(cl, primary.Name)
 	}
@@ -35,9 +35,9 @@ func AwaitedSync(cl client.Cluster, name string) string {
 	case former.State == client.OldSiteResyncing:
 		return former.Message
 	case AsideAt(cl, name).Discarding:
-		return fmt.Sprintf("site %s of %s discards its quarantined data", name, cl.Name)
+		return fmt.Sprintf("%s of %s discards its quarantined data", cl.SitePhrase(name), cl.Name)
 	case site.State == client.SiteBehind:
-		return join(": ", fmt.Sprintf("site %s of %s has not caught up yet", name, cl.Name), site.Error)
+		return join(": ", fmt.Sprintf("%s of %s has not caught up yet", cl.SitePhrase(name), cl.Name), site.Error)
 	}
 	return ""
 }

@@ -153,7 +153,7 @@ func failoverFact(cl client.Cluster) Fact {
 	}
 
 	fact.ID = f.ID
-	fact.More = fmt.Sprintf("%s to %s on %s, by %s", f.From, f.Target, formatMinute(f.At), cmp.Or(f.RequestedBy, "an unknown user"))
+	fact.More = fmt.Sprintf("%s to %s on %s, by %s", cl.SiteName(f.From), cl.SiteName(f.Target), formatMinute(f.At), cmp.Or(f.RequestedBy, "an unknown user"))
 	if f.Phase != client.PhaseDone {
 		fact.Text = f.Phase
 		return fact

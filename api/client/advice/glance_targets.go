@@ -26,7 +26,7 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 		fact.Level = Warn
 	case hasBreach(standingOf(cl, best.Name), client.BreachLoss):
 		fact.Level = Bad
-		fact.concern = best.Name + " misses the RPO target of " + maxLoss
+		fact.concern = best.InProse() + " misses the RPO target of " + maxLoss
 	case unmeasured != nil:
 	case maxLoss == "" && (lag > preflight.LongLag || hasOverduePoints(cl, best.Name)):
 		fact.Level = Warn
@@ -49,13 +49,13 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 func lagWords(s Site) string {
 	switch {
 	case s.State == client.SiteStandby && s.Lag != "":
-		return s.Name + " was " + ShownLag(s.Lag) + " behind"
+		return s.InProse() + " was " + ShownLag(s.Lag) + " behind"
 	case s.State == client.SiteFollowing && s.Lag != "":
-		return s.Name + " is " + ShownLag(s.Lag) + " behind"
+		return s.InProse() + " is " + ShownLag(s.Lag) + " behind"
 	case s.Level == Warn || s.Level == Bad:
-		return s.Name + " is not replicating"
+		return s.InProse() + " is not replicating"
 	}
-	return "unknown for " + s.Name
+	return "unknown for " + s.InProse()
 }
 
 // ShownLag is [explain.ShownLag] for a lag from the API. A text that is no duration stays as it is.
@@ -87,8 +87,8 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 	fact.ID = cmp.Or(standing.Failed, standing.Passed)
 	switch {
 	case standing.Failed != "":
-		fact.Sentence = say(Bad, "failed at %s", site.Name).with(coverageOfNewest(cl, standing.Failed))
-		fact.concern = "a drill of " + site.Name + " has failed"
+		fact.Sentence = say(Bad, "failed at %s", site.InProse()).with(coverageOfNewest(cl, standing.Failed))
+		fact.concern = "a drill of " + site.InProse() + " has failed"
 		return fact
 	case standing.Passed != "":
 		fact.addPassedDrill(cl, standing)
@@ -98,7 +98,7 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 		fact.More = "passed at " + cl.SiteName(cl.Drill.Target) + " on " + formatMinute(cl.Drill.RequestedAt) + ", which is not enough to count"
 	case cl.Drill != nil:
 		fact.Text = "none that counts"
-		fact.More = "none has passed at " + site.Name + " since the last switch, with as many volumes as required"
+		fact.More = "none has passed at " + site.InProse() + " since the last switch, with as many volumes as required"
 	default:
 		fact.More = "no replica has been tested"
 	}
@@ -106,7 +106,7 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 	if hasBreach(standing, client.BreachOverdue) {
 		fact.Level = Warn
 		fact.More += "; the next is overdue"
-		fact.concern = "a drill of " + site.Name + " is overdue"
+		fact.concern = "a drill of " + site.InProse() + " is overdue"
 	}
 	canDrill := site.State == client.SiteFollowing && site.outlook(cl).Drillable && isStable(cl)
 	switch {
@@ -126,7 +126,7 @@ func hasUnprotected(cl client.Cluster) bool {
 
 func (f *Fact) addPassedDrill(cl client.Cluster, standing client.Standing) {
 	f.Text = "coverage unknown"
-	f.More = "passed at " + standing.BackendID + " on " + formatMinute(standing.PassedAt)
+	f.More = "passed at " + cl.SiteName(standing.BackendID) + " on " + formatMinute(standing.PassedAt)
 	drills := cmp.Or(cl.Coverage, &client.Coverage{}).Drills
 	if found, counted := find(drills, func(d client.DrillCoverage) bool { return d.Drill == standing.Passed }); counted {
 		coverage := preflight.DrillCoverage{Replicated: found.Replicated, Tested: found.Tested, Newer: found.Newer, Disks: found.Disks}

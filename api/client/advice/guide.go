@@ -83,7 +83,7 @@ func rescueStage(cl client.Cluster, rescues client.Rescues) Stage {
 	}
 	stage.Step = Step{
 		Problem: "the next step discards what you have not rescued",
-		Command: fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, fsm.DefaultBackendID),
+		Command: fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, cl.SiteLabel(fsm.DefaultBackendID)),
 	}
 	if rescues.Done+rescues.Copying+rescues.Failed > 0 {
 		stage.Step.Problem += fmt.Sprintf("; rescues so far: %d done, %d copying, %d failed", rescues.Done, rescues.Copying, rescues.Failed)
@@ -96,7 +96,7 @@ func reprotectStage(cl client.Cluster) Stage {
 	if !stage.Done && MayDiscard(cl) {
 		stage.Step = Step{
 			Action:  "when you have what you need, discard what only that site has",
-			Command: fmt.Sprintf("lockstep reprotect %s %s --wait", cl.Name, fsm.DefaultBackendID),
+			Command: fmt.Sprintf("lockstep reprotect %s %s --wait", cl.Name, cl.SiteLabel(fsm.DefaultBackendID)),
 		}
 	}
 	return stage

@@ -116,7 +116,7 @@ func drillSuggestions(cl client.Cluster, site Site) []need {
 		return nil
 	}
 
-	step := Step{Problem: fmt.Sprintf("%s: no drill of %s has passed since the last switch", cl.Name, site.Name)}
+	step := Step{Problem: fmt.Sprintf("%s: no drill of %s has passed since the last switch", cl.Name, site.InProse())}
 	switch {
 	case objectives.DrillEvery != "":
 		step.Action = "wait for the scheduled drill"
@@ -131,7 +131,7 @@ func drillSuggestions(cl client.Cluster, site Site) []need {
 // withDrillCommand adds the command for the smallest drill of a site that satisfies the drill schedule.
 func (s Step) withDrillCommand(cl client.Cluster, site string) Step {
 	s.Task = Task{Kind: TaskDrill, Cluster: cl.Name, Site: site}
-	s.Command = fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, site)
+	s.Command = fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, cl.SiteLabel(site))
 	if sample := Sample(cl); sample > 0 {
 		s.Command += fmt.Sprint(" --sample ", sample)
 	}

@@ -46,7 +46,7 @@ func failedOver(name, state, old string) client.Cluster {
 
 func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	t.Parallel()
-	const leave, returns = "failover z site-b --instances --enable --wait", "make default reachable again"
+	const leave, returns = "failover z site-b --instances --enable --wait", "make the primary site reachable again"
 	away := failedOver("a", client.SiteAway, client.OldSiteUnreachable)
 	fresh := away
 	fresh.Disabled, fresh.DisabledReason, fresh.StaleAttachments = true, "failed-over", 2
@@ -64,7 +64,7 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 		"failover y site-b --instances --enable --wait | " + leave + " | drill a site-b --wait [drill]": {home, lostAtHome("y"), lostAtHome("z")},
 		leave + " | instances recover a --wait [servers] | cluster enable a [enable]":                   {fresh, lostAtHome("z")},
 		returns: {away, failedOver("b", client.SiteAway, "")},
-		"stop the instances that write at default | " + leave:                                                     {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
+		"stop the instances that write at the primary site | " + leave:                                            {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
 		"lost-writes list a default [lost-writes] | reprotect a default --wait [reprotect] | failback a --guided": {closed},
 		"bring site-b back, because no other site can take over now | ":                                           {twiceLost},
 		"wait for the copy":                                       {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},

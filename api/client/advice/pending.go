@@ -28,7 +28,7 @@ func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string)
 	}
 	lastRun := cmp.Or(cl.Run, &client.Run{}).Asked
 	for _, p := range cl.Pending {
-		command := completionCommand(cl.Name, p.Site, p.Group)
+		command := completionCommand(cl.Name, cl.SiteLabel(p.Site), p.Group)
 		recoversInstances := cl.Nova && p.Group == ""
 		if recoversInstances {
 			command += " --instances" + LeaveFlags(lastRun)
@@ -36,8 +36,8 @@ func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string)
 		steps = append(steps, Step{
 			Level: Bad,
 			Problem: fmt.Sprintf("%s could not promote %s of %s, whose failover is pending%s",
-				p.Site, VolumesAndDisks(p.Count, p.Disks, ""), cl.Name, details(p)),
-			Action:  "repair the storage at " + p.Site + ", and complete the failover",
+				cl.SiteName(p.Site), VolumesAndDisks(p.Count, p.Disks, ""), cl.Name, details(p)),
+			Action:  "repair the storage at " + cl.SiteName(p.Site) + ", and complete the failover",
 			Command: command + " --wait",
 		})
 

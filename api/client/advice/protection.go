@@ -30,7 +30,7 @@ func VolumeProtection(v client.VolumeProtection) Sentence {
 	s := Verdict(v.Verdict)
 	switch v.Verdict {
 	case client.Protected:
-		return say(s.Level, "%s is protected by %s.", name, v.Target)
+		return say(s.Level, "%s is protected by %s.", name, v.SiteName(v.Target))
 	case client.ProtectionUnknown:
 		s.Text = "It is unknown whether volume " + cmp.Or(v.Name, v.ID) + " is protected."
 	default:
@@ -136,7 +136,7 @@ func KnownCause(p client.Protection, code string) bool {
 
 func volumeRemedy(c client.Cause) Step {
 	show := "lockstep cluster show " + c.Cluster
-	drill := "lockstep drill " + c.Cluster + " " + c.Site + " --wait"
+	drill := "lockstep drill " + c.Cluster + " " + c.SiteLabel(c.Site) + " --wait"
 	fixDriverError := Step{Action: "fix what the driver reports, and check", Command: show}
 	status := Step{Action: "take the next step of", Command: "lockstep status"}
 	failOver := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
@@ -148,18 +148,18 @@ func volumeRemedy(c client.Cause) Step {
 			Command: "lockstep volume retype VOLUME TYPE --migrate --wait",
 		},
 		preflight.LeftBehind: {
-			Action: "fail over to " + c.Site + " when it works, or restore backups with `lockstep volume backup rescue " +
+			Action: "fail over to " + c.SiteName(c.Site) + " when it works, or restore backups with `lockstep volume backup rescue " +
 				c.Cluster + "`; if the site will not return",
-			Command: "lockstep volume forget VOLUME " + c.Site,
+			Command: "lockstep volume forget VOLUME " + c.SiteLabel(c.Site),
 		},
 		preflight.BlockedByFailover: {Action: "delete each volume, or see what accepting it does", Command: "lockstep volume accept VOLUME"},
 		preflight.FailoverPending: {
-			Action:  "repair the storage at " + c.Site + ", and complete the failover; add --instances to recover the instances",
-			Command: completionCommand(c.Cluster, c.Site, c.Group) + " --wait",
+			Action:  "repair the storage at " + c.SiteName(c.Site) + ", and complete the failover; add --instances to recover the instances",
+			Command: completionCommand(c.Cluster, c.SiteLabel(c.Site), c.Group) + " --wait",
 		},
 		preflight.Switched:       {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
-		preflight.NotReprotected: {Action: "reprotect " + c.Site + " by the steps of", Command: status.Command},
-		preflight.TargetLost:     {Action: "make " + c.Site + " reachable again"},
+		preflight.NotReprotected: {Action: "reprotect " + c.SiteName(c.Site) + " by the steps of", Command: status.Command},
+		preflight.TargetLost:     {Action: "make " + c.SiteName(c.Site) + " reachable again"},
 		preflight.NoFailover:     status,
 		preflight.ReplicaFaulty:  {Action: "have the storage resync it, and test it again", Command: drill},
 		preflight.ReplicaDiffers: {Action: "do what the detail says, and verify it again", Command: "lockstep cluster verification start " + c.Cluster + " VOLUME --wait"},
@@ -170,7 +170,7 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.GroupElsewhere: fixDriverError,
 		preflight.NotFollowing:   fixDriverError,
 		preflight.Lagging: {
-			Action:  "check the link to " + c.Site + " and the load of both sites, and watch the lag",
+			Action:  "check the link to " + c.SiteName(c.Site) + " and the load of both sites, and watch the lag",
 			Command: show,
 		},
 		preflight.PointLagging:     {Action: "see what delays the points", Command: "lockstep points status " + c.Cluster},
@@ -196,7 +196,7 @@ func serverRemedy(c client.Cause) Step {
 		client.CauseDisksFlattening: followDisks,
 		client.CauseDisksCopying:    followDisks,
 		client.CauseDisksLeftBehind: {
-			Action:  "fail over to " + c.Site + " when it works; if the site will not return, delete each instance, or see how to start it on other disks",
+			Action:  "fail over to " + c.SiteName(c.Site) + " when it works; if the site will not return, delete each instance, or see how to start it on other disks",
 			Command: "lockstep instances list " + c.Cluster,
 		},
 

@@ -105,9 +105,9 @@ func readinessSteps(cl client.Cluster) []Step {
 		}
 		steps = append(steps, Step{
 			Level:   Warn,
-			Problem: fmt.Sprintf("%s: site %s is not ready: %s", cl.Name, o.BackendID, o.Readiness.Message),
+			Problem: fmt.Sprintf("%s: %s is not ready: %s", cl.Name, cl.SitePhrase(o.BackendID), o.Readiness.Message),
 			Action:  "fix that, and check",
-			Command: fmt.Sprintf("lockstep failover %s %s --dry-run", cl.Name, o.BackendID),
+			Command: fmt.Sprintf("lockstep failover %s %s --dry-run", cl.Name, cl.SiteLabel(o.BackendID)),
 		})
 	}
 	return steps

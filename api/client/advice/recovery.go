@@ -73,7 +73,7 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 	case former.State == client.OldSiteOpen:
 		step.Level = Bad
 		step.Problem = "ALARM: " + step.Problem
-		step.Action = "stop the instances that write at " + site.Name
+		step.Action = "stop the instances that write at " + site.InProse()
 		return rankSplitBrain.effectOf(writableCause(site.Name), step), true
 
 	case former.State == string(fsm.OldSiteForgotten):
@@ -81,17 +81,17 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 
 	case site.State == client.SiteAway:
 		if former.State != client.OldSiteUnreachable {
-			step.Problem = fmt.Sprintf("%s does not answer, so %s cannot fail over to it", site.Name, cl.Name)
+			step.Problem = fmt.Sprintf("%s does not answer, so %s cannot fail over to it", site.InProse(), cl.Name)
 		}
-		step.Action = fmt.Sprintf("make %s reachable again", site.Name)
+		step.Action = fmt.Sprintf("make %s reachable again", site.InProse())
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case site.State == siteNotDemoted:
-		step.Action = fmt.Sprintf("wait until a member has demoted it; if that takes minutes, repair the storage at %s", site.Name)
+		step.Action = fmt.Sprintf("wait until a member has demoted it; if that takes minutes, repair the storage at %s", site.InProse())
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case former.State == client.OldSiteUnreachable:
-		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has demoted it", site.Name)
+		step.Action = fmt.Sprintf("make %s reachable again, and wait until a member has demoted it", site.InProse())
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case former.State == client.OldSiteClosed:
@@ -107,7 +107,7 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 		return need{}, false // waiting does not help, and ReplicationFaults has the remedy
 
 	case site.State == client.SiteBehind && isStable(cl):
-		step.Problem = join(": ", fmt.Sprintf("%s: site %s is not replicating yet", cl.Name, site.Name), site.Error)
+		step.Problem = join(": ", fmt.Sprintf("%s: %s is not replicating yet", cl.Name, site.Phrase()), site.Error)
 		step.Action = "wait for the copy; if it makes no progress, fix what the driver reports"
 		return rankSyncing.effectOf(syncingCause(site.Name), step), true
 	}
@@ -116,16 +116,16 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 
 // reprotectSteps returns the steps for a site with unreplicated writes: rescue them, then discard them.
 func reprotectSteps(cl client.Cluster, site, problem string) []Step {
-	rescue := Step{Level: Warn, Problem: fmt.Sprintf("%s: site %s %s", cl.Name, site, problem)}
+	rescue := Step{Level: Warn, Problem: fmt.Sprintf("%s: %s %s", cl.Name, cl.SitePhrase(site), problem)}
 	if !MayDiscard(cl) {
 		return []Step{rescue}
 	}
 	rescue.Action = "see what is rescued, and rescue what else you need"
-	rescue.Command = fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, site)
+	rescue.Command = fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, cl.SiteLabel(site))
 	rescue.Task = Task{Kind: TaskLostWrites, Cluster: cl.Name, Site: site}
 
-	discard := followUp("then discard what only "+site+" has", fmt.Sprintf("lockstep reprotect %s %s --wait",
-		cl.Name, site))
+	discard := followUp("then discard what only "+cl.SiteName(site)+" has", fmt.Sprintf("lockstep reprotect %s %s --wait",
+		cl.Name, cl.SiteLabel(site)))
 	discard.Task = Task{Kind: TaskReprotect, Cluster: cl.Name, Site: site}
 	if site != fsm.DefaultBackendID || site == cl.ActiveBackendID {
 		return []Step{rescue, discard}
@@ -179,7 +179,7 @@ func (s Site) isReadyForSwitchover() bool {
 func failbackStep(cl client.Cluster) Step {
 	primary := primarySite(cl)
 	step := Step{
-		Problem: fmt.Sprintf("%s works at %s", cl.Name, cl.ActiveBackendID),
+		Problem: fmt.Sprintf("%s is active at %s", cl.Name, cl.SiteName(cl.ActiveBackendID)),
 		Command: "lockstep failback " + cl.Name,
 		Task:    Task{Kind: TaskFailback, Cluster: cl.Name, Site: primary.Name},
 	}
@@ -188,7 +188,7 @@ func failbackStep(cl client.Cluster) Step {
 	}
 
 	if !primary.isReadyForSwitchover() {
-		unknown := "no member can tell whether " + primary.Name + " is replicating"
+		unknown := "no member can tell whether " + primary.InProse() + " is replicating"
 		step.Problem += ": " + cmp.Or(primary.outlook(cl).Planned.WhyNot, unknown)
 		step.Action = "see whether it can fail back"
 		if cl.Nova {
@@ -198,7 +198,7 @@ func failbackStep(cl client.Cluster) Step {
 		return step
 	}
 
-	step.Problem += ", and " + primary.Name + " is replicating again"
+	step.Problem += ", and " + primary.InProse() + " is replicating again"
 	step.Command = GuidedFailbackCommand(cl.Name)
 	step.Action = "fail back, without loss"
 	if cl.Nova {

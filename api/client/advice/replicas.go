@@ -16,6 +16,10 @@ import (
 // ReplicationFaults returns a step for each setup fault of a cluster, and for each site with broken replicas.
 func ReplicationFaults(cl client.Cluster) []Step {
 	steps := SetupSteps(cl.Name, cl.ActiveBackendID, cl.SetupFaults)
+	for i, s := range steps { // they quote the driver
+		steps[i].Problem = cl.NameSites(s.Problem)
+		steps[i].Action = cl.NameSites(s.Action)
+	}
 	// A link that fails as a whole has a step of its own.
 	for _, r := range cl.Replication {
 		if r.Healthy {
@@ -81,7 +85,7 @@ func brokenReplicaSteps(cl client.Cluster, site string, counts client.ReplicaCou
 	if counts.Broken == 0 || isFormerPrimary(cl, site) { // a reprotect replaces the replicas anyway
 		return nil
 	}
-	problem := fmt.Sprintf("%s: site %s has %s", cl.Name, site, explain.Count(counts.Broken, "broken replica"))
+	problem := fmt.Sprintf("%s: %s has %s", cl.Name, cl.SitePhrase(site), explain.Count(counts.Broken, "broken replica"))
 	if counts.FirstBrokenDisk != "" {
 		problem += fmt.Sprintf(" (disk %s)", join(": ", counts.FirstBrokenDisk, counts.Error))
 	} else if counts.FirstBroken != "" {

@@ -106,13 +106,13 @@ func DiscardAt(cl client.Cluster, site string) Discard {
 	aside := AsideAt(cl, site)
 	if aside.Copies > 0 && !isFormerPrimary(cl, site) {
 		return Discard{Aside: &aside, Stakes: []string{
-			fmt.Sprintf("This deletes what site %s of %s has quarantined (copies: %d, %s).",
-				site, cl.Name, aside.Copies, aside.Where),
+			fmt.Sprintf("This deletes what %s of %s has quarantined (copies: %d, %s).",
+				cl.SitePhrase(site), cl.Name, aside.Copies, aside.Where),
 			"No other site has these data, unless you have rescued them. If a damaged replica was promoted, they are the sound copy.",
 		}}
 	}
-	stakes := []string{fmt.Sprintf("This makes site %s of %s replicate from the active site again, and discards what only %s has.",
-		site, cl.Name, site)}
+	stakes := []string{fmt.Sprintf("This makes %s of %s replicate from the active site again, and discards what only %s has.",
+		cl.SitePhrase(site), cl.Name, cl.SiteName(site))}
 	if cl.OutOfReach > 0 {
 		stakes = append(stakes, "It keeps the volumes that stayed there, unless the driver fails 'lockstep driver verify'.")
 	}

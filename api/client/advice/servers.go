@@ -113,7 +113,7 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	}
 	text := strings.Join(parts, ", ") + "."
 	if p.Target != "" {
-		text = fmt.Sprintf("In a %s failover to %s, %s", p.Mode, p.Target, text)
+		text = fmt.Sprintf("In a %s failover to %s, %s", p.Mode, p.SiteName(p.Target), text)
 	}
 	more := describeAssumptions(p)
 	if p.Age != "" {
@@ -128,13 +128,13 @@ func describeAssumptions(p client.ServerPlan) string {
 		return ""
 	}
 	text := ""
-	command := "lockstep failover " + p.Cluster + " " + p.Target + " --instances"
+	command := "lockstep failover " + p.Cluster + " " + p.SiteLabel(p.Target) + " --instances"
 	if len(p.With) > 0 {
 		text = "a failover together with " + strings.Join(p.With, ", ")
-		command = "lockstep failover --site " + p.From + " --instances"
+		command = "lockstep failover --site " + p.SiteLabel(p.From) + " --instances"
 	}
 	if n := len(p.AssumedLost); n > 0 {
-		text = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.From))
+		text = join(", and ", text, fmt.Sprintf("the loss of %s at %s", explain.Count(n, "compute host"), p.SiteName(p.From)))
 		command += " --hosts-off"
 	}
 	if p.Mode == client.Planned || p.Target == fsm.DefaultBackendID { // a failback is planned by default

@@ -76,7 +76,7 @@ func outageNeeds(cl client.Cluster) []need {
 
 	needs = append(needs, rankOutage.each(Strays(cl)...)...)
 	for _, step := range strandedGroupSteps(cl) {
-		needs = append(needs, rankOutage.effectOf(unreachableCause(step.Task.Site), step))
+		needs = append(needs, rankOutage.effectOf(unreachableCause(cl.SiteID(step.Task.Site)), step))
 	}
 	return needs
 }
@@ -150,7 +150,7 @@ func heldClusterStep(cl client.Cluster) Step {
 		Problem: fmt.Sprintf("%s is held: a failed failover%s may have promoted another site, so no member serves",
 			cl.Name, ofGroup),
 		Command:  fmt.Sprintf("lockstep failover %s SITE%s", cl.Name, flags),
-		Note:     "with the site whose data you want to keep, such as " + site,
+		Note:     "with the site whose data you want to keep, such as " + cl.SiteLabel(site),
 		Failover: &client.FailoverRequest{Cluster: cl.Name, Group: cl.HeldGroup.ID, BackendID: site, Mode: client.Forced},
 	}
 }
@@ -181,7 +181,7 @@ func failoverStep(cl client.Cluster) Step {
 			s.Action = "bring a member of " + cl.Name + " back, because no other site can take over now"
 		}
 		if isActiveSiteLost(cl) {
-			s.Action = fmt.Sprintf("bring %s back, because no other site can take over now", cl.ActiveBackendID)
+			s.Action = fmt.Sprintf("bring %s back, because no other site can take over now", cl.SiteName(cl.ActiveBackendID))
 		}
 		if len(cl.Targets) == 0 && cl.Volumes > 0 {
 			s.Action += "; if the storage is lost for good, " +
@@ -189,16 +189,16 @@ func failoverStep(cl client.Cluster) Step {
 		}
 		return s
 	}
-	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Name) + workingCloudFlags(cl)
+	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Label()) + workingCloudFlags(cl)
 	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
 	switch {
 	case to.Mode == client.Planned:
 		s.Action = remedy + ", or switch over without loss"
-		s.Command = fmt.Sprintf("lockstep switchover %s %s", cl.Name, to.Name)
+		s.Command = fmt.Sprintf("lockstep switchover %s %s", cl.Name, to.Label())
 	case isActiveSiteLost(cl):
-		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.ActiveBackendID)
+		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.SiteName(cl.ActiveBackendID))
 	default:
-		s.Action = fmt.Sprintf("%s or, if %s is lost", remedy, cl.ActiveBackendID)
+		s.Action = fmt.Sprintf("%s or, if %s is lost", remedy, cl.SiteName(cl.ActiveBackendID))
 	}
 	return s
 }
@@ -209,7 +209,7 @@ func withHostsOffAlternative(cl client.Cluster, s Step) []Step {
 		return []Step{s}
 	}
 	command := siteFailoverCommand(cl.ActiveBackendID, s.Failover.BackendID, cl)
-	return []Step{s, hostsOffStep(command, cl.ActiveBackendID)}
+	return []Step{s, hostsOffStep(command, activeLabel(cl))}
 }
 
 func hostsOffStep(command, site string) Step {
@@ -245,10 +245,10 @@ func strandedGroupSteps(cl client.Cluster) (steps []Step) {
 	for _, g := range cl.Stranded() {
 		steps = append(steps, Step{
 			Level:   Bad,
-			Problem: fmt.Sprintf("group %s of %s works at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, g.Site),
+			Problem: fmt.Sprintf("group %s of %s is active at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, cl.SiteName(g.Site)),
 			Action:  "if it is lost, type",
-			Command: "lockstep failover --site " + g.Site + " --wait",
-			Task:    Task{Kind: TaskSiteFailover, Site: g.Site},
+			Command: "lockstep failover --site " + cl.SiteLabel(g.Site) + " --wait",
+			Task:    Task{Kind: TaskSiteFailover, Site: cl.SiteLabel(g.Site)},
 		})
 	}
 	return steps
@@ -267,7 +267,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 	enable := Step{
 		Level:   Warn,
 		Command: "lockstep cluster enable " + cl.Name,
-		Note:    "to let it take new volumes at " + cl.ActiveBackendID,
+		Note:    "to let it take new volumes at " + cl.SiteName(cl.ActiveBackendID),
 		Task:    Task{Kind: TaskEnable, Cluster: cl.Name},
 	}
 	runWillEnable := cl.Run != nil && cl.Run.State == client.RunRunning && cl.Run.Asked.Enable

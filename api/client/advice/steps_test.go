@@ -31,7 +31,7 @@ func outlook(states ...string) (all []client.Outlook) {
 func TestWhatAClusterNeedsNext(t *testing.T) {
 	t.Parallel()
 	const down, lost = "c is down: none of its 2 members works at the primary site", "c is down: the primary site is lost\n"
-	const maybeLost = down + "\nfix what the members report or, if default is lost: lockstep failover c site-b --enable --wait"
+	const maybeLost = down + "\nfix what the members report or, if the primary site is lost: lockstep failover c site-b --enable --wait"
 	const held = "c is held: a failed failover may have promoted another site, so no member serves\n" +
 		"lockstep failover c SITE --enable --wait, with the site whose data you want to keep, such as "
 	working, failing := members(client.StateCurrent), members(client.StateError, client.StateError)
@@ -45,11 +45,11 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		"no leader has answered": {is: client.Cluster{Members: []client.ClusterMember{{State: client.StateUnknown}}}},
 		"lost, and the second target has the better copy": {
 			client.Cluster{Members: failing, Disabled: true, Outlook: outlook(client.SiteLost, client.SiteBehind, client.SiteStandby)},
-			lost + "bring default back, or fail over: lockstep failover c site-c --wait", "site-c forced",
+			lost + "bring the primary site back, or fail over: lockstep failover c site-c --wait", "site-c forced",
 		},
 		"lost with its target": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteLost, client.SiteAway)},
-			lost + "bring default back, because no other site can take over now\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "",
+			lost + "bring the primary site back, because no other site can take over now\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "",
 		},
 		"importing": {
 			client.Cluster{Members: failing, Disabled: true, Move: client.MoveImporting},
@@ -75,7 +75,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			client.Cluster{Members: failing, NotReady: []string{"site-b"}, Replication: []client.Replication{{BackendID: "site-b", Reachable: true}}}, maybeLost, "site-b forced",
 		},
 		"disabled by a failed failover": {
-			client.Cluster{Members: working, Disabled: true, DisabledReason: "failover-error"}, "lockstep cluster enable c, to let it take new volumes at default", "",
+			client.Cluster{Members: working, Disabled: true, DisabledReason: "failover-error"}, "lockstep cluster enable c, to let it take new volumes at the primary site", "",
 		},
 		"frozen": {client.Cluster{Members: working, Frozen: true, Disabled: true, DisabledReason: "frozen"}, "lockstep cluster thaw c, to end the freeze when the work is over", ""},
 		"held by a forced failover": {

@@ -58,7 +58,7 @@ func proposeAdoption(ctx context.Context, c *client.Client, t advice.Task) (prop
 		unseen:   cl.Shown,
 	}
 	for _, s := range cl.Sites {
-		item := fmt.Sprintf("Site %s: storage %s, epoch %d", s.BackendID, s.Identity, s.Epoch)
+		item := fmt.Sprintf("Site %s: storage %s, epoch %d", cl.SiteLabel(s.BackendID), s.Identity, s.Epoch)
 		if s.InUse {
 			item += ", in use"
 		}
@@ -76,7 +76,7 @@ func proposeAdoption(ctx context.Context, c *client.Client, t advice.Task) (prop
 
 	if cl.SiteUnknown {
 		p.Stakes = append(p.Stakes, "Instances will be connected to the site that you choose. If another site is active, they get outdated data.")
-		p.Fields = []field{{Name: "site", Label: "The active site", Options: advice.SiteNames(cl)}}
+		p.Fields = []field{{Name: "site", Label: "The active site", Options: advice.SiteLabels(cl)}}
 		p.do = func(s submission) error { return s.api.AdoptSite(ctx, cl.Name, s.Text("site"), cl.Shown) }
 		return p, nil
 	}
@@ -124,8 +124,8 @@ func proposeCompletion(ctx context.Context, c *client.Client, t advice.Task) (pr
 	pending := cl.Pending[0]
 	asked := client.RunRequest{FailoverRequest: client.FailoverRequest{Cluster: cl.Name, Group: pending.Group, BackendID: pending.Site, Mode: client.Forced}}
 	p := proposal{
-		Question: fmt.Sprintf("Promote %s of %s at %s?", explain.Count(pending.Count, "pending volume"), cl.Name, pending.Site),
-		Stakes:   []string{"Repair the storage at " + pending.Site + " first. This promotes only these volumes, and switches no site."},
+		Question: fmt.Sprintf("Promote %s of %s at %s?", explain.Count(pending.Count, "pending volume"), cl.Name, cl.SiteName(pending.Site)),
+		Stakes:   []string{"Repair the storage at " + cl.SiteName(pending.Site) + " first. This promotes only these volumes, and switches no site."},
 		Confirm:  cl.Name,
 		Verb:     "Complete the failover",
 		Back:     clusterPath(cl.Name),

@@ -60,7 +60,7 @@ func proposeForgetting(ctx context.Context, c *client.Client, t advice.Task) (pr
 	}
 	return proposal{
 		Question: "Forget volume " + name + " and its snapshots?",
-		Stakes:   []string{"Do this only if site " + v.Cause.Site + " will not come back. Their data stay there, but Lockstep no longer lists them."},
+		Stakes:   []string{"Do this only if " + v.Cause.SitePhrase(v.Cause.Site) + " will not come back. Their data stay there, but Lockstep no longer lists them."},
 		Confirm:  name,
 		Verb:     "Forget",
 		Back:     root + "/volumes",

@@ -85,7 +85,7 @@ func (l *look) formButton(cl client.Cluster, t advice.Task) *button {
 		advice.TaskServers:    {"Recover instances", mayFollow, at + "/servers?leave=" + url.QueryEscape(strings.Join(spared(cl), ","))},
 		advice.TaskEnable:     {"Enable " + t.Cluster, mayEnable, at + "/enable"},
 		advice.TaskLostWrites: {"Rescue unreplicated writes", mayListLost, at + "/lost-writes" + query},
-		advice.TaskReprotect:  {"Reprotect " + cmp.Or(cl.SiteLabel(t.Site), t.Cluster), mayReprotect, at + "/reprotect" + query},
+		advice.TaskReprotect:  {"Reprotect " + cmp.Or(cl.SiteName(t.Site), t.Cluster), mayReprotect, at + "/reprotect" + query},
 		advice.TaskDrill:      {"Drill", mayDrill, at + "/drill" + query},
 		advice.TaskPromise:    {"Set RPO target", mayPromise, at + "/promise"},
 
@@ -142,7 +142,7 @@ func pageButton(t advice.Task) *button {
 // leaveButton returns the button that empties a site. It is a failback if all can go home without loss.
 func (l *look) leaveButton(site string) *button {
 	t := advice.Task{Kind: advice.TaskSiteFailover, Site: site}
-	if advice.CommonTarget(l.clustersAt(site)) == fsm.DefaultBackendID && advice.LeavingMode(l.clusters, site) == client.Planned {
+	if allGoHome(l.clustersAt(site)) && advice.LeavingMode(l.clusters, site) == client.Planned {
 		t.Kind = advice.TaskFailback
 	}
 	return l.taskButton(t)

@@ -36,7 +36,7 @@ func (l *look) card(cl client.Cluster) card {
 		state = c.Failover.Say
 	}
 	if !l.led {
-		state = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was on %s.", cl.Name, cl.ActiveBackendID)}
+		state = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was active at %s.", cl.Name, cl.SiteName(cl.ActiveBackendID))}
 	}
 	glance := advice.GlanceAt(cl, state, l.status.Auto)
 	c.Say = glance.Verdict

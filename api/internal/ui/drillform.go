@@ -20,7 +20,7 @@ type drilling struct {
 
 func drillRequest(e *entry) (r client.DrillRequest, err error) {
 	r = client.DrillRequest{
-		Cluster: e.Cluster.Name, BackendID: e.Text("site"), Reason: e.Text("reason"),
+		Cluster: e.Cluster.Name, BackendID: e.Cluster.SiteID(e.Text("site")), Reason: e.Text("reason"),
 		DrillOptions: client.DrillOptions{Project: e.Text("project"), Group: e.Text("group"), Keep: e.Text("keep")},
 	}
 	boot := client.DrillBoot{Servers: split(e.Text("boot")), Network: e.Text("boot_network"), Expect: e.Text("boot_expect")}
@@ -43,7 +43,9 @@ func askDrill(_ context.Context, l *look, e *entry) sheet {
 	}
 	c := l.card(e.Cluster)
 	r.BackendID = cmp.Or(r.BackendID, c.likelyTarget())
-	d := drilling{Sites: c.Map.Others(), Chosen: r.BackendID, Stakes: advice.DrillStakes(r)}
+	shown := r
+	shown.BackendID = c.SiteLabel(r.BackendID)
+	d := drilling{Sites: c.Map.Others(), Chosen: r.BackendID, Stakes: advice.DrillStakes(shown)}
 	if len(c.Groups) > 0 { // their replicas are at the cluster's site
 		d.Sites = append(d.Sites, c.Map.Active())
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func askEnable(_ context.Context, _ *look, e *entry) sheet {
-	return question("Enable "+e.Cluster.Name, "Let %s take new volumes at %s?", e.Cluster.Name, e.Cluster.ActiveBackendID)
+	return question("Enable "+e.Cluster.Name, "Let %s take new volumes at %s?", e.Cluster.Name, e.Cluster.SiteName(e.Cluster.ActiveBackendID))
 }
 
 func sendEnable(ctx context.Context, c *client.Client, e *entry) (string, error) {

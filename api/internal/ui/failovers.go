@@ -122,7 +122,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 	if cl, err := l.cluster(f.Cluster + f.Host); err == nil && !f.Finished() {
 		t.Card = new(l.card(cl))
 	}
-	s := sheet{Title: f.Subject() + " to " + f.Target, Here: root + "/failovers", Say: t.Say, Next: l.after(f), Body: t}
+	s := sheet{Title: f.Subject() + " to " + f.SiteName(f.Target), Here: root + "/failovers", Say: t.Say, Next: l.after(f), Body: t}
 	if !f.Finished() && !l.led {
 		s.Say = l.withoutLeader()
 		s.Next = l.next()
@@ -135,7 +135,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 
 // Asked says who requested the failover, when and why.
 func (t story) Asked() string {
-	text := fmt.Sprintf("%s failover from %s to %s", capital(t.Mode), t.From, t.Target)
+	text := fmt.Sprintf("%s failover from %s to %s", capital(t.Mode), t.SiteName(t.From), t.SiteName(t.Target))
 	if t.RequestedBy != "" {
 		text += ", requested by " + t.RequestedBy
 	}

@@ -171,12 +171,12 @@ func TestG17_ReprotectDiscardsOnlyWhatWasShown(t *testing.T) {
 	setAside(t, n, "second")
 	wantText(t, b.open(aside, form), "have changed since the page showed them")
 
-	wantText(t, b.open(old, nil), "is not known to have anything to discard at default")
+	wantText(t, b.open(old, nil), "is not known to have anything to discard at the primary site")
 	failOver(t, n, "f1", "site-b")
 	form = b.fill(old, confirmed)
 	failOver(t, n, "f2", "default")
 	failOver(t, n, "f3", "site-b")
-	wantText(t, b.open(old, form), "has failed over in the meantime", "discards what only default has")
+	wantText(t, b.open(old, form), "has failed over in the meantime", "discards what only the primary site has")
 	wantFacts(t, b.submit(old, b.fill(old, confirmed)), map[string]string{"site default": "resyncing"})
 }
 

@@ -139,7 +139,7 @@ func chartOf(h client.LagHistory, p period) lagChart {
 	}
 	for i, steps := range series {
 		all := plot.area(steps, func(lagStep) bool { return true })
-		c.Lines = append(c.Lines, lagLine{Site: h.Sites[i].BackendID, Path: all, Says: plot.words(steps)})
+		c.Lines = append(c.Lines, lagLine{Site: h.SiteName(h.Sites[i].BackendID), Path: all, Says: plot.words(steps)})
 		c.Over += plot.area(steps, func(s lagStep) bool { return s.state == client.LagStateOver })
 	}
 	for _, m := range c.Marks {

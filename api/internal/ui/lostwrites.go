@@ -89,9 +89,9 @@ type rescuing struct {
 
 func rescueSites(e *entry) []string {
 	if site := e.Text("site"); site != "" {
-		return []string{site}
+		return []string{e.Cluster.SiteLabel(site)}
 	}
-	return advice.SiteNames(e.Cluster)
+	return advice.SiteLabels(e.Cluster)
 }
 
 func askRescue(ctx context.Context, l *look, e *entry) sheet {

@@ -36,7 +36,7 @@ func showNodes(_ *web.Exchange, l *look) (sheet, error) {
 		}
 		body.Locations = append(body.Locations, at)
 		if !loss.Survives {
-			fatal = append(fatal, loss.Site)
+			fatal = append(fatal, loss.SiteName(loss.Site))
 		}
 	}
 	say := advice.Sentence{Level: advice.Good, Text: "The deployment survives the loss of any one site."}

@@ -76,6 +76,6 @@ func TestASlowLeaderLeavesTheLastGoodViewWithItsAge(t *testing.T) {
 		n.LoseLeader() // the node still names it
 		wantText(t, b.open("/ui", nil), "All 2 clusters are up", `class="old"`, `the last good view, from <span data-fact="age">8 s</span> ago`)
 		<-time.After(time.Minute)
-		wantText(t, b.open("/ui", nil), "The leader, vol2, is slow to answer vol1.", "was on default", "unknown without a leader")
+		wantText(t, b.open("/ui", nil), "The leader, vol2, is slow to answer vol1.", "was active at the primary site", "unknown without a leader")
 	})
 }

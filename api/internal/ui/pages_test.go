@@ -160,7 +160,7 @@ func TestPagesWithoutALeader(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.LoseLeader()
 	b := newBrowser(t, apitest.NewServer(t, n).Handler())
-	wantText(t, b.open("/ui", nil), "There is no leader yet", "This page shows what vol1 knew at", " s ago", apitest.ClusterAA+"</a>", "was on default")
+	wantText(t, b.open("/ui", nil), "There is no leader yet", "This page shows what vol1 knew at", " s ago", apitest.ClusterAA+"</a>", "was active at the primary site")
 	wantText(t, b.open("/ui/nodes", nil), "There is no leader yet", "north", "south")
 }
 

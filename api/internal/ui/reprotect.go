@@ -24,12 +24,12 @@ type discarding struct {
 }
 
 func askReprotect(ctx context.Context, l *look, e *entry) sheet {
-	cl, site, due := e.Cluster, e.Text("site"), advice.DueSites(e.Cluster)
+	cl, site, due := e.Cluster, e.Cluster.SiteID(e.Text("site")), advice.DueSites(e.Cluster)
 	if site == "" && len(due) > 0 {
 		site = due[0]
 	}
 	if !slices.Contains(due, site) {
-		return question("Reprotect "+cl.Name, "%s is not known to have anything to discard at %s.", cl.Name, cmp.Or(web.Cut(site), "any site"))
+		return question("Reprotect "+cl.Name, "%s is not known to have anything to discard at %s.", cl.Name, cmp.Or(cl.SiteName(web.Cut(site)), "any site"))
 	}
 	d := discarding{Discard: advice.DiscardAt(cl, site), Site: site, Wait: advice.WhyNotReprotect(cl, site)}
 	d.Mark = d.AsideMark()
@@ -37,22 +37,22 @@ func askReprotect(ctx context.Context, l *look, e *entry) sheet {
 		d.Mark = e.Values.Get("mark")
 	}
 	if d.Wait == "" {
-		d.Lost = l.lostAt(ctx, cl.Name, []string{site}, "")
+		d.Lost = l.lostAt(ctx, cl.Name, []string{cl.SiteLabel(site)}, "")
 		d.Rescue = l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name, Site: site})
 	}
-	s := question("Reprotect "+cl.Name, "Discard what only site %s of %s has?", site, cl.Name)
+	s := question("Reprotect "+cl.Name, "Discard what only %s of %s has?", cl.SitePhrase(site), cl.Name)
 	s.Say.Level, s.Body = advice.Warn, d
 	return s
 }
 
 func sendReprotect(ctx context.Context, c *client.Client, e *entry) (string, error) {
-	cl, site := e.Cluster, e.Text("site")
+	cl, site := e.Cluster, e.Cluster.SiteID(e.Text("site"))
 	if err := confirm(e.Values, cl.Name); err != nil { //mutant:page-discards-without-consent
 		return "", err
 	}
 	if sites := advice.SiteNames(cl); !slices.Contains(advice.DueSites(cl), site) {
 		if !slices.Contains(sites, site) {
-			return "", objection(http.StatusBadRequest, "%s has no site %q, only %s.", cl.Name, web.Cut(site), strings.Join(sites, ", "))
+			return "", objection(http.StatusBadRequest, "%s has no site %q, only %s.", cl.Name, web.Cut(site), strings.Join(cl.SiteLabels(sites), ", "))
 		}
 		return e.Back(), nil // as when the form is sent twice
 	}

@@ -97,7 +97,7 @@ func (r *request) forgetChoices() {
 	r.Asked.Mode = ""
 	r.Asked.HostsOff = false
 	r.Asked.LostHosts = nil
-	if !slices.ContainsFunc(r.Targets(), func(p place) bool { return p.Name == r.Asked.BackendID }) {
+	if !slices.ContainsFunc(r.Targets(), func(p place) bool { return p.Name == r.SiteID(r.Asked.BackendID) }) {
 		r.Asked.BackendID = ""
 	}
 }
@@ -105,6 +105,7 @@ func (r *request) forgetChoices() {
 // preselect fills in what the user has not chosen.
 func (r *request) preselect() {
 	r.Asked.Cluster = r.Name
+	r.Asked.BackendID = r.SiteID(r.Asked.BackendID)
 	if r.Held {
 		r.Asked.BackendID = cmp.Or(r.Asked.BackendID, advice.HeldSite(r.Cluster))
 	}

@@ -121,13 +121,13 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 		f.Asked.HostsOff = false
 		f.Asked.LostHosts = nil
 	}
-	target, question := "", fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.ActiveBackendID)
+	target, question := "", fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.SiteName(cl.ActiveBackendID))
 	if f.Mode != "" {
 		r := request{card: l.card(cl)}
 		r.Asked.BackendID = x.Query.Get("target")
 		r.preselect()
 		target = r.Asked.BackendID
-		question = fmt.Sprintf("Which instances of %s would be recovered in a failover to %s?", cl.Name, target)
+		question = fmt.Sprintf("Which instances of %s would be recovered in a failover to %s?", cl.Name, cl.SiteName(target))
 	}
 	if f.Plan, err = l.api.PlanServers(x.Context(), f.Asked, target, f.Mode); err != nil {
 		f.NoPlan = errorInForm(err)

@@ -30,6 +30,7 @@ const (
 // leaving is the form that fails over a whole site.
 type leaving struct {
 	sending
+	client.Naming // on which its clusters agree
 
 	Asked     departure.Order
 	Moment    momentFields
@@ -126,7 +127,7 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 		f.NoPlan = errorInForm(err)
 	}
 	f.check(x.Context(), c, l)
-	s := question("Fail over "+site, "Where should the clusters of site %s work?", site)
+	s := question("Fail over "+f.SiteName(site), "Where should the clusters of %s fail over to?", f.SitePhrase(site))
 	s.Say.More, s.Body = advice.LostSite(f.Clusters).Text, f
 	return h.renderForm(x, l, status, "forms/site", s)
 }
@@ -148,14 +149,15 @@ func (f *leaving) forgetChoices() {
 func (f *leaving) survey(l *look) (target string) {
 	site := f.Asked.Site
 	f.Clusters = l.clustersAt(site)
+	f.Naming = advice.CommonNaming(f.Clusters)
 	f.Nova = slices.ContainsFunc(l.clusters, func(cl client.Cluster) bool {
-		return cl.Nova && (cl.ActiveBackendID == site || cl.PreviousSite == site)
+		return cl.Nova && (cl.ActiveBackendID == cl.SiteID(site) || cl.PreviousSite == cl.SiteID(site))
 	})
-	f.Targets = slices.DeleteFunc(departure.Sites(f.Clusters), func(name string) bool { return name == site })
+	f.Targets = otherSites(f.Clusters, site)
 	if f.Asked.Mode != client.Planned && f.Asked.Mode != client.Forced {
 		f.Asked.Mode = advice.LeavingMode(l.clusters, site)
 	}
-	switch groups := slices.ContainsFunc(f.Clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID != site }); {
+	switch groups := slices.ContainsFunc(f.Clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID != cl.SiteID(site) }); {
 	case len(f.Targets) == 1:
 		target = f.Targets[0]
 	case !groups:
@@ -169,10 +171,10 @@ func (f *leaving) survey(l *look) (target string) {
 
 // preselect fills in a new form.
 func (f *leaving) preselect(l *look, target string) {
-	f.Asked.Target = cmp.Or(f.Asked.Target, target)
+	f.Asked.Target = cmp.Or(f.SiteLabel(f.Asked.Target), target)
 	f.Asked.Servers, f.Asked.Enable = f.Nova, !slices.ContainsFunc(f.Clusters, advice.DisabledOnPurpose)
 	for _, cl := range l.clusters {
-		if cl.PreviousSite == f.Asked.Site {
+		if cl.PreviousSite == cl.SiteID(f.Asked.Site) {
 			f.Asked.Leave = append(f.Asked.Leave, spared(cl)...)
 		}
 	}

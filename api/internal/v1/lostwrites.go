@@ -48,6 +48,7 @@ func (h *Handlers) listLostWrites(x *web.Exchange) (any, error) {
 	for _, c := range found {
 		view, _ := describeLost(x, c)
 		view.BackendID = siteInPath(x)
+		view.Naming = web.NamingOf(x.State, x.Param("name"))
 		noteRescue(&view, rescuesOfCopy(x, rescues, view))
 		page.Copies = append(page.Copies, view)
 		page.Next = c.Reference

@@ -56,7 +56,7 @@ func commonNaming(state *fsm.State, clusters []string) (common client.Naming) {
 	return common
 }
 
-// sharedNaming returns the naming for backup stores, whose sites are IDs that apply to every cluster.
+// sharedNaming returns the naming for what concerns every cluster, such as the site of a backup store.
 func sharedNaming(state *fsm.State) client.Naming {
 	var all []string
 	for cl := range state.Clusters() {

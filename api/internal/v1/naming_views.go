@@ -1,6 +1,10 @@
 package v1
 
-import "github.com/lockstep-storage/lockstep/api/client"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
 
 // The functions of this file add the name of the primary site to a view, and put it into the view's messages.
 
@@ -25,6 +29,13 @@ func (v *clusterView) nameSites(n client.Naming) {
 	for i := range v.Replication {
 		nameIn(n, &v.Replication[i].Error)
 	}
+	if v.Promise != nil {
+		for _, site := range v.Promise.Sites {
+			for i := range site.Breaches {
+				nameIn(n, &site.Breaches[i].Message)
+			}
+		}
+	}
 	for i := range v.GroupReplication {
 		v.GroupReplication[i].Naming = n
 		nameIn(n, &v.GroupReplication[i].Error)
@@ -43,6 +54,9 @@ func (v *failoverView) nameSites(n client.Naming) {
 	nameIn(n, &v.Error)
 	for i := range v.Attempts {
 		nameIn(n, &v.Attempts[i].Error)
+	}
+	for i := range v.Results.Volumes {
+		nameIn(n, &v.Results.Volumes[i].Reason)
 	}
 	for i := range v.Members {
 		nameIn(n, &v.Members[i].Error)
@@ -70,6 +84,20 @@ func nameRun(n client.Naming, v *client.Run) {
 		}
 	}
 	nameChecks(n, v.Evidence)
+}
+
+// nameFindings covers the details that only the whole view of a drill has.
+func nameFindings(n client.Naming, d *client.Drill) {
+	nameIn(n, &d.CleanUpError)
+	d.Warnings = slices.Clone(d.Warnings) // the state may share them
+	for i := range d.Warnings {
+		nameIn(n, &d.Warnings[i])
+	}
+	for _, named := range [][]client.Straggler{d.StayingVolumes.Named, d.StayingServers.Named, d.UnknownServers.Named} {
+		for i := range named {
+			nameIn(n, &named[i].Why)
+		}
+	}
 }
 
 func namePolicy(n client.Naming, v *client.AutoPolicy) {

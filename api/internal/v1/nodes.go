@@ -21,6 +21,7 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 		notReady = err.Error()
 	}
 	state := x.Known()
+	notReady = sharedNaming(state).NameSites(notReady)
 	for cl := range state.Clusters() {
 		if !cl.Single {
 			clusters++

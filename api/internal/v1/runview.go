@@ -153,6 +153,7 @@ func withServers(state *fsm.State, r *fsm.Run) client.Run {
 	v := runView(state, r)
 	if isDrill(r) {
 		addFindings(v.Drill, r.Drill)
+		nameFindings(v.Naming, v.Drill)
 	}
 	for _, s := range r.Servers {
 		v.Servers = append(v.Servers, serverView(&s))

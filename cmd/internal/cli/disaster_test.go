@@ -74,7 +74,7 @@ func TestOnlyATargetThatReplicatesIsReady(t *testing.T) {
 
 func TestALostSiteLooksLost(t *testing.T) {
 	t.Parallel()
-	const raw, next = "open /mnt/a: no such directory", "c is down: the primary site is lost next: bring default back, or fail over: lockstep failover c site-b"
+	const raw, next = "open /mnt/a: no such directory", "c is down: the primary site is lost next: bring the primary site back, or fail over: lockstep failover c site-b"
 	cl := client.Cluster{
 		Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, NotReady: []string{"site-b"},
 		Sites:       []client.StorageSite{{BackendID: "default", InUse: true}, {BackendID: "site-b"}},

@@ -59,7 +59,7 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 			"reprotect dev@files -y --wait", "site-b",
 			[][]client.OldSite{closed, half, half, old("resyncing", "volumes left: 1"), nil},
 			term.ExitDone,
-			[]string{"volumes left: 7", "volumes left: 1", "site default of dev@files replicates from site-b again"},
+			[]string{"volumes left: 7", "volumes left: 1", "the primary site of dev@files replicates from site-b again"},
 		},
 		"from before the site is closed": {
 			"reprotect dev@files -y --wait", "site-b", append(slices.Repeat([][]client.OldSite{old("unreachable", "it is away")}, 5), closed, nil), term.ExitDone,
@@ -70,7 +70,7 @@ func TestReprotectFollowsTheResync(t *testing.T) {
 			"reprotect dev@files default -y --wait", "site-b", [][]client.OldSite{half, old("open", "it is back")}, term.ExitError, []string{"ended early", "is open"},
 		},
 		"after a failback": {
-			"reprotect dev@files default -y --wait", "default", [][]client.OldSite{half, nil}, term.ExitError, []string{"ended early", "made default the active site"},
+			"reprotect dev@files default -y --wait", "default", [][]client.OldSite{half, nil}, term.ExitError, []string{"ended early", "made the primary site the active site"},
 		},
 		"too long": {
 			"reprotect dev@files default -y --wait --timeout 1s", "site-b", [][]client.OldSite{half}, term.ExitRunning, []string{"the operation continues"},
@@ -119,7 +119,7 @@ func TestReprotectSaysThatASiteHasFollowedByItself(t *testing.T) {
 	}))
 	defer s.Close()
 	code, stdout, stderr := run(t, s.URL, "reprotect", "dev@files", "-y", "--wait")
-	if code != term.ExitDone || !strings.Contains(stdout+stderr, "site default of dev@files is replicating again, and nothing was discarded") {
+	if code != term.ExitDone || !strings.Contains(stdout+stderr, "the primary site of dev@files is replicating again, and nothing was discarded") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -96,7 +96,7 @@ func TestStatusNamesDamagedSnapshotsAndAFullTargetOnce(t *testing.T) {
 		"outlook":                outlookWith(client.Readiness{State: client.TargetNotReady, Code: "target_full", Message: "the pool is full"}),
 	}, nil)
 	s.expect("status", term.ExitDone, map[string]int{
-		"damaged 2 snapshots": 1, "lockstep cluster verification show c": 1, "c: site default is full": 1, "site default is not ready": 0,
+		"damaged 2 snapshots": 1, "lockstep cluster verification show c": 1, "c: the primary site is full": 1, "the primary site is not ready": 0,
 	})
 }
 
@@ -154,7 +154,7 @@ func TestAFormerPrimaryThatAnswersIsNotCalledUnreachable(t *testing.T) {
 		"old_sites": []client.OldSite{{BackendID: "default", State: client.OldSiteUnreachable, Message: "site default is not demoted yet"}},
 		"outlook":   outlookWith(client.Readiness{}),
 	}, nil)
-	s.expect("status", term.ExitDone, map[string]int{"unreachable": 0, "reachable again": 0, "repair the storage at default": 1})
+	s.expect("status", term.ExitDone, map[string]int{"unreachable": 0, "reachable again": 0, "repair the storage at the primary site": 1})
 }
 
 func TestAFailoverAdvisesToReadmitFencedHostsAsStatusDoes(t *testing.T) {

@@ -23,7 +23,7 @@ func (g *guidedFailback) awaitPrimary(cl client.Cluster) error {
 	if err := refuseUnlessServing(cl); err != nil {
 		return err
 	}
-	g.Err.Printf("site %s of %s is reachable\n", primary, cl.Name)
+	g.Err.Printf("%s of %s is reachable\n", cl.SitePhrase(primary), cl.Name)
 	return nil
 }
 
@@ -49,14 +49,14 @@ func (g *guidedFailback) reprotect(cl client.Cluster) error {
 	if err != nil {
 		return err
 	}
-	g.Err.Printf("site %s of %s needs no further reprotection\n", primary, cl.Name)
+	g.Err.Printf("%s of %s needs no further reprotection\n", cl.SitePhrase(primary), cl.Name)
 	return nil
 }
 
 // discardUnreplicated shows the writes that only the primary site has, and discards them with the user's consent.
 func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	if advice.IsDiscarding(cl, primary) { // an earlier command had the consent
-		return g.watchResync(cl.Name)
+		return g.watchResync(cl)
 	}
 	isDue := func(cl client.Cluster) bool { return slices.Contains(advice.DueSites(cl), primary) }
 	copies, err := g.lostCopies(cl.Name)
@@ -66,7 +66,7 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	case err != nil:
 		g.Err.Say("warning: the unreplicated writes are unknown: " + err.Error())
 	case len(copies) == 0:
-		g.Err.Printf("site %s of %s has no unreplicated writes\n", primary, cl.Name)
+		g.Err.Printf("%s of %s has no unreplicated writes\n", cl.SitePhrase(primary), cl.Name)
 	case !isDue(cl): // a member reports quarantined copies a moment after the driver lists them
 		if cl, err = g.await(cl.Name, func(cl client.Cluster) string {
 			if isDue(cl) {
@@ -101,9 +101,9 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	}
 	r := client.DiscardRequest{Cluster: cl.Name, Site: primary, Mark: discard.AsideMark(), Situation: cl.Situation}
 	if discard.Aside != nil {
-		return discardAside(g.App, g.cmd, r, true)
+		return discardAside(g.App, g.cmd, cl, r, true)
 	}
-	return requestResync(g.App, g.cmd, r, true)
+	return requestResync(g.App, g.cmd, cl, r, true)
 }
 
 // discardOldDisks deletes, with the user's consent, what the failback has quarantined in Nova's pool. Such disks have
@@ -121,9 +121,9 @@ func (g *guidedFailback) discardOldDisks(before client.Cluster) error {
 		return nil
 	}
 
-	g.Err.Say("site " + primary + " has quarantined the old disks of instances that have returned with newer ones")
+	g.Err.Say("the primary site has quarantined the old disks of instances that have returned with newer ones")
 	if !g.discard && !g.CanAsk() {
-		g.Err.Printf("to free their space, type: lockstep reprotect %s %s\n", cl.Name, primary)
+		g.Err.Printf("to free their space, type: lockstep reprotect %s %s\n", cl.Name, cl.SiteLabel(primary))
 		return nil
 	}
 	if !g.discard {
@@ -135,13 +135,13 @@ func (g *guidedFailback) discardOldDisks(before client.Cluster) error {
 }
 
 // watchResync shows the progress of a resync, if there is one.
-func (g *guidedFailback) watchResync(cluster string) error {
+func (g *guidedFailback) watchResync(cl client.Cluster) error {
 	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
 	if err != nil {
 		return err
 	}
 	defer cancel()
-	_, err = awaitResync(ctx, g.App, c, cluster, primary)
+	_, err = awaitResync(ctx, g.App, c, cl.Naming, cl.Name, primary)
 	return err
 }
 
@@ -163,8 +163,8 @@ func (g *guidedFailback) confirmDiscard(cluster string, discard advice.Discard, 
 		return nil
 	}
 	if !g.CanAsk() {
-		return term.Usage("reprotecting %s discards the unreplicated writes of site %s: rescue what you need, then add --discard-unreplicated",
-			cluster, primary)
+		return term.Usage("reprotecting %s discards the unreplicated writes of its primary site: rescue what you need, then add --discard-unreplicated",
+			cluster)
 	}
 	warning := discard.Stakes
 	if len(copies) > 0 {

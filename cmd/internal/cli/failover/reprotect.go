@@ -83,9 +83,9 @@ func confirmAndReprotect(a *term.App, cmd *cobra.Command, args []string, f repro
 
 	r := client.DiscardRequest{Cluster: args[0], Site: site, Mark: discard.AsideMark(), Force: f.force, Situation: cl.Situation}
 	if discard.Aside != nil {
-		return discardAside(a, cmd, r, f.wait)
+		return discardAside(a, cmd, cl, r, f.wait)
 	}
-	return requestResync(a, cmd, r, f.wait)
+	return requestResync(a, cmd, cl, r, f.wait)
 }
 
 // rescuesAt says how to save the copies of a site, and how many are saved if it tells that soon.
@@ -120,10 +120,10 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	}
 	sites := advice.DueSites(cl)
 	switch {
-	case len(args) == 2 && !slices.Contains(advice.SiteNames(cl), args[1]) && !slices.Contains(sites, args[1]):
-		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name one of %s", args[0], args[1], strings.Join(advice.SiteNames(cl), ", ")))
+	case len(args) == 2 && !advice.HasSite(cl, args[1]) && !slices.Contains(sites, args[1]):
+		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name one of %s", args[0], args[1], strings.Join(advice.SiteLabels(cl), ", ")))
 	case len(args) == 2:
-		return cl, args[1], nil
+		return cl, cl.SiteID(args[1]), nil
 	case len(sites) == 0:
 		const next = "--wait waits for one that is unreachable, and 'lockstep cluster site list' shows whether each one is replicating"
 		return cl, "", term.Exit(term.ExitRefused, fmt.Errorf("no site of %s is known to have data of its own: %s", args[0], next))
@@ -131,13 +131,13 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 		return cl, sites[0], nil
 	}
 	return cl, "", term.Usage("%d sites of %s have unreplicated writes or quarantined copies: name one of %s",
-		len(sites), args[0], strings.Join(sites, ", "))
+		len(sites), args[0], strings.Join(cl.SiteLabels(sites), ", "))
 }
 
 // discardAside has a site delete what it has set aside.
 //
 //nolint:revive // wait is the flag
-func discardAside(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wait bool) error {
+func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.DiscardRequest, wait bool) error {
 	cluster := r.Cluster
 	site := r.Site
 	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
@@ -149,11 +149,11 @@ func discardAside(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wait
 		return err
 	}
 	if !wait {
-		return a.Done("site %s of %s discards its quarantined data; to see when that is done, type: lockstep cluster show %s", site, cluster, cluster)
+		return a.Done("%s of %s discards its quarantined data; to see when that is done, type: lockstep cluster show %s", of.SitePhrase(site), cluster, cluster)
 	}
 	const discarding = "discarding"
 	var aside client.Aside
-	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, discarding, "lockstep cluster show "+cluster, func() (string, error) {
+	err = term.AwaitStatus(ctx, of.SitePhrase(site)+" of "+cluster, discarding, "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		if aside = advice.AsideAt(cl, site); aside.Discarding {
 			return discarding, err
@@ -166,13 +166,13 @@ func discardAside(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wait
 	case aside.Copies > 0:
 		return fmt.Errorf("the copies have changed meanwhile: %s", aside.Message)
 	}
-	return a.Done("site %s of %s has discarded its quarantined data", site, cluster)
+	return a.Done("%s of %s has discarded its quarantined data", of.SitePhrase(site), cluster)
 }
 
 // requestResync requests the resync of an old site and, with wait, follows it to its end.
 //
 //nolint:revive // wait is the flag
-func requestResync(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wait bool) error {
+func requestResync(a *term.App, cmd *cobra.Command, of client.Cluster, r client.DiscardRequest, wait bool) error {
 	cluster := r.Cluster
 	site := r.Site
 	c, ctx, cancel, err := a.ClientToWait(cmd, wait)
@@ -189,21 +189,21 @@ func requestResync(a *term.App, cmd *cobra.Command, r client.DiscardRequest, wai
 		return err
 	}
 	if !wait {
-		return a.Done("site %s of %s is resyncing; to see its progress, type: lockstep cluster show %s", site, cluster, cluster)
+		return a.Done("%s of %s is resyncing; to see its progress, type: lockstep cluster show %s", of.SitePhrase(site), cluster, cluster)
 	}
-	active, err := awaitResync(ctx, a, c, cluster, site)
+	active, err := awaitResync(ctx, a, c, of.Naming, cluster, site)
 	if err != nil {
 		return err
 	}
-	return a.Done("site %s of %s replicates from %s again", site, cluster, active)
+	return a.Done("%s of %s replicates from %s again", of.SitePhrase(site), cluster, of.SiteName(active))
 }
 
 // awaitResync prints the progress of a resync until its end, and returns the site that the
 // old one follows.
-func awaitResync(ctx context.Context, a *term.App, c *client.Client, cluster, site string) (active string, err error) {
+func awaitResync(ctx context.Context, a *term.App, c *client.Client, of client.Naming, cluster, site string) (active string, err error) {
 	begin := time.Now()
 	var old client.OldSite
-	err = term.AwaitStatus(ctx, "site "+site+" of "+cluster, client.OldSiteResyncing, "lockstep cluster show "+cluster, func() (string, error) {
+	err = term.AwaitStatus(ctx, of.SitePhrase(site)+" of "+cluster, client.OldSiteResyncing, "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
 		if err != nil {
 			return "", err
@@ -225,9 +225,9 @@ func awaitResync(ctx context.Context, a *term.App, c *client.Client, cluster, si
 	case err != nil:
 		return "", err
 	case old.State != "":
-		return "", fmt.Errorf("the resync ended early: site %s of %s is %s", site, cluster, old.State)
+		return "", fmt.Errorf("the resync ended early: %s of %s is %s", of.SitePhrase(site), cluster, old.State)
 	case active == site:
-		return "", fmt.Errorf("the resync ended early: a failover has made %s the active site of %s", site, cluster)
+		return "", fmt.Errorf("the resync ended early: a failover has made %s the active site of %s", of.SiteName(site), cluster)
 	}
 	return active, nil
 }

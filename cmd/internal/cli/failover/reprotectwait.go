@@ -41,22 +41,22 @@ func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows
 		return false, err
 	}
 	defer cancel()
-	meant := func(id string) bool { return site == "" || id == site }
 	var awaited string
 	err = awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string {
+		meant := func(id string) bool { return site == "" || id == cl.SiteID(site) }
 		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return meant(r.BackendID) && !r.Healthy && !r.Untold })
 		switch {
 		case cl.LastFailover == "":
 		case slices.ContainsFunc(advice.DueSites(cl), meant):
 			awaited = ""
 		case i >= 0:
-			awaited = cl.Replication[i].BackendID
-			return "site " + awaited + " is not replicating yet"
+			awaited = cl.SitePhrase(cl.Replication[i].BackendID)
+			return awaited + " is not replicating yet"
 		}
 		return ""
 	})
 	if err != nil || awaited == "" {
 		return false, err
 	}
-	return true, a.Done("site %s of %s is replicating again, and nothing was discarded", awaited, cluster)
+	return true, a.Done("%s of %s is replicating again, and nothing was discarded", awaited, cluster)
 }

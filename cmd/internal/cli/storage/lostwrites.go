@@ -46,7 +46,7 @@ func lostCopies(ctx context.Context, c *client.Client, cluster, site string) ([]
 		if err != nil {
 			return nil, err
 		}
-		sites = advice.SiteNames(cl)
+		sites = advice.SiteLabels(cl)
 	}
 	return c.LostWritesAt(ctx, cluster, sites)
 }
@@ -72,7 +72,7 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 					rescuedAs(c), cmp.Or(c.ProjectID, "unknown"))
 			}
 		}
-		w.Printf("Site %s has these copies, which may contain writes that no other site has:\n", site)
+		w.Printf("%s has these copies, which may contain writes that no other site has:\n", advice.Capitalize(cl.SitePhrase(site)))
 		w.Table(t)
 		if hasWriteAfterFailover(cl, site, all) {
 			w.Say("A last write after the failover need not mean split brain: it may be when Ceph replayed the image's journal, once the site was back.")
@@ -128,9 +128,9 @@ func sitesOf(all []client.LostCopy) (sites []string) {
 // as it is after most forced failovers.
 func explainUnreachable(err error, cl client.Cluster, only string) error {
 	for _, site := range advice.Sites(cl) {
-		if err != nil && site.State == client.SiteAway && (only == "" || only == site.Name) {
+		if err != nil && site.State == client.SiteAway && (only == "" || cl.SiteID(only) == site.Name) {
 			return errors.Join(
-				fmt.Errorf("site %s is unreachable, and only that site knows its unreplicated writes: repeat this command when it is back", site.Name),
+				fmt.Errorf("%s is unreachable, and only that site knows its unreplicated writes: repeat this command when it is back", site.Phrase()),
 				errors.New("until then, see the time span that was lost with: lockstep history failovers show "+cmp.Or(cl.LastFailover, "latest")),
 				err,
 			)
@@ -147,7 +147,7 @@ func printWayOn(w *term.Screen, cl client.Cluster, sites ...string) {
 	}
 	w.Line("when you have what you need, discard the copies; rescued volumes stay:")
 	for _, site := range sites {
-		w.Printf("  lockstep reprotect %s %s --wait\n", cl.Name, site)
+		w.Printf("  lockstep reprotect %s %s --wait\n", cl.Name, cl.SiteLabel(site))
 	}
 }
 
@@ -237,7 +237,7 @@ func sayRescue(w *term.Screen, lost client.LostCopy, outcome client.RescueOutcom
 	if earlier := cmp.Or(lost.RescuedName, lost.RescuedID, lost.RescuingID); earlier != "" {
 		w.Say("this copy is already rescued as " + earlier + ", and gets a further volume")
 	}
-	w.Printf("copying %d GiB from site %s into volume %s\n", lost.Size, lost.BackendID, outcome.VolumeID)
+	w.Printf("copying %d GiB from %s into volume %s\n", lost.Size, lost.SitePhrase(lost.BackendID), outcome.VolumeID)
 }
 
 // findLost returns the one copy that a user means.
@@ -255,7 +255,7 @@ func findLost(ctx context.Context, c *client.Client, cluster, site, name string)
 	}
 	var choices []string
 	for _, c := range all {
-		choices = append(choices, c.Reference+" --site "+c.BackendID)
+		choices = append(choices, c.Reference+" --site "+c.SiteLabel(c.BackendID))
 	}
 	return client.LostCopy{}, term.Usage("%d copies match %q: name one of %s", len(all), name, strings.Join(choices, ", "))
 }

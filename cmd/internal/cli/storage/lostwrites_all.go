@@ -83,7 +83,7 @@ func (r *bulkRescue) start(ctx context.Context, c *client.Client, cluster string
 			}
 		}
 		if len(references) > 0 {
-			r.Err.Printf("starting %s from site %s\n", explain.Count(len(references), "rescue"), site)
+			r.Err.Printf("starting %s from %s\n", explain.Count(len(references), "rescue"), copies[0].SitePhrase(site))
 		}
 		outcomes, err := c.RescueCopies(ctx, cluster, site, references)
 		if err != nil {
@@ -123,7 +123,7 @@ func (r *bulkRescue) print(w *term.Screen, cluster string, results []rescuedCopy
 	}
 	t := term.Table{Header: []string{"ID", "NAME", "SITE", "RESULT", "VOLUME"}}
 	for _, result := range results {
-		t.Add(shortID(result.Copy), result.Copy.Name, result.Copy.BackendID, r.wordFor(result), cmp.Or(result.Name, result.VolumeID))
+		t.Add(shortID(result.Copy), result.Copy.Name, result.Copy.SiteLabel(result.Copy.BackendID), r.wordFor(result), cmp.Or(result.Name, result.VolumeID))
 	}
 	w.Table(t)
 	w.Line("", "to see what is rescued, type: lockstep lost-writes list "+cluster)
