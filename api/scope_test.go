@@ -115,6 +115,7 @@ func (c *twoProjects) failOver() {
 	n.Do(t, fsm.ReportServers{Task: list, Servers: []fsm.RunServer{
 		{ID: ourServer, Name: "our-web", Project: apitest.Project, Host: "c1", NewHost: "c2", Way: fsm.WayEvacuate, State: fsm.ServerFollowed},
 		{ID: secretBlocked, Name: "secret-proxy", Project: secretProject, Host: "c1", State: fsm.ServerBlocked, Problem: "volume " + secretPlain + " has stayed"},
+		{ID: secretIdle, Name: "secret-idle", Project: secretProject, Host: "c1", NewHost: "c2", Way: fsm.WayEvacuate, State: fsm.ServerFollowed},
 	}}, fsm.EndStep{Task: list})
 	move := n.ClaimStep(t)
 	n.Do(t, fsm.ReportServers{Task: move, Fault: `instance "secret-web": Nova cannot move ` + secretServer}, fsm.EndStep{Task: move})
@@ -206,5 +207,22 @@ func TestNoPageOrReportShowsAnotherProject(t *testing.T) {
 			"/v1/runs/" + failoverID:                         `"state":"blocked"`,
 			"/v1/events?index=0":                             "our-web",
 		})
+	})
+}
+
+func TestAReadersPostmortemCountsEachInstanceOfAnotherProject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTwoProjects(t)
+		c.failOver()
+		counts := regexp.MustCompile(`\d+ (of \d+ )?instances?\b`)
+		path := "/ui/failovers/" + failoverID + "/postmortem.md"
+		_, ofReader := c.get(auth.RoleReader, path)
+		_, ofOperator := c.get(auth.RoleOperator, path)
+		ofOperator, _, _ = strings.Cut(ofOperator, "```json")
+		got := counts.FindAllString(ofReader, -1)
+		if want := counts.FindAllString(ofOperator, -1); len(want) == 0 || !slices.Equal(got, want) {
+			t.Errorf("a reader's postmortem counts %q, and an operator's %q", got, want)
+		}
 	})
 }

@@ -17,7 +17,7 @@ const (
 )
 
 // ErrNoRecord says that a report lacks the record of its failover.
-var ErrNoRecord = errors.New("it has no record: export the failover or the drill again once it has ended")
+var ErrNoRecord = errors.New("it has no record: export the failover or the drill again once it has ended, with the role operator")
 
 // Record returns the record in a report that was written as Markdown or JSON. It returns the
 // bytes whose hash the audit files of the nodes hold.

@@ -17,7 +17,8 @@ import (
 
 // cookieName is the name of the cookie that holds a session. Browsers send it only
 // to the pages, and not to the API. So no other site can use it to make a request to /v1.
-const cookieName = "lockstep_session"
+// A cookie of another format needs another name, or nodes overwrite each other's during an upgrade.
+const cookieName = "lockstep_login"
 
 const (
 	headerToken = "X-Auth-Token"

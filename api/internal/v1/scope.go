@@ -1,6 +1,8 @@
 package v1
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,10 +26,17 @@ const (
 var (
 	uuidInText = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
-	// quotedName and firstInstance find the names that tenants have chosen in the sentences of plans and runs.
+	// quotedName, firstInstance and firstTwin find the names that tenants have chosen in the sentences of plans and runs.
 	quotedName    = regexp.MustCompile(`\b(instance|router|group) "(?:[^"\\]|\\.)*"`)
 	firstInstance = regexp.MustCompile(`(?s), first .+ \([0-9a-f]{8}\)`)
+	firstTwin     = regexp.MustCompile(`(?s)(did not pass), first that of .+`)
 )
+
+// pseudonym replaces the ID of another project's row. It differs from row to row, because reports match rows by ID.
+func pseudonym(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return fmt.Sprintf("(of another project: %x)", sum[:6])
+}
 
 // scoped restricts the answers of routes to what their callers may see. A move is exempt, because it must be whole.
 func scoped(routes []web.Route) []web.Route {
@@ -135,6 +144,7 @@ func (s *scope) censor(text string) string {
 	}
 	text = quotedName.ReplaceAllString(text, "$1 "+unknownOwner)
 	text = firstInstance.ReplaceAllString(text, ", first "+unknownOwner)
+	text = firstTwin.ReplaceAllString(text, "$1") // the rows of the caller's own twins keep their problems
 	if strings.Contains(text, "group ") {
 		for _, name := range s.namesOfOtherGroups() {
 			text = strings.ReplaceAll(text, "group "+name+" ", "group "+otherProject+" ")

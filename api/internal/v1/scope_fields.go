@@ -133,6 +133,8 @@ func (s *scope) text(value, field string, of owner) string {
 	switch {
 	case of == ofCaller:
 		return s.withoutOthers(value)
+	case of == ofOthers && field == "id":
+		return pseudonym(value)
 	case of == ofOthers:
 		_, err := time.ParseDuration(value)
 		isDuration := err == nil && !strings.Contains(field, "name")
@@ -152,7 +154,7 @@ func (s *scope) text(value, field string, of owner) string {
 func isImpersonal(field string) bool {
 	switch field {
 	case "state", "status", "stage", "verdict", "outlook", "result", "change", "way", "kind", "code", "cause", "causes",
-		"cluster", "backend_id", "site", "volume_site", "open_at", "host", "new_host", "queued_on":
+		"cluster", "backend_id", "site", "volume_site", "primary_site_name", "open_at", "host", "new_host", "queued_on":
 		return true
 	}
 	return false

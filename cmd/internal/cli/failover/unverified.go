@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func unverifiedCommand(a *term.App) *cobra.Command {
@@ -47,8 +48,7 @@ func printUnverified(w *term.Screen, f client.Failover, volumes []client.Unverif
 		w.Say("This failover has promoted no volume that replication can have damaged.")
 		return
 	case len(volumes) == 0:
-		w.Say("This failover's record counts volumes with unverified changes, but names none: they have been deleted, " +
-			"have failed over again, or the upgrade was not finalized at that time.")
+		w.Say(whyUnlisted(int(f.DamageRisk.Volumes)))
 		return
 	}
 
@@ -61,6 +61,15 @@ func printUnverified(w *term.Screen, f client.Failover, volumes []client.Unverif
 		t.Add(v.ID, v.Name, v.Instance, v.ProjectID, compared)
 	}
 	w.Table(t)
+	if unlisted := int(f.DamageRisk.Volumes) - len(volumes); unlisted > 0 {
+		w.Say(whyUnlisted(unlisted))
+	}
 	w.Blank()
 	w.Printf("%s has their intact copies until you reprotect it; once it is back, type: lockstep lost-writes list %s\n", f.SiteName(f.From), cmp.Or(f.Cluster, f.Host))
+}
+
+// whyUnlisted accounts for the volumes that a failover counts, and that its list lacks.
+func whyUnlisted(volumes int) string {
+	return "The list lacks " + explain.Count(volumes, "volume") + " with unverified changes. It omits projects that your role may not see, " +
+		"volumes that were deleted, stayed behind or failed over again, and failovers during an upgrade."
 }
