@@ -16,6 +16,7 @@ func TestNameSites(t *testing.T) {
 		{"run `lockstep failover c default`, or stay at default.", "run `lockstep failover c fra1`, or stay at fra1.", "run `lockstep failover c default`, or stay at the primary site."},
 		{`it has "default", "ams2"`, `it has "fra1", "ams2"`, ""},
 		{"type: lockstep failover --site default --wait", "type: lockstep failover --site fra1 --wait", ""},
+		{"policy default is not armed; type: lockstep auto arm default", "", ""},
 		{"open /srv/default/a, and read default.conf", "", ""},
 		{"by default, the default type of project default is used (default: none)", "", ""},
 	} {

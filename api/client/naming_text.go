@@ -46,7 +46,10 @@ func isPrimaryID(previous, word, next string) bool {
 	if strings.Trim(word, "`\"(),;:.") != primary || word == "(default:" {
 		return false
 	}
-	otherBefore := []string{"by", "the", "a", "its", "no", "project", "domain", "volume", "instance", "group", "type", "pool", "zone", "network"}
+	otherBefore := []string{
+		"by", "the", "a", "its", "no", "project", "domain", "volume", "instance", "group", "type", "pool", "zone", "network",
+		"policy", "arm", "pause", "set", "show", "remove", "store", "schedule",
+	}
 	otherAfter := []string{"type", "volume", "value"}
 	return !slices.Contains(otherBefore, strings.ToLower(previous)) && (word != primary || !slices.Contains(otherAfter, next))
 }

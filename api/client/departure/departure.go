@@ -101,9 +101,9 @@ func (o Order) mayConcern(cl client.Cluster) bool {
 }
 
 // leavesAlone reports whether a cluster is an exception. So is one whose primary site is the site that others
-// leave in a failback.
+// leave in a failback. A forced order presumes that site lost, so it must account for that cluster too.
 func (o Order) leavesAlone(cl client.Cluster) bool {
-	isHome := o.Site != o.Target && cl.SiteID(o.Site) == o.Target
+	isHome := o.Mode != client.Forced && o.Site != o.Target && cl.SiteID(o.Site) == o.Target
 	return isHome || slices.Contains(o.Except, cl.Name)
 }
 
@@ -139,7 +139,8 @@ func (o Order) Validate(clusters []client.Cluster) error {
 		return &NameError{Field: "site", Value: o.Site, Kind: "the site of a cluster", Known: Sites(clusters)}
 	}
 	if places := o.namedPlaces(clusters); len(places) > 1 {
-		return &NameError{Field: "site", Value: o.Site, Kind: "a name, because these clusters have different primary sites", Known: places}
+		kind := "a name, because the clusters that are not excepted have different primary sites"
+		return &NameError{Field: "site", Value: o.Site, Kind: kind, Known: places}
 	}
 	var known []string
 	for _, cl := range clusters {

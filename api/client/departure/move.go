@@ -87,6 +87,8 @@ func targetOf(cl client.Cluster, to string) (string, error) {
 	switch {
 	case len(others) == 0:
 		problem = "it has no other site"
+	case to == cl.ActiveBackendID:
+		problem = fmt.Sprintf("it is active at %s already, and can fail over to %s", cl.SiteName(to), list)
 	case to != "" && !slices.Contains(others, to):
 		problem = fmt.Sprintf("it has no site %s, only %s", cl.SiteLabel(to), list)
 	case to == "" && len(others) > 1:

@@ -28,8 +28,9 @@ func TestANameMovesOnlyTheClustersAtThatPlace(t *testing.T) {
 		{departure.Order{Site: "fra1", Target: "ams2"}, "a default>ams2, c fra1>default"},
 		{departure.Order{Site: "ams2"}, "b default>fra1"},
 		{departure.Order{Site: "fra1", Target: "default"}, "c fra1>default"}, // a failback
+		{departure.Order{Site: "fra1", Target: "default", Mode: client.Forced}, "a default>, c fra1>default"},
 		{departure.Order{Site: "default", Except: []string{"b"}}, "a default>ams2, unnamed default>ams2"},
-		{departure.Order{Site: "default"}, `site "default": must be a name, because these clusters have different primary sites, one of ams2, fra1`},
+		{departure.Order{Site: "default"}, `site "default": must be a name, because the clusters that are not excepted have different primary sites, one of ams2, fra1`},
 	} {
 		moves, err := c.order.Moves(t.Context(), nil, clusters)
 		var got []string

@@ -101,7 +101,7 @@ func (c *coverage) addInstances() {
 	c.Instances = section{ID: "servers", Title: "Instances", Total: c.TotalServers}.filled(rows, 2*openRows)
 	if c.NextServers != "" {
 		all := c.Asked
-		all.Sort = ""
+		all.Sort = client.SortByRisk // an empty query would list the protected ones too
 		c.AllInstances = linkTo("instances", all)
 	}
 }

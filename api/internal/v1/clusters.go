@@ -153,7 +153,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
 	v.Disks = t.DisksIn(cl.Name)
-	if v.OutOfReach > 0 {
+	if v.OutOfReach > 0 && v.Disks > 0 {
 		v.DisksOutOfReach = cover.DisksOutOfReach(t.State, cl)
 	}
 	v.Groups, v.Move, v.Nova = t.groupsElsewhere(cl), movePhase(t.State), t.HasNova(cl.Name)

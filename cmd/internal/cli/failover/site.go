@@ -93,7 +93,7 @@ func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failove
 	switch {
 	case len(moves) == 0:
 		return a.Show(report, func(w *term.Screen) {
-			w.Printf("no cluster is active at %s: there is nothing to fail over\n", client.Naming{}.SiteName(s.site))
+			w.Printf("no cluster has to leave %s: there is nothing to fail over\n", client.Naming{}.SiteName(s.site))
 			if f.run.Enable {
 				w.Line("--enable has had no effect; to see which clusters need it, type: lockstep status")
 			}
