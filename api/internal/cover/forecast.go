@@ -25,7 +25,7 @@ type forecast struct {
 	missing    client.Cause // why there is no forecast
 
 	isPeriodic bool          // the verdicts are those of the node's periodic check
-	age        time.Duration // of that check; 0 if there is none
+	age        time.Duration // of that check; 0 before the first one
 }
 
 // trip identifies the move of one server in the failover of a cluster to a target.

@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -30,7 +29,7 @@ func BenchmarkLargeCloud(b *testing.B) {
 			n.Locate(b)
 		}
 	}
-	nova := novatest.New(func(cmd fsm.Command) error { n.Do(b, cmd); return nil }, "c1", "c2")
+	nova := novaFor(b, n)
 	plan := servers.Plan{AsOf: time.Now()}
 	for i := range instances {
 		s := servers.Server{ID: instanceID(i), Name: fmt.Sprint("instance-", i), Project: "shop", Host: "c1", State: servers.Active}

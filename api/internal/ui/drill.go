@@ -61,7 +61,8 @@ func drilledSections(r client.Run) (failed, passed section) {
 		if !r.Drill.KeptUntil.IsZero() && v.Location != "" {
 			row.Note += "; the copy is " + v.Location
 		}
-		if row.Say = advice.DrillFinding(client.DrillFinding{Problem: v.Problem}); v.Problem != "" {
+		row.Say = advice.DrillFinding(client.DrillFinding{Problem: v.Problem})
+		if v.Problem != "" {
 			failedRows = append(failedRows, row)
 		} else {
 			passedRows = append(passedRows, row)

@@ -42,7 +42,8 @@ func drillsSheet(x *web.Exchange, l *look, only string, clusters []client.Cluste
 		if err != nil {
 			return sheet{}, faultOf(err)
 		}
-		if page.More = len(past) == maxListedDrills; page.More {
+		if len(past) == maxListedDrills {
+			page.More = true
 			break
 		}
 		past = append(past, r)

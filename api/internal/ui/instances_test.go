@@ -72,7 +72,7 @@ func newShop(t *testing.T) *shopCloud {
 		Points: true, Drill: true, Disks: true, Blocks: true,
 		Stores: []fsm.BackupStore{{Name: "vault", Service: "cinder.backup.drivers.posix.PosixBackupDriver", Site: "site-b"}},
 	})
-	s := &shopCloud{Node: n, nova: &watchedNova{Nova: novatest.New(func(cmd fsm.Command) error { n.Do(t, cmd); return nil }, "c1", "c2")}}
+	s := &shopCloud{Node: n, nova: &watchedNova{Nova: novaFor(t, n)}}
 	for id, project := range map[string]string{"data": apitest.Project, "root": apitest.Project, "ledger": "other"} {
 		n.Do(t, replicatedVolume(id, "vol-"+id, project))
 		n.Locate(t)
@@ -99,6 +99,16 @@ func (s *shopCloud) browserOf(t *testing.T, role string) *browser {
 	b := newBrowser(t, s.server.Handler())
 	b.open("/ui/login", url.Values{"token": {role}})
 	return b
+}
+
+// novaFor returns a Nova with two hosts, which attaches the volumes of a node.
+func novaFor(tb testing.TB, n *apitest.Node) *novatest.Nova {
+	tb.Helper()
+	commit := func(cmd fsm.Command) error {
+		n.Do(tb, cmd)
+		return nil
+	}
+	return novatest.New(commit, "c1", "c2")
 }
 
 func replicatedVolume(id, name, project string) fsm.Command {
@@ -243,7 +253,7 @@ func TestAPartThatCannotBeReadSaysSoAndTheRestShows(t *testing.T) {
 		for _, path := range []string{shopPage, "/ui/volumes/data"} {
 			page := reader.open(path, nil)
 			wantText(t, sectionOf(page, "points"), "your role lacks the policy lockstep:points:get")
-			wantNoText(t, sectionOf(page, "points"), "There is none")
+			wantNoText(t, sectionOf(page, "points"), "No recovery point")
 			wantText(t, sectionOf(page, "replicas"), "site-c")
 		}
 		wantNoText(t, reader.open(instanceList, nil), "payroll")

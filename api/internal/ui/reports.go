@@ -100,7 +100,7 @@ func (r report) replicas() section {
 }
 
 func (r report) recoveryPoints() section {
-	s := r.section("points", "Recovery points", "There is none. A single disk needs none, unless its cluster keeps a history.", client.PartPoints)
+	s := r.section("points", "Recovery points", "No recovery point exists. A single disk gets points only if its cluster keeps a history.", client.PartPoints)
 	var rows []datedItem
 	for _, h := range r.points {
 		if h.Problem != "" {

@@ -76,7 +76,7 @@ func (f filter) sortable(title, order string) column {
 // pager says which rows of a table a page has.
 type pager struct {
 	First, Last, Total int
-	Previous, Next     string // links; empty if there is no such page
+	Previous, Next     string // links; empty on the first and on the last page
 }
 
 func (f filter) pager(shown, total int) pager {

@@ -81,7 +81,8 @@ func (r *reporter) backups(v *fsm.Volume) (newest []client.BackupSummary, count 
 			r.omit(client.PartBackups, "your role may not see the backups of other projects")
 			continue
 		}
-		if count++; count > maxReportedBackups {
+		count++
+		if count > maxReportedBackups {
 			continue
 		}
 		store, _ := b.StoreAmong(stores)

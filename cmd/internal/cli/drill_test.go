@@ -16,7 +16,7 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 	t.Parallel()
 	r := runOf("done", "copy:done forecast:done boot:done clean:done")
 	r.Drill = &client.Drill{
-		Passed: true, Tested: 2, Warnings: []string{"the fence cannot start: mend it"}, Boot: &client.DrillBoot{Expect: "a,b"},
+		Passed: true, Tested: 2, Drillable: 435, Warnings: []string{"the fence cannot start: mend it"}, Boot: &client.DrillBoot{Expect: "a,b"},
 		Twins: []client.Twin{{ID: "t1", Name: "db", Host: "compute3", State: client.TwinReady, StartedAfter: "4s", ReadyAfter: "31s"}},
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -36,7 +36,7 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 			"t1 db compute3 ready 4s 31s", "Warning: the fence cannot start: mend it", "2 volumes, but the fence cannot start.", "All test instances, copies",
 		},
 		"drill dev@files -y --boot-expect a":                  {"name one with --boot"},
-		"drills export --cluster dev@files":                   {"# Drills of dev@files", "1 passed", "| passed with warnings | 2 of 2 |"},
+		"drills export --cluster dev@files":                   {"# Drills of dev@files", "1 passed", "| passed with warnings | 2 of 435 |"},
 		"drills export --since 2999-01-01 --until 2999-01-01": {"from 2999-01-01 until 2999-01-01", "No drill of this period"},
 		"drills export latest --since 2026-01-01":             {"name either a DRILL"},
 		"drills list --since May":                             {"must be a day such as"},
