@@ -50,6 +50,7 @@ type SiteLag struct {
 // States of a step in a [SiteLag]. A step has the last of them that was true at any moment. All after LagStateOK
 // count against an RPO target.
 const (
+	LagStateUnknown     = "unknown"     // a history from before 0.7.0 does not tell whether it was in use or unmeasured
 	LagStateInUse       = "in_use"      // it was the active site
 	LagStateOK          = "ok"          // the lag was known, and within the RPO target if there was one
 	LagStateUnmeasured  = "unmeasured"  // the lag was unknown

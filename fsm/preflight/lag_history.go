@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"maps"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -12,6 +13,7 @@ type LagState uint8
 
 // Values of LagState. All above LagOK count against an RPO target.
 const (
+	LagUnknown     LagState = 0 // a migrated history does not tell whether it was in use or unmeasured
 	LagInUse       LagState = 1 // it was the active site
 	LagOK          LagState = 2 // the lag was known, and within the RPO target if there was one
 	LagUnmeasured  LagState = 3 // the lag was unknown
@@ -28,12 +30,12 @@ type LagStep struct {
 }
 
 // SampleLags judges each site of a cluster for its lag history, with the verdicts of [CheckCompliance].
-// It leaves out a target without a recent measurement.
+// It leaves out a target without a recent measurement, and what a member has measured that alone lacks the active site.
 func SampleLags(state *fsm.State, cl *fsm.Cluster, e Evidence) map[string]LagStep {
 	samples := map[string]LagStep{cl.ActiveBackendID: {State: LagInUse, Peak: -1, MaxLoss: cl.Promise.MaxLoss}}
 	for _, site := range state.Standbys(cl) {
 		r := e.worstReplication(state, cl, "", site)
-		if !r.isRecent() {
+		if !r.isRecent() || (r.Contact.Down && e.worksForOthers(state, cl, r.Host)) {
 			continue
 		}
 		sample := LagStep{State: LagOK, Peak: r.rpoLag(), MaxLoss: cl.Promise.MaxLoss}
@@ -51,4 +53,16 @@ func SampleLags(state *fsm.State, cl *fsm.Cluster, e Evidence) map[string]LagSte
 		samples[site] = sample
 	}
 	return samples
+}
+
+// worksForOthers reports whether any member but one works with the active site. Without a leader, the reports
+// of members may be old, so none counts.
+func (e Evidence) worksForOthers(state *fsm.State, cl *fsm.Cluster, host string) bool {
+	if e.Live == nil {
+		return false
+	}
+	e.Live = maps.Clone(e.Live)
+	delete(e.Live, host)
+	works, _ := e.memberReports(state, cl)
+	return works
 }

@@ -26,6 +26,9 @@ func TestTheLagHistoryAndTheRPOAlertAgree(t *testing.T) {
 		"the active site is lost":  {preflight.Measurement{Reachable: true, Lag: time.Hour, Contact: fsm.Contact{At: 1, Down: true}}, preflight.LagSourceDown, -1, true},
 	} {
 		scene := newScene(t)
+		if tc.measured.Contact.Down {
+			scene.lose()
+		}
 		cl, _ := scene.state.Cluster(cluster)
 		cl.Promise.MaxLoss = 10 * s
 		tc.measured.BackendID = "site-b"
@@ -44,6 +47,29 @@ func TestTheLagHistoryAndTheRPOAlertAgree(t *testing.T) {
 		scene.Now = scene.Now.Add(time.Minute)
 		if got, sampled := preflight.SampleLags(scene.state, &cl, scene.Evidence)["site-b"]; sampled {
 			t.Errorf("%s: an old measurement counts as %+v", name, got)
+		}
+	}
+}
+
+func TestOneMembersBrokenLinkIsNoOutageOfTheSite(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		arrange func(*scene)
+		isDown  bool
+	}{
+		"the other member works":     {func(*scene) {}, false},
+		"the other member fails too": {func(s *scene) { s.report(hosts[1], "timeout") }, true},
+		"the other member is lost":   {func(s *scene) { s.Live[hosts[1]] = false }, true},
+		"no member can report":       {func(s *scene) { s.Live = nil }, true},
+	} {
+		s := newScene(t)
+		s.target.Host = hosts[0]
+		s.loseUnreported()
+		tc.arrange(s)
+		cl, _ := s.state.Cluster(cluster)
+		got, sampled := preflight.SampleLags(s.state, &cl, s.Evidence)["site-b"]
+		if sampled != tc.isDown || (sampled && got.State != preflight.LagSourceDown) {
+			t.Errorf("%s: got %+v, sampled: %t", name, got, sampled)
 		}
 	}
 }

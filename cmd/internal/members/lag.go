@@ -64,13 +64,16 @@ func (h *lagHistory) addSample(cluster, site string, now time.Time, sample prefl
 	past.addSample(now, sample)
 }
 
-// restore merges the history of a site from the file or from another node.
-func (h *lagHistory) restore(cluster, site string, stored storedLags, until time.Time) {
+// mergeFunc is [siteLags.restore] or [siteLags.fillGaps].
+type mergeFunc func(s *siteLags, stored storedLags, until, now time.Time)
+
+// merge adds the history of a site from the file or from another node.
+func (h *lagHistory) merge(cluster, site string, stored storedLags, until time.Time, into mergeFunc) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if until.Unix() > 0 && stored.Since.Unix() > 0 {
 		now := time.Now()
-		h.site(cluster, site, now).restore(stored, until, now)
+		into(h.site(cluster, site, now), stored, until, now)
 	}
 }
 
@@ -121,12 +124,28 @@ func (m *Members) SampleLags(ctx context.Context) error {
 		state := m.process.Applied()
 		for cl := range state.Clusters() {
 			e := preflight.Evidence{Now: time.Now(), Measured: api.Measurements(m.Replication(cl.Name))}
+			if slices.ContainsFunc(e.Measured, func(r preflight.Measurement) bool { return r.Contact.Down }) {
+				peers, _ := m.process.Peers() // without them, the measurement decides
+				e.Live = answeringMembers(state, cl.Name, peers)
+			}
 			for site, sample := range preflight.SampleLags(state, &cl, e) {
 				m.history.addSample(cl.Name, site, e.Now, sample)
 			}
 		}
 	}
 	return nil
+}
+
+// answeringMembers stands in for the leases, which only the leader knows. It returns nil without a leader.
+func answeringMembers(state *fsm.State, cluster string, peers []raftnode.PeerStatus) map[string]bool {
+	if !slices.ContainsFunc(peers, func(p raftnode.PeerStatus) bool { return p.Leader && p.Alive }) {
+		return nil
+	}
+	answers := map[string]bool{}
+	for svc := range state.Members(cluster) {
+		answers[svc.Host] = slices.ContainsFunc(peers, func(p raftnode.PeerStatus) bool { return p.ID == svc.Node && p.Alive })
+	}
+	return answers
 }
 
 func isSite(state *fsm.State, cluster, site string) bool {
@@ -169,7 +188,7 @@ func (m *Members) inheritFrom(ctx context.Context, state *fsm.State, p raftnode.
 		for site, stored := range past.bySite() {
 			if isSite(state, cl.Name, site) {
 				stored.Since = stored.Since.Add(skew)
-				m.history.restore(cl.Name, site, stored, past.Now.Add(skew))
+				m.history.merge(cl.Name, site, stored, past.Now.Add(skew), (*siteLags).fillGaps)
 			}
 		}
 	}

@@ -74,7 +74,7 @@ func TestAnotherNodeFillsAGap(t *testing.T) {
 	sample(theirs, 80, 180, inTime)
 	now := second(179)
 	for range 2 {
-		ours.restore(theirs.stored(now), now, now)
+		ours.fillGaps(theirs.stored(now), now, now)
 		wantStates(t, ours.minutes.read(ours.since, now), preflight.LagOK, preflight.LagOK, preflight.LagOK)
 		wantStates(t, ours.hours.read(ours.since, now), preflight.LagOK)
 	}
@@ -88,5 +88,70 @@ func TestADayOfLagsKeepsNothingOlder(t *testing.T) {
 		if got := s.minutes.read(s.since, midnight.Add(age)); len(got) != lagMinutes || got[0].Peak != wantPeak {
 			t.Errorf("after %s: %d minutes, the first %+v", age, len(got), got[0])
 		}
+	}
+}
+
+func TestAnotherNodesOutageChangesNoSampledMinute(t *testing.T) {
+	t.Parallel()
+	ours := newSiteLags(midnight)
+	sample(ours, 0, 120, inTime)
+	theirs := newSiteLags(midnight)
+	sample(theirs, 0, 60, preflight.LagStep{State: preflight.LagInterrupted, Peak: -1})
+	sample(theirs, 60, 180, inTime)
+	now := second(180)
+	ours.fillGaps(theirs.stored(now), now, now)
+	const ok = preflight.LagOK
+	wantStates(t, ours.minutes.read(ours.since, now), ok, ok, ok, ok)
+	wantStates(t, ours.hours.read(ours.since, now), ok)
+}
+
+// upgraded returns the history of a node that has left version 1 at a second, after it was saved and loaded again.
+func upgraded(at int, minutes, hours []time.Duration) *siteLags {
+	now := second(at)
+	past := pastLags{Now: now, MinutePeaks: map[string][]time.Duration{"b": minutes}}
+	if hours != nil {
+		past.HourPeaks = map[string][]time.Duration{"b": hours}
+	}
+	first := newSiteLags(now)
+	first.restore(past.bySite()["b"], now, now)
+	again := newSiteLags(now)
+	again.restore(first.stored(now), now, now)
+	return again
+}
+
+func TestMigratedTimeWithoutALagIsNotUnmeasured(t *testing.T) {
+	t.Parallel()
+	const at = 2*3600 + 30
+	minutes := append([]time.Duration{time.Second}, slices.Repeat([]time.Duration{-1}, 120)...)
+	s := upgraded(at, minutes, []time.Duration{time.Second, -1, -1})
+	sample(s, at, at+90, preflight.LagStep{State: preflight.LagInUse, Peak: -1})
+	now := second(at + 89)
+	wantStates(t, s.hours.read(s.since, now), preflight.LagOK, preflight.LagUnknown, preflight.LagInUse)
+	wantStates(t, s.minutes.read(s.since, now)[119:], preflight.LagUnknown, preflight.LagInUse, preflight.LagInUse)
+}
+
+func TestTheStepOfTheUpgradeNeverMeetsTheTarget(t *testing.T) {
+	t.Parallel()
+	for peak, want := range map[time.Duration]preflight.LagStep{
+		time.Minute: {State: preflight.LagOver, Peak: time.Minute, MaxLoss: inTime.MaxLoss},
+		time.Second: {State: preflight.LagOK, Peak: time.Second},
+	} {
+		s := upgraded(30, []time.Duration{peak}, []time.Duration{peak})
+		sample(s, 30, 120, inTime)
+		if got := s.minutes.read(s.since, second(119)); !slices.Equal(got, []preflight.LagStep{want, inTime}) {
+			t.Errorf("after a lag of %s, the minutes are %+v", peak, got)
+		}
+		if got := s.hours.read(s.since, second(119)); !slices.Equal(got, []preflight.LagStep{want}) {
+			t.Errorf("after a lag of %s, the hours are %+v", peak, got)
+		}
+	}
+}
+
+func TestAHistoryWithoutHoursIsKept(t *testing.T) {
+	t.Parallel()
+	s := upgraded(90, []time.Duration{time.Minute, time.Second}, nil)
+	want := []preflight.LagStep{{State: preflight.LagOK, Peak: time.Minute}}
+	if got := s.hours.read(s.since, second(90)); !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -18,7 +18,7 @@ import (
 const (
 	lagFileName    = "lag-history.json"
 	lagFileVersion = 2
-	maxLagFile     = 256 << 20 // bytes; a site takes up to 70 KiB
+	maxLagFile     = 256 << 20 // bytes; a site takes up to 75 KiB
 	saveLagsEvery  = 5 * time.Minute
 )
 
@@ -78,7 +78,7 @@ func (m *Members) loadLags(path string) error {
 	}
 	for cluster, past := range stored.Clusters {
 		for site, lags := range past.bySite() {
-			m.history.restore(cluster, site, lags, past.Now)
+			m.history.merge(cluster, site, lags, past.Now, (*siteLags).restore)
 		}
 	}
 	return nil

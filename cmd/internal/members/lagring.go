@@ -23,7 +23,10 @@ type lagSlot struct {
 	peakMS    int32  // negative without a known lag
 	maxLossMS int32
 	state     preflight.LagState
+	migrated  bool // some of it is from version 1, which no RPO target has judged
 }
+
+func (s lagSlot) isGap() bool { return s.state == preflight.LagUnknown && !s.migrated }
 
 func milliseconds(d time.Duration) int32 {
 	if d < 0 {
@@ -37,7 +40,30 @@ func (s lagSlot) merged(other lagSlot) lagSlot {
 	s.peakMS = max(s.peakMS, other.peakMS)
 	s.maxLossMS = min(cmp.Or(s.maxLossMS, other.maxLossMS), cmp.Or(other.maxLossMS, s.maxLossMS))
 	s.state = max(s.state, other.state)
+	s.migrated = s.migrated || other.migrated
 	return s
+}
+
+// judged returns the step of a slot, given the parts that need a sample.
+func (s lagSlot) judged(due uint64) preflight.LagStep {
+	step := preflight.LagStep{
+		State: s.state, Peak: time.Duration(s.peakMS) * time.Millisecond, MaxLoss: time.Duration(s.maxLossMS) * time.Millisecond,
+	}
+	if s.sampled&due != due {
+		step.State = max(step.State, preflight.LagUnmeasured)
+	}
+	if !s.migrated {
+		return step
+	}
+
+	// Version 1 hides outages, so the step of the upgrade can miss its RPO target, but cannot meet it.
+	if step.MaxLoss > 0 && step.Peak > step.MaxLoss {
+		step.State = max(step.State, preflight.LagOver)
+	}
+	if step.State <= preflight.LagOK {
+		step.MaxLoss = 0
+	}
+	return step
 }
 
 // lagRing holds the last steps. A slot names its step, so a step without a sample stays a gap, whatever
@@ -67,7 +93,13 @@ func (r lagRing) partsWithin(number uint32, from, until time.Time) uint64 {
 // at returns the slot of a step, and whether the ring has that step.
 func (r lagRing) at(number uint32) (lagSlot, bool) {
 	slot := r.slots[number%uint32(len(r.slots))]
-	return slot, slot.number == number && slot.state != 0
+	return slot, slot.number == number && !slot.isGap()
+}
+
+// lacks reports whether the ring has a gap where a slot has a sample.
+func (r lagRing) lacks(slot lagSlot) bool {
+	known, ok := r.at(slot.number)
+	return !ok || slot.sampled&^known.sampled != 0
 }
 
 // add merges a slot into its step, and returns the result.
@@ -95,10 +127,7 @@ func (r lagRing) read(since, now time.Time) (steps []preflight.LagStep) {
 		switch {
 		case known:
 			maxLoss = time.Duration(slot.maxLossMS) * time.Millisecond
-			step = preflight.LagStep{State: slot.state, Peak: time.Duration(slot.peakMS) * time.Millisecond, MaxLoss: maxLoss}
-			if slot.sampled&due != due {
-				step.State = max(step.State, preflight.LagUnmeasured)
-			}
+			step = slot.judged(due)
 		case due == 0 && len(steps) > 0: // it has only just begun, and the last sample still speaks for it
 			step.State = steps[len(steps)-1].State
 		}
