@@ -37,6 +37,8 @@ type Sentence struct {
 	More  string // details, which may change each second
 
 	stem string // Text before a clause was added; empty without one
+
+	onlyUnselected bool // its only warning is about instances that belong to no cluster
 }
 
 // Step is a problem and its remedy. Each text may be empty, and has no final full stop.

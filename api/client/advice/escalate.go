@@ -8,13 +8,17 @@ import (
 // Escalate gives a verdict the level and the problem of the most urgent step, if that is worse. Clusters that
 // work can still have problems, such as a stopped run. The problem replaces what a [Glance] has added.
 func Escalate(verdict Sentence, steps []Step) Sentence {
-	level := verdict.Level
+	own := verdict.Level
+	if !verdict.BlamesCluster() {
+		own = Good
+	}
+	level := own
 	for _, s := range steps {
 		if s.Level != Unknown && CompareUrgency(s.Level, level) < 0 {
 			level = s.Level
 		}
 	}
-	if level == verdict.Level {
+	if level == own {
 		return verdict
 	}
 
@@ -23,6 +27,7 @@ func Escalate(verdict Sentence, steps []Step) Sentence {
 		conjunction = "but "
 	}
 	verdict.Level = level
+	verdict.onlyUnselected = false
 	verdict.Text = cmp.Or(verdict.stem, verdict.Text)
 	return verdict.continued(conjunction + problemAt(level, steps))
 }

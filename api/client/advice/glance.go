@@ -107,10 +107,12 @@ func withProtectedVolumes(s Sentence, clusters ...client.Cluster) Sentence {
 	return s.continued("and " + countWithVerb(protected, 0) + " protected")
 }
 
-// withUnselectedServers adds to such a sentence the instances that belong to no cluster.
+// withUnselectedServers adds to such a sentence the instances that belong to no cluster, which makes it a warning.
 func withUnselectedServers(s Sentence, clusters ...client.Cluster) Sentence {
 	for _, cl := range clusters {
 		if c := cl.Coverage; c != nil && c.UnselectedServers > 0 {
+			s.Level = Warn
+			s.onlyUnselected = true
 			return s.continued("but " + countWithVerb(0, c.UnselectedServers) + " not protected")
 		}
 	}

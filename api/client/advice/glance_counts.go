@@ -77,8 +77,8 @@ func instancesFact(cl client.Cluster) Fact {
 	default:
 		fact.Text += fmt.Sprintf(", and %d more with only Nova's disks not protected", unselected)
 	}
-	if fact.Level == Good {
-		fact.Level = Unknown
+	if fact.Level != Bad {
+		fact.Level = Warn
 	}
 	fact.Command = WholeProtection
 	return fact

@@ -71,15 +71,15 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"unselected instances": {
 			func(c *client.Cluster) { c.Coverage.UnselectedServers = 3 },
-			"good: c is active at the primary site, and all 4 volumes are protected, but 3 instances are not protected.",
-			"instances : 2 of 2 protected, and 3 more with only Nova's disks not protected;",
+			"warn: c is active at the primary site, and all 4 volumes are protected, but 3 instances are not protected.",
+			"instances warn: 2 of 2 protected, and 3 more with only Nova's disks not protected;",
 		},
 		"only an unselected instance": {
 			func(c *client.Cluster) {
 				c.Coverage.Servers = client.ProtectionCount{}
 				c.Coverage.UnselectedServers = 1
 			},
-			"", "instances : 1 with only Nova's disks not protected;",
+			"", "instances warn: 1 with only Nova's disks not protected;",
 		},
 		"a blocked instance": {
 			func(c *client.Cluster) { c.Coverage.Servers.Unprotected = 1 },
@@ -156,5 +156,20 @@ func TestADrillIsRepeatedOnlyOnceThatCanClearItsWarning(t *testing.T) {
 		if got := commands[advice.FactDrill]; got != want {
 			t.Errorf("%d unprotected: got %q, want %q", unprotected, got, want)
 		}
+	}
+}
+
+func TestUnselectedInstancesAreOneWarningForAllClusters(t *testing.T) {
+	t.Parallel()
+	cl := protectedCluster()
+	cl.Coverage.UnselectedServers = 3
+	verdict := advice.GlanceAt(cl, advice.Cluster(cl), nil).Verdict
+	got := advice.Summary([]client.Cluster{cl, cl}, []advice.Sentence{verdict, verdict})
+	if got.Level != advice.Warn || got.Text != "All 2 clusters are up, and all 8 volumes are protected, but 3 instances are not protected." {
+		t.Errorf("got %+v", got)
+	}
+	stopped := []advice.Step{{Level: advice.Warn, Problem: "a run has stopped"}}
+	if got := advice.Escalate(verdict, stopped); !got.BlamesCluster() || !strings.Contains(got.Text, "a run has stopped") {
+		t.Errorf("the warning hides a problem of the cluster: %+v", got)
 	}
 }

@@ -13,10 +13,16 @@ func CompareUrgency(a, b Level) int {
 	return cmp.Compare(slices.Index(order, a), slices.Index(order, b))
 }
 
+// BlamesCluster reports whether the verdict of a [Glance] finds fault with its cluster. A warning about instances
+// that belong to no cluster does not.
+func (s Sentence) BlamesCluster() bool {
+	return s.Level != Good && (s.Level != Warn || !s.onlyUnselected)
+}
+
 // Summary describes all clusters of a deployment in one sentence. states has a sentence for each
 // cluster, in any order: the verdict of its [Glance].
 func Summary(clusters []client.Cluster, states []Sentence) Sentence {
-	troubled := filter(states, func(s Sentence) bool { return s.Level != Good })
+	troubled := filter(states, Sentence.BlamesCluster)
 	switch {
 	case len(states) == 0:
 		return say(Warn, "There are no clusters yet.").

@@ -29,10 +29,18 @@ func (o *overview) divide() {
 		return
 	}
 	n := 0
-	for n < min(len(o.Cards), mostPictures) && o.Cards[n].Say.Level != advice.Good {
+	for n < min(len(o.Cards), mostPictures) && o.Cards[n].Say.BlamesCluster() {
 		n++
 	}
 	o.Cards, o.Rows = o.Cards[:n], o.Cards[n:]
+}
+
+// urgency leaves out a warning that all clusters share.
+func (c card) urgency() advice.Level {
+	if c.Say.BlamesCluster() {
+		return c.Say.Level
+	}
+	return advice.Good
 }
 
 func showOverview(x *web.Exchange, l *look) (sheet, error) {
@@ -40,7 +48,7 @@ func showOverview(x *web.Exchange, l *look) (sheet, error) {
 	for _, cl := range l.clusters {
 		o.Cards = append(o.Cards, l.card(cl))
 	}
-	slices.SortStableFunc(o.Cards, func(a, b card) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
+	slices.SortStableFunc(o.Cards, func(a, b card) int { return advice.CompareUrgency(a.urgency(), b.urgency()) })
 	s := sheet{Title: "Overview", Here: root, Say: l.summary(o.Cards), Next: l.next(l.clusters...)}
 	for _, site := range departure.Sites(l.clusters) {
 		if len(l.clustersAt(site)) > 1 && len(l.running) == 0 {
@@ -69,7 +77,7 @@ func (l *look) summary(cards []card) advice.Sentence {
 	troubled := 0
 	for _, c := range cards {
 		states = append(states, c.Say)
-		if c.Say.Level != advice.Good {
+		if c.Say.BlamesCluster() {
 			troubled++
 		}
 		if c.Failover != nil {

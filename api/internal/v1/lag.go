@@ -55,7 +55,7 @@ func (h *Handlers) showLag(x *web.Exchange) (any, error) {
 func siteLagOf(id string, steps []preflight.LagStep) client.SiteLag {
 	states := map[preflight.LagState]string{
 		preflight.LagUnknown: client.LagStateUnknown,
-		preflight.LagInUse: client.LagStateInUse, preflight.LagOK: client.LagStateOK, preflight.LagUnmeasured: client.LagStateUnmeasured,
+		preflight.LagInUse:   client.LagStateInUse, preflight.LagOK: client.LagStateOK, preflight.LagUnmeasured: client.LagStateUnmeasured,
 		preflight.LagOver: client.LagStateOver, preflight.LagInterrupted: client.LagStateInterrupted, preflight.LagSourceDown: client.LagStateSourceDown,
 	}
 	site := client.SiteLag{BackendID: id, Seconds: make([]*float64, len(steps))}

@@ -40,7 +40,7 @@ func printGlance(w *term.Screen, h health) {
 	var others []string
 	for _, cl := range h.Membership {
 		glance := h.glanceAt(cl)
-		if len(h.Membership) > fewClusters && glance.Verdict.Level == advice.Good {
+		if len(h.Membership) > fewClusters && !glance.Verdict.BlamesCluster() {
 			others = append(others, glance.Verdict.Text)
 			continue
 		}
