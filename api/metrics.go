@@ -213,14 +213,14 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 }
 
 // targets sends what this node's member last measured of each replication target, and
-// whether the cluster could fail over to it.
+// whether that target is ready.
 func (c *snapshotCollector) targets(out chan<- prometheus.Metric, cl *fsm.Cluster, ready map[string]bool) {
 	for _, r := range c.server.cfg.Replication(cl.Name) {
 		if !r.By(c.node) {
 			continue // its own node exports it
 		}
 		labels := []string{"cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID}
-		gauge(out, "lockstep_replication_target_ready", "1 if a forced failover to the target can work, the target is replicating without a broken replica, and the cluster is not held.",
+		gauge(out, "lockstep_replication_target_ready", "1 if the target is ready for the loss of the active site. At 0 it is not ready, although a failover may still work.",
 			oneIf(ready[r.BackendID]), labels...)
 		gauge(out, "lockstep_replication_healthy", "1 while replication from the active site to the target is healthy.",
 			oneIf(r.Healthy), labels...)

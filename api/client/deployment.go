@@ -235,7 +235,7 @@ type Cluster struct {
 	Disabled          bool            `json:"disabled"`
 	DisabledReason    string          `json:"disabled_reason"`
 	Targets           []string        `json:"targets"`
-	NotReady          []string        `json:"not_ready"`           // targets to which it could not fail over when a member last looked
+	NotReady          []string        `json:"not_ready"`           // targets that were not ready when a member last looked
 	Unreached         []string        `json:"unreached,omitempty"` // sites that no live member has found, while the storage is ahead of the log
 	Held              bool            `json:"held"`                // gates are closed because another site may have been promoted
 	Failover          string          `json:"failover"`            // ID of the unfinished failover

@@ -489,7 +489,7 @@ components:
         disabled: boolean
         disabled_reason: text
         targets: sites
-        not_ready: {is: sites, description: Targets to which it could not fail over when a member last looked.}
+        not_ready: {is: sites, description: Targets that were not ready when a member last looked.}
         unreached: {is: sites, description: "If the storage is ahead of the log: sites that no live member has found. One of them may be the site in use."}
         held: {is: boolean, description: "A failed failover may have promoted volumes. The cluster stays closed until another failover succeeds."}
         held_group?: {is: group_site, description: "The group whose failed failover holds the cluster. A failover of that group alone ends the hold."}

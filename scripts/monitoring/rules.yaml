@@ -155,7 +155,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} could not fail over to {{ $labels.backend_id }} now. An operator sees why with lockstep failover --dry-run."
+          summary: "Target {{ $labels.backend_id }} of cluster {{ $labels.cluster }} is not ready. An operator sees why with lockstep failover --dry-run."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
       - alert: LockstepSwitchedByHand
         expr: max by (job, cluster) (lockstep_cluster_stray_volumes) > 0

@@ -286,7 +286,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files", backend_id: site-b}
             exp_annotations:
-              summary: "Cluster prod@files could not fail over to site-b now. An operator sees why with lockstep failover --dry-run."
+              summary: "Target site-b of cluster prod@files is not ready. An operator sees why with lockstep failover --dry-run."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/failover.md#fail-over
   - name: LockstepLagHigh
     interval: 1m

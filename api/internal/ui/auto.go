@@ -38,16 +38,16 @@ func showAuto(x *web.Exchange, l *look) (sheet, error) {
 type shownPolicy struct {
 	client.AutoPolicy
 
-	Fencing string // a sentence about the site that it fences; may be empty
+	Fencing string // a sentence about the site that it fences or has left; may be empty
 }
 
-// fencing names the site that a policy has fenced, or would fence. After a failover, [client.AutoTerms].Site
-// is that of the target, which the policy never fences.
+// fencing names the site that a policy would fence, or has left: an operator may have skipped that fence. After a
+// failover, [client.AutoTerms].Site is that of the target, which the policy never fences.
 func (l *look) fencing(p client.AutoPolicy) string {
 	first, _ := l.cluster(p.Clusters[0]) // a policy may outlive its cluster
 	switch {
 	case p.Failover != nil:
-		return "It has fenced " + first.SitePhrase(cmp.Or(locationOf(first, p.Failover.From), p.Failover.From)) + "."
+		return "It has failed over from " + first.SitePhrase(cmp.Or(locationOf(first, p.Failover.From), p.Failover.From)) + "."
 	case p.Site == "" || first.ActiveBackendID == p.Target:
 		return ""
 	}

@@ -22,3 +22,12 @@ func TestThePageListsEachCheckOfAPolicy(t *testing.T) {
 	wantText(t, b.open("/ui", nil), "lockstep auto show berlin")
 	wantText(t, b.open("/metrics", nil), `lockstep_auto_state{cluster="mycluster@aa",state="refused"} 1`)
 }
+
+func TestThePageClaimsNoFenceAfterAFailover(t *testing.T) {
+	t.Parallel()
+	n, b := shop(t)
+	letPolicyAct(t, n, fsm.OldSiteClosed)
+	page := b.open("/ui/auto", nil)
+	wantText(t, page, "It has failed over from ")
+	wantNoText(t, page, "It has fenced", "It fences")
+}

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"cmp"
-	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
@@ -51,7 +50,7 @@ func (h *Handlers) showInstances(x *web.Exchange) error {
 		if !l.led {
 			s.Say = l.withoutLeader()
 		}
-		return h.renderForm(x, l, http.StatusOK, "instances", s)
+		return h.renderReport(x, l, "instances", s)
 	})
 }
 
@@ -78,7 +77,7 @@ func (h *Handlers) showInstance(x *web.Exchange) error {
 		if err != nil {
 			return err
 		}
-		return h.renderForm(x, l, http.StatusOK, "instance", instanceSheet(found))
+		return h.renderReport(x, l, "instance", instanceSheet(found))
 	})
 }
 

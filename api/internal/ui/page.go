@@ -51,6 +51,7 @@ type frame struct {
 	Others  []door // the same page on other nodes
 
 	Leaderless bool // the content may be outdated
+	IsForm     bool // its warnings keep their colours when it is outdated
 }
 
 // door is a way to the pages of another node.
@@ -101,7 +102,19 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 
 // renderForm answers with a page that is not live, because new content would disturb a user who fills it in.
 func (h *Handlers) renderForm(x *web.Exchange, l *look, status int, name string, s sheet) error {
-	s.Here, s.frame = cmp.Or(s.Here, root), l.frameOf(x)
+	s.frame = l.frameOf(x)
+	s.IsForm = true
+	return h.renderWithoutStream(x, l, status, name, s)
+}
+
+// renderReport answers with a page that is not live, and that only informs.
+func (h *Handlers) renderReport(x *web.Exchange, l *look, name string, s sheet) error {
+	s.frame = l.frameOf(x)
+	return h.renderWithoutStream(x, l, http.StatusOK, name, s)
+}
+
+func (h *Handlers) renderWithoutStream(x *web.Exchange, l *look, status int, name string, s sheet) error {
+	s.Here = cmp.Or(s.Here, root)
 	s.Stream = ""
 	l.equip(x, s.Next)
 	return h.render(x, status, name, s)

@@ -3,7 +3,6 @@ package ui
 import (
 	"cmp"
 	"errors"
-	"net/http"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -85,7 +84,7 @@ func (h *Handlers) showProtection(x *web.Exchange) error {
 		if !l.led {
 			s.Say = l.withoutLeader()
 		}
-		return h.renderForm(x, l, http.StatusOK, "protection", s)
+		return h.renderReport(x, l, "protection", s)
 	})
 }
 

@@ -43,10 +43,13 @@ func TestEveryPageCanSayThatItIsNotLive(t *testing.T) {
 	for path, remedy := range map[string]string{
 		"/ui":         "It continues when that node answers.",
 		"/ui/volumes": "Reload it",
-		"/ui/clusters/" + apitest.ClusterAA + "/failover": "Reload it",
 	} {
 		wantText(t, b.open(path, nil), "This page is not live. It shows what vol1 knew at", remedy, `<a href="http://192.0.2.2:9776/ui">vol2</a>`)
+		wantNoText(t, b.open(path, nil), "data-form")
 	}
+	form := b.open("/ui/clusters/"+apitest.ClusterAA+"/failover", nil)
+	wantText(t, form, `id="live" data-form`, "This form is not live. It began with what vol1 knew at")
+	wantNoText(t, form, "Reload it")
 }
 
 func TestWithoutTheWitnessNoVolumeIsProtected(t *testing.T) {

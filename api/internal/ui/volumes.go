@@ -58,7 +58,7 @@ func (h *Handlers) showVolumes(x *web.Exchange) error {
 		if !l.led {
 			s.Say = l.withoutLeader()
 		}
-		return h.renderForm(x, l, http.StatusOK, "volumes", s)
+		return h.renderReport(x, l, "volumes", s)
 	})
 }
 
@@ -91,7 +91,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		if found.Instance != "" {
 			return redirect(x, instancePath(found.Instance))
 		}
-		return h.renderForm(x, l, http.StatusOK, "volume", volumeSheet(found))
+		return h.renderReport(x, l, "volume", volumeSheet(found))
 	})
 }
 

@@ -52,7 +52,7 @@ type clusterView struct {
 	Disabled          bool                      `json:"disabled"`
 	DisabledReason    string                    `json:"disabled_reason"`
 	Targets           []string                  `json:"targets"`
-	NotReady          []string                  `json:"not_ready"` // targets to which it could not fail over when a member last looked
+	NotReady          []string                  `json:"not_ready"` // targets that were not ready when a member last looked
 	Held              bool                      `json:"held"`
 	HeldGroup         client.GroupSite          `json:"held_group,omitzero"`
 	HeldTarget        string                    `json:"held_target,omitempty"`
