@@ -63,6 +63,9 @@ type LostCopy struct {
 
 	// RescuingID is the volume that is still getting the data of this copy. It is empty if RescuedID is set.
 	RescuingID string `json:"rescuing_id,omitempty"`
+
+	// EarlierRescueID replaces the three above for a copy without WrittenAt, which may have changed since its rescue.
+	EarlierRescueID string `json:"earlier_rescue_id,omitempty"`
 }
 
 // LostWrites is a page of the copies at one site.

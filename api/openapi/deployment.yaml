@@ -401,6 +401,7 @@ components:
         rescued_id?: {is: text, description: "The volume into which this very copy was rescued, if that is known."}
         rescued_name?: text
         rescuing_id?: {is: text, description: The volume that is still getting the data of this copy.}
+        earlier_rescue_id?: {is: text, description: "For a copy without `written_at`, the volume of an earlier rescue. The copy may have changed since."}
     rescued_volume:
       record:
         id: text

@@ -50,7 +50,10 @@ func remainingCopies(ctx context.Context, c *client.Client, e *entry) (reference
 	return remaining, nil
 }
 
-func awaitsRescue(c client.LostCopy) bool { return !advice.IsRescued(c) && c.ProjectID != "" }
+// awaitsRescue reports whether a request for many copies would make a volume of one.
+func awaitsRescue(c client.LostCopy) bool {
+	return !advice.IsRescued(c) && c.EarlierRescueID == "" && c.ProjectID != ""
+}
 
 // rescueMany starts several rescues. Unless each has begun, the form comes back with the outcomes of the others.
 func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referencesBySite) (string, error) {

@@ -96,9 +96,6 @@ func volumesSince(state *fsm.State, f *fsm.Failover) iter.Seq[fsm.Volume] {
 
 // rescuesOfCopy returns the volumes into which a copy was rescued, or is being rescued.
 func rescuesOfCopy(x *web.Exchange, rescues rescueIndex, c client.LostCopy) []fsm.Volume {
-	if c.WrittenAt.IsZero() { // the copy may have changed since any rescue
-		return nil
-	}
 	return slices.DeleteFunc(rescues.volumesFrom(sourceOfCopy(x, c)), func(v fsm.Volume) bool {
 		return c.ProjectID != "" && c.ProjectID != v.ProjectID
 	})
@@ -107,10 +104,14 @@ func rescuesOfCopy(x *web.Exchange, rescues rescueIndex, c client.LostCopy) []fs
 // noteRescue adds to a copy the first of its rescues that has finished, or else one that is under way.
 func noteRescue(c *client.LostCopy, rescues []fsm.Volume) {
 	i := slices.IndexFunc(rescues, func(v fsm.Volume) bool { return rescueState(&v) == client.RescueDone })
-	if i >= 0 {
+	switch {
+	case len(rescues) == 0:
+	case c.WrittenAt.IsZero():
+		c.EarlierRescueID = rescues[0].ID
+	case i >= 0:
 		c.RescuedID = rescues[i].ID
 		c.RescuedName = rescues[i].Name
-	} else if len(rescues) > 0 {
+	default:
 		c.RescuingID = rescues[0].ID
 	}
 }
@@ -175,7 +176,7 @@ func (h *Handlers) rescue(x *web.Exchange) error {
 		if clientLeft() {
 			return errRescuerLeft()
 		}
-		outcome, err = h.rescueCopy(x, outcome.VolumeID, asked, copies, indexRescuedCopies(x))
+		outcome, err = h.rescueCopy(x, outcome.VolumeID, asked, copies)
 		return err
 	})
 	if err != nil {
@@ -215,31 +216,51 @@ func (h *Handlers) findCopies(x *web.Exchange, references []string) (map[string]
 	return copies, x.Within(h.Timeout, x.Refresh)
 }
 
-// rescueCopy commits the rescue of a copy into a volume with an id, unless an earlier rescue fulfils the request.
-func (h *Handlers) rescueCopy(x *web.Exchange, id string, asked client.RescueRequest, copies map[string]LostCopy, earlier rescueIndex) (client.RescueOutcome, error) {
+// copyRescue is the rescue of one copy, before its commit.
+type copyRescue struct {
+	cmd  fsm.RescueVolume
+	lost client.LostCopy
+}
+
+// prepareRescue returns the rescue of a copy into a volume with an id.
+func prepareRescue(x *web.Exchange, id string, asked client.RescueRequest, copies map[string]LostCopy) (copyRescue, error) {
 	found, isListed := copies[asked.Reference]
 	if !isListed {
-		return client.RescueOutcome{}, notFound("reference", asked.Reference,
+		return copyRescue{}, notFound("reference", asked.Reference,
 			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", siteInPath(x), web.Cut(asked.Reference), x.Param("name")))
 	}
 	v, err := rescuedVolume(x, asked, found)
 	if err != nil {
-		return client.RescueOutcome{}, err
-	}
-
-	lost, _ := describeLost(x, found)
-	for _, twin := range rescuesOfCopy(x, earlier, lost) {
-		if twin.ProjectID == v.ProjectID && (asked.Name == "" || asked.Name == twin.Name) {
-			return client.RescueOutcome{VolumeID: twin.ID, Name: twin.Name, Existing: twin.ID != id}, nil
-		}
+		return copyRescue{}, err
 	}
 
 	v.ID = id
-	cmd := fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: siteInPath(x), Reference: asked.Reference}}
-	if err := x.Within(h.Timeout, func() error { return x.Commit(id, cmd) }); err != nil {
+	lost, _ := describeLost(x, found)
+	return copyRescue{cmd: fsm.RescueVolume{Volume: v, From: fsm.LostCopy{Site: siteInPath(x), Reference: asked.Reference}}, lost: lost}, nil
+}
+
+// outcomeIn returns the outcome of a rescue whose data are in a volume, which may be that of another request.
+func (r *copyRescue) outcomeIn(v *fsm.Volume) client.RescueOutcome {
+	return client.RescueOutcome{VolumeID: v.ID, Name: v.Name, Existing: v.ID != r.cmd.Volume.ID}
+}
+
+// rescueCopy commits the rescue of a copy into a volume with an id, unless an earlier rescue fulfils the request.
+func (h *Handlers) rescueCopy(x *web.Exchange, id string, asked client.RescueRequest, copies map[string]LostCopy) (client.RescueOutcome, error) {
+	r, err := prepareRescue(x, id, asked, copies)
+	if err != nil {
 		return client.RescueOutcome{}, err
 	}
-	return client.RescueOutcome{VolumeID: id, Name: v.Name}, nil
+	for _, twin := range rescuesOfCopy(x, indexRescuedCopies(x), r.lost) {
+		isCurrent := !r.lost.WrittenAt.IsZero() // otherwise the copy may have changed since
+		if isCurrent && twin.ProjectID == r.cmd.Volume.ProjectID && (asked.Name == "" || asked.Name == twin.Name) {
+			return r.outcomeIn(&twin), nil
+		}
+	}
+
+	if err := x.Within(h.Timeout, func() error { return x.Commit(id, r.cmd) }); err != nil {
+		return client.RescueOutcome{}, err
+	}
+	return r.outcomeIn(&r.cmd.Volume), nil
 }
 
 // rescuedVolume returns the new volume for a lost copy, which is like its original.

@@ -40,10 +40,9 @@ func (h *Handlers) rescueMany(x *web.Exchange) error {
 
 // rescueEach ends early only if the log takes no command. Any other refusal concerns one copy.
 func (h *Handlers) rescueEach(x *web.Exchange, references []string, copies map[string]LostCopy) (outcomes []client.RescueOutcome, _ error) {
-	earlier := indexRescuedCopies(x)
+	b := rescueBatch{copies: copies, before: x.State, earlier: indexRescuedCopies(x)}
 	for _, reference := range references {
-		x.Step = "copy " + siteInPath(x) + " " + reference
-		outcome, err := h.rescueCopy(x, x.NewID(x.Step), client.RescueRequest{Reference: reference}, copies, earlier)
+		outcome, err := h.rescueOnce(x, b, reference)
 		if err != nil {
 			fault := web.FaultOf(err)
 			if slices.Contains([]fsm.Code{fsm.ErrNoLeader, fsm.ErrNotLeader, fsm.ErrInternal}, fault.Code) {
@@ -55,6 +54,45 @@ func (h *Handlers) rescueEach(x *web.Exchange, references []string, copies map[s
 		outcomes = append(outcomes, outcome)
 	}
 	return outcomes, nil
+}
+
+// rescueBatch is what a request for many rescues has found at its start.
+type rescueBatch struct {
+	copies  map[string]LostCopy
+	before  *fsm.State
+	earlier rescueIndex // in that state
+}
+
+// rescueOnce rescues a copy unless another request has, or does so at the same time. An earlier rescue counts
+// even without a time of the last write, because a repeat must not double a whole site.
+func (h *Handlers) rescueOnce(x *web.Exchange, b rescueBatch, reference string) (client.RescueOutcome, error) {
+	id := x.NewID("copy " + siteInPath(x) + " " + reference)
+	if v, isRepeat := x.State.Volume(id); isRepeat {
+		return client.RescueOutcome{VolumeID: id, Name: v.Name}, nil
+	}
+	r, err := prepareRescue(x, id, client.RescueRequest{Reference: reference}, b.copies)
+	if err != nil {
+		return client.RescueOutcome{}, err
+	}
+	if twins := rescuesOfCopy(x, b.earlier, r.lost); len(twins) > 0 {
+		return r.outcomeIn(&twins[0]), nil
+	}
+
+	source := sourceOfCopy(x, r.lost)
+	if err := x.Within(h.Timeout, func() error { return x.CommitShared(source.id, b.before, r.cmd) }); err != nil {
+		return client.RescueOutcome{}, err
+	}
+
+	// The volume may be that of the other request. It is among the newest.
+	for v := range x.State.Volumes(0) {
+		if _, isOld := b.before.Volume(v.ID); isOld {
+			break
+		}
+		if v.RescuedFrom == source.id || v.Description == source.description {
+			return r.outcomeIn(&v), nil
+		}
+	}
+	return client.RescueOutcome{}, web.NewFault(http.StatusConflict, "The new volume was deleted at once. Rescue this copy again.")
 }
 
 // listRescues answers GET /v1/clusters/{name}/rescues.

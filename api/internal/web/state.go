@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -79,6 +81,30 @@ func (x *Exchange) Commit(subject string, cmd fsm.Command) error {
 	case err != nil:
 		return fmt.Errorf("propose %T for %s: %w", cmd, Cut(subject), err)
 	}
+	return nil
+}
+
+// CommitShared is like [Exchange.Commit] for a change that other requests, on any node, may be making too. Of those that
+// found it due in the same state, one applies its command, and all get its answer. Change must identify what is due.
+func (x *Exchange) CommitShared(change string, dueIn *fsm.State, cmd fsm.Command) error {
+	if err := x.refuseAbandoned(cmd); err != nil {
+		return err
+	}
+
+	// An attempt that dueIn remembers has failed, or was undone.
+	var request string
+	for attempt, isUsed := 0, true; isUsed; attempt++ {
+		key := uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendln(nil, "lockstep shared change", attempt, change))
+		request = fsm.RequestID(key.String(), "shared")
+		isUsed, _ = dueIn.Repeated(request)
+	}
+
+	_, err := x.mw.Node.Propose(x.Context(), request, cmd)
+	x.State = x.Known()
+	if err != nil {
+		return fmt.Errorf("propose %T for %s: %w", cmd, Cut(change), err)
+	}
+	x.wrote = true
 	return nil
 }
 
