@@ -3,6 +3,7 @@ package advice
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -56,6 +57,24 @@ func WhyKeep(cl client.Cluster) string {
 	}
 	return fmt.Sprintf("%s does not serve volumes at its active site, so the data of its other sites may be the best that is left: "+
 		"first repair the active site, or fail over", cl.Name)
+}
+
+// CheckDiscard returns the refusal that a node would give to a request, given the cluster as it is now.
+// A screen calls it just before the request, because a node that awaits its upgrade checks nothing.
+func CheckDiscard(r client.DiscardRequest, now client.Cluster) error {
+	if why := WhyOutdated(r.Situation, SituationOf(now), Route{}); why != "" {
+		return Outdated(why)
+	}
+	if r.Force || MayDiscard(now) {
+		return nil
+	}
+
+	refusal := &client.Error{Status: http.StatusConflict, Code: client.CodeConflict, Field: "force", Message: WhyKeep(now)}
+	if now.Failover != "" {
+		refusal.Code = client.CodeFailingOver
+		refusal.Subject = now.Failover
+	}
+	return refusal
 }
 
 // WhyNotReprotect says why a screen does not offer to reprotect one of [DueSites] now. It is empty if it does.

@@ -1,8 +1,10 @@
 package advice
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
+	"net/http"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -40,6 +42,31 @@ func Situation(cl client.Cluster) string {
 			s.Incomplete = append(s.Incomplete, o.BackendID)
 		}
 	}
+	return s.encode()
+}
+
+// SituationOf returns the situation of a cluster that a client has read, even from a node that reports none.
+func SituationOf(cl client.Cluster) string { return cmp.Or(cl.Situation, Situation(cl)) }
+
+// BothSituations returns a situation that is outdated as soon as one of two is. Each may be empty.
+func BothSituations(earlier, later string) string {
+	both, knowsEarlier := parseSituation(earlier)
+	other, knowsLater := parseSituation(later)
+	hasPassed := both.Epoch != other.Epoch || both.Active != other.Active || both.Held != other.Held
+	if !knowsEarlier || !knowsLater || hasPassed {
+		return cmp.Or(earlier, later)
+	}
+
+	common := func(a, b []string) []string {
+		return filter(a, func(site string) bool { return slices.Contains(b, site) })
+	}
+	both.Working = common(both.Working, other.Working)
+	both.Overtaken = common(both.Overtaken, other.Overtaken)
+	both.Incomplete = common(both.Incomplete, other.Incomplete)
+	return both.encode()
+}
+
+func (s situation) encode() string {
 	encoded, _ := json.Marshal(s) // cannot fail for these types
 	return base64.RawURLEncoding.EncodeToString(encoded)
 }
@@ -78,6 +105,8 @@ func WhyOutdated(shown, now string, r Route) string {
 
 	var change string
 	switch {
+	case shown == now:
+		return ""
 	case !known:
 		change = "the situation that the request names is unknown"
 	case was.Epoch != is.Epoch || was.Active != is.Active: //mutant:old-form-discards-new-writes
@@ -96,9 +125,27 @@ func WhyOutdated(shown, now string, r Route) string {
 	return change + "; read the plan again"
 }
 
+// WhyUnseen is like [WhyOutdated] for a user who was shown no situation, as in an outage. That consent does not
+// cover a healthy cluster.
+func WhyUnseen(now client.Cluster) string {
+	if !IsHealthy(now) {
+		return ""
+	}
+	return "the site works, which the plan did not show; read the plan again"
+}
+
+// Outdated returns an error for which [client.Outdated] holds, or nil if why is empty.
+func Outdated(why string) error {
+	if why == "" {
+		return nil
+	}
+	return &client.Error{Status: http.StatusConflict, Code: client.CodeStale, Field: client.FieldSituation, Message: why}
+}
+
 // IsHealthy reports whether a cluster serves from a site that is known to work. No screen then proposes
 // a forced failover away from it, even if a planned one is not possible at the moment.
 func IsHealthy(cl client.Cluster) bool { return ActiveSiteWorks(cl) && !cl.Held && !cl.Down() }
 
-// HeldSite returns the site to propose for a held cluster. It may be the active one.
-func HeldSite(cl client.Cluster) string { return heldClusterStep(cl).Failover.BackendID }
+// HeldFailover returns the failover to propose for a held cluster. It may lead to the active site, and
+// moves only a group if that alone holds the cluster.
+func HeldFailover(cl client.Cluster) client.FailoverRequest { return *heldClusterStep(cl).Failover }

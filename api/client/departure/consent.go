@@ -1,8 +1,6 @@
 package departure
 
 import (
-	"net/http"
-
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
@@ -20,18 +18,27 @@ func Situations(clusters []client.Cluster) map[string]string {
 // The nodes judge each cluster alone, which could move half a site. So Consent first judges all of them
 // as they are now, and returns an error for which [client.Outdated] holds if one has changed.
 func (moves Moves) Consent(shown map[string]string, now []client.Cluster) error {
-	current := Situations(now)
+	current := map[string]client.Cluster{}
+	for _, cl := range now {
+		current[cl.Name] = cl
+	}
+
 	for i, m := range moves {
 		seen := shown[m.Cluster]
-		if !m.Due() || seen == "" || current[m.Cluster] == "" {
+		cl := current[m.Cluster]
+		if !m.Due() || cl.Situation == "" {
 			continue
 		}
 		route := advice.Route{From: m.From, To: m.To, Mode: m.Mode}
 		if m.serversOnly {
 			route = advice.Route{}
 		}
-		if why := advice.WhyOutdated(seen, current[m.Cluster], route); why != "" {
-			return &client.Error{Status: http.StatusConflict, Code: client.CodeStale, Field: client.FieldSituation, Message: m.Subject() + ": " + why}
+		why := advice.WhyUnseen(cl)
+		if seen != "" {
+			why = advice.WhyOutdated(seen, cl.Situation, route)
+		}
+		if why != "" {
+			return advice.Outdated(m.Subject() + ": " + why)
 		}
 
 		// The failover of a cluster's first group changes the situation of its other groups.

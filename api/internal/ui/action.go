@@ -181,7 +181,8 @@ func (h *Handlers) carryOut(x *web.Exchange, a action, f *filled) error {
 		return err
 	}
 	if !f.Possible() || f.Text("seen") != f.Seen() {
-		return objection(http.StatusConflict, "The situation has changed since the page showed it, so this request did nothing. Read the page again.")
+		return objection(http.StatusConflict, "The situation has changed since the page showed it. "+
+			"If you have sent this form before, it may have been carried out already. This page shows the present state.")
 	}
 	if f.Confirm != "" {
 		if err := confirm(f.Values, f.Confirm); err != nil {

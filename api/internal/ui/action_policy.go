@@ -99,9 +99,14 @@ func proposePause(ctx context.Context, c *client.Client, t advice.Task) (proposa
 	if err != nil {
 		return proposal{}, err
 	}
+
+	stake := "It starts no failover during the pause. If the active site is unreachable at its end, the policy decides at once."
+	if policy.Disarmed {
+		stake = "It is disarmed, and starts no failover until you arm it, even after the pause. A pause undoes nothing that it has done."
+	}
 	return proposal{
 		Question: "Pause policy " + policy.Name + "?",
-		Stakes:   []string{"It starts no failover during the pause. If the active site is unreachable at its end, the policy decides at once."},
+		Stakes:   []string{stake},
 		Fields:   []field{{Name: "duration", Label: "Duration", Hint: "such as 2h"}},
 		Verb:     "Pause",
 		Back:     policiesPath,

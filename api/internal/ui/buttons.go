@@ -148,15 +148,21 @@ func (l *look) leaveButton(site string) *button {
 	return l.taskButton(t)
 }
 
-// failoverButton returns the button for a failover, or nil. The form moves only whole clusters, and
-// only to another site.
+// failoverButton returns the button for a failover, or nil. The form moves a whole cluster to another
+// site, or ends a hold.
 func (l *look) failoverButton(f *client.FailoverRequest) *button {
-	if f == nil || f.Group != "" {
+	if f == nil {
 		return nil
 	}
 	cl, _ := l.cluster(f.Cluster) // the advice is about one of l.clusters
+	if f.Group != cl.HeldGroup.ID {
+		return nil
+	}
 	for _, s := range advice.Sites(cl) {
 		if s.Name == f.BackendID && (!s.InUse || cl.Held) {
+			if cl.Held {
+				s.Mode = advice.HeldFailover(cl).Mode
+			}
 			b := l.button(l.moveLabel(cl, s), mayFailOver, clusterPath(cl.Name)+"/failover?"+url.Values{"mode": {s.Mode}, "target": {s.Name}}.Encode())
 			if s.Mode == client.Forced {
 				b.Loses = s.Ready.More
@@ -173,7 +179,9 @@ func (l *look) moveLabel(cl client.Cluster, to advice.Site) string {
 	if to.Mode == client.Planned {
 		label = "Switch over"
 	}
-	if len(l.clusters) > 1 {
+	if g := cl.HeldGroup; g.ID != "" {
+		label += " group " + cmp.Or(g.Name, g.ID)
+	} else if len(l.clusters) > 1 {
 		label += " " + cl.Name
 	}
 	return label + " to " + cl.SiteName(to.Name)

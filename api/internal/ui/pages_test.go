@@ -240,8 +240,7 @@ func TestFailoverFromThePage(t *testing.T) {
 	b := newBrowser(t, s.Handler())
 	b.open("/ui/login", url.Values{"token": {auth.RoleOperator}})
 	const form = "/ui/clusters/" + apitest.ClusterAA + "/failover"
-	key := regexp.MustCompile(`name="key" value="([^"]+)"`).FindSubmatch(b.open(form, nil).Body)[1]
-	asked := url.Values{"key": {string(key)}, "target": {"site-b"}, "mode": {"forced"}, "reason": {"fire"}}
+	asked := b.fill(form, "target=site-b&mode=forced&reason=fire")
 
 	wantText(t, b.open(form+"?target=site-c&mode=forced", nil), "default → site-c", "<b>quorum</b>", "<b>attachments</b>", `name="enable" checked`)
 

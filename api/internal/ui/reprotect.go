@@ -59,6 +59,11 @@ func sendReprotect(ctx context.Context, c *client.Client, e *entry) (string, err
 	if e.Situation == "" {
 		return "", outdatedObjection("This form has not shown what it would discard; read the plan again.")
 	}
-	_, err := c.Discard(ctx, client.DiscardRequest{Cluster: cl.Name, Site: site, Mark: e.Values.Get("mark"), Situation: e.Situation}, e.Key)
+
+	r := client.DiscardRequest{Cluster: cl.Name, Site: site, Mark: e.Values.Get("mark"), Situation: e.Situation}
+	if err := advice.CheckDiscard(r, cl); err != nil {
+		return "", err
+	}
+	_, err := c.Discard(ctx, r, e.Key)
 	return e.Back(), err
 }

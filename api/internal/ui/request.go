@@ -40,7 +40,7 @@ func (h *Handlers) newRequest(x *web.Exchange) error {
 func runRequest(x *web.Exchange, form url.Values) client.RunRequest {
 	return client.RunRequest{RunOptions: optionsOf(form), FailoverRequest: client.FailoverRequest{
 		Cluster: x.Param("name"), BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
-		AllowAttached: form.Has("allow_attached"),
+		Group: form.Get("group"), AllowAttached: form.Has("allow_attached"),
 	}}
 }
 
@@ -64,7 +64,7 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		r.Asked.Mode = ""
 	}
 	r.preselect()
-	if isNew { // as the advised command has them
+	if isNew && r.Asked.Group == "" { // as the advised command has them
 		needed := advice.WorkingCloud(cl)
 		r.Asked.Servers = needed.Servers
 		r.Asked.Enable = needed.Enable
@@ -79,9 +79,20 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	if err != nil && r.Problem == "" {
 		r.NoPlan = errorInForm(err)
 	}
-	s := sheet{Title: "Fail over " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", cl.Name), More: r.Say.Text}, Body: r}
+	s := sheet{Title: "Fail over " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", r.Subject()), More: r.Say.Text}, Body: r}
 	return h.renderForm(x, l, status, "request", s)
 }
+
+// Subject names what the failover moves.
+func (r request) Subject() string {
+	if r.Asked.Group == "" {
+		return r.Name
+	}
+	return "group " + cmp.Or(r.HeldGroup.Name, r.HeldGroup.ID) + " of " + r.Name
+}
+
+// From returns the site that the failover leaves.
+func (r request) From() string { return cmp.Or(r.HeldGroup.Site, r.ActiveBackendID) }
 
 // Targets returns the sites that the form offers. A failover to the active site ends a hold, and
 // promotes pending volumes.
@@ -106,8 +117,14 @@ func (r *request) forgetChoices() {
 func (r *request) preselect() {
 	r.Asked.Cluster = r.Name
 	r.Asked.BackendID = r.SiteID(r.Asked.BackendID)
+	r.Asked.Group = ""
 	if r.Held {
-		r.Asked.BackendID = cmp.Or(r.Asked.BackendID, advice.HeldSite(r.Cluster))
+		advised := advice.HeldFailover(r.Cluster)
+		r.Asked.Group = advised.Group
+		r.Asked.BackendID = cmp.Or(r.Asked.BackendID, advised.BackendID)
+	}
+	if r.Asked.Group != "" { // a group's failover has no run
+		r.Asked.RunOptions = client.RunOptions{}
 	}
 	r.Asked.BackendID = cmp.Or(r.Asked.BackendID, r.likelyTarget())
 	r.Asked.Mode = cmp.Or(r.Asked.Mode, r.likelyMode())
@@ -168,7 +185,8 @@ func overdue(ctx context.Context) bool {
 func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	r := request{sending: sendingOf(form), Asked: runRequest(x, form), Moment: momentFieldsOf(form)}
 	r.Asked.Situation = r.Situation
-	if (r.Asked.Mode != client.Planned || r.Asked.Servers || r.Asked.AllowAttached) && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
+	isDestructive := r.Asked.Mode != client.Planned || r.Asked.Servers || r.Asked.AllowAttached
+	if isDestructive && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
 	c, _, err := h.connect(x)
@@ -176,7 +194,11 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 		return err
 	}
 	var f client.Failover
-	if r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode); err == nil {
+	r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode)
+	if err == nil && isDestructive {
+		err = r.checkUnseen(x.Context(), c, r.Asked.Cluster)
+	}
+	if err == nil {
 		f, err = c.RequestRun(x.Context(), r.Asked, r.Key)
 	}
 	switch {

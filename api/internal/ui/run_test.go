@@ -62,7 +62,7 @@ func TestServersFollowFromThePage(t *testing.T) {
 		wantText(t, b.open(clusterPage+"/servers?mode=forced&lost_hosts=c9", nil), "a failover to site-b", `"c9" is not a compute host`)
 
 		wantText(t, b.open(clusterPage+"/failover", url.Values{"target": {"site-b"}, "mode": {"planned"}, "servers": {"on"}, "leave": {"db"}}), "Not confirmed")
-		form := url.Values{"target": {"site-b"}, "mode": {"forced"}, "servers": {"on"}, "lost_hosts": {" c1, c2,"}, "leave": {"my db"}}
+		form := b.fill(clusterPage+"/failover", "target=site-b&mode=forced&servers=on&lost_hosts=+c1,+c2,&leave=my+db")
 		wantText(t, b.open(clusterPage+"/failover", form), "Not confirmed", `value="c1, c2"`, `name="enable">`)
 		form.Set("confirm", apitest.ClusterAA)
 		page := b.open(clusterPage+"/failover", form).Header.Get("Location")
@@ -86,7 +86,7 @@ func TestServersFollowFromThePage(t *testing.T) {
 		wantText(t, newBrowser(t, apitest.NewServer(t, n).Handler()).open("/metrics", nil),
 			`lockstep_run{cluster="`+r.Cluster+`",state="stopped"} 1`, `lockstep_run_servers{cluster="`+r.Cluster+`",state="followed"} 201`)
 
-		form = url.Values{"key": {"once"}, "leave": {"db"}}
+		form = b.fill(clusterPage+"/servers", "leave=db")
 		wantText(t, b.open(clusterPage+"/servers", form), "Not confirmed", `value="db"`)
 		form.Set("confirm", apitest.ClusterAA)
 		for range 2 {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
@@ -21,7 +23,7 @@ type sending struct {
 	NoPlan  string // why the plan is missing, or a part of it
 
 	// Situation is that of the cluster when the form was opened. Only a refusal that tells the user
-	// of the change replaces it.
+	// of the change replaces it. A plan that the page reloads has its own, and a request must fit both.
 	Situation string
 
 	outdated bool      // the last attempt was refused because the situation has changed
@@ -30,7 +32,23 @@ type sending struct {
 
 // sendingOf returns the state that a submitted form carries.
 func sendingOf(form url.Values) sending {
-	return sending{Key: form.Get("key"), Situation: form.Get("situation")}
+	s := sending{Key: form.Get("key")}
+	for _, shown := range form["situation"] {
+		s.Situation = advice.BothSituations(s.Situation, shown)
+	}
+	return s
+}
+
+// checkUnseen refuses a form without a situation, which no node would check, if its cluster is healthy.
+func (s *sending) checkUnseen(ctx context.Context, c *client.Client, cluster string) error {
+	if s.Situation != "" {
+		return nil
+	}
+	cl, err := c.Cluster(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	return advice.Outdated(advice.WhyUnseen(cl))
 }
 
 // confirmed reports whether the user has typed a name, and otherwise asks for it.
@@ -57,7 +75,7 @@ func objection(status int, format string, args ...any) error {
 
 // outdatedObjection is an objection to a form that no longer shows what it would do.
 func outdatedObjection(format string, args ...any) error {
-	return &client.Error{Status: http.StatusConflict, Code: client.CodeStale, Field: client.FieldSituation, Message: fmt.Sprintf(format, args...)}
+	return advice.Outdated(fmt.Sprintf(format, args...))
 }
 
 // mayHaveBegun notes that the request which has just ended can begin a failover or a run (G20).

@@ -149,7 +149,10 @@ func (h *Handlers) sendFollow(x *web.Exchange, form url.Values) error {
 	if err != nil {
 		return err
 	}
-	r, err := c.FollowServers(x.Context(), f.Asked, f.Key)
+	var r client.Run
+	if err = f.checkUnseen(x.Context(), c, f.Asked.Cluster); err == nil {
+		r, err = c.FollowServers(x.Context(), f.Asked, f.Key)
+	}
 	if err == nil {
 		return redirect(x, root+"/runs/"+url.PathEscape(r.ID))
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -50,7 +51,9 @@ func situationsOf(form url.Values) map[string]string {
 	all := map[string]string{}
 	for _, value := range form["situations"] {
 		situation, cluster, _ := strings.Cut(value, " ")
-		all[cluster] = situation
+		if situation != "" {
+			all[cluster] = advice.BothSituations(all[cluster], situation)
+		}
 	}
 	return all
 }
@@ -114,9 +117,9 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	if isNew && f.Asked.Mode == client.Forced && l.isHealthyAt(site) { // the link is from an outage that has ended
 		f.Asked.Mode = ""
 	}
-	if len(f.Situations) == 0 {
-		f.Situations = departure.Situations(l.clusters)
-	}
+	shownBefore := f.Situations
+	f.Situations = departure.Situations(l.clusters)
+	maps.Copy(f.Situations, shownBefore)
 	if proposed := f.survey(l); isNew {
 		f.preselect(l, proposed)
 	}
@@ -286,16 +289,18 @@ func (f *leaving) request(ctx context.Context, c *client.Client) error {
 	})
 	begun := len(f.Moves)
 	for _, m := range f.Moves {
-		if m.Err != nil && !hasLeft(ctx, c, m) {
-			begun--
-			f.Refusals.Add(m, cmp.Or(whyUnanswered(m.Err), inForm(m.Err.Error())))
+		if m.Err == nil || hasLeft(ctx, c, m) {
+			delete(f.Situations, m.Cluster) // the user's own failover changes it
+			continue
+		}
+		begun--
+		f.Refusals.Add(m, cmp.Or(whyUnanswered(m.Err), inForm(m.Err.Error())))
+		if client.Outdated(m.Err) {
+			f.forgetChoices()
 		}
 	}
 	if len(f.Refusals) == 0 {
 		return nil
-	}
-	if begun > 0 { // the user's own failovers change the situations
-		f.Situations = nil
 	}
 	f.Key = uuid.NewString() // the log would repeat its refusals, and a failover that has begun is not requested again
 	return objection(status, "Begun: %d of %s.", begun, explain.Count(len(f.Moves), "failover"))

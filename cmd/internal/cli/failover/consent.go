@@ -29,18 +29,18 @@ func untilCurrent(a *term.App, consent term.Consent, attempt func() error) error
 	}
 }
 
-// knownSituation returns the situation of a cluster as one node knows it, or "". It needs no leader, and does not
+// knownCluster returns a cluster as one node knows it, or the zero value. It needs no leader, and does not
 // delay an emergency.
-func knownSituation(a *term.App, cmd *cobra.Command, cluster string) string {
+func knownCluster(a *term.App, cmd *cobra.Command, cluster string) client.Cluster {
 	c, ctx, cancel, err := a.Client(cmd)
 	if err != nil {
-		return ""
+		return client.Cluster{}
 	}
 	defer cancel()
 	ctx, stop := context.WithTimeout(ctx, term.Probe)
 	defer stop()
 	cl, _ := c.Stale().Cluster(ctx, cluster) // the request reports any error
-	return cl.Situation
+	return cl
 }
 
 // consentToMoves ties the failovers of a site to the plan that a person has confirmed.

@@ -88,18 +88,7 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	if err := g.confirmDiscard(cl.Name, discard, copies); err != nil {
 		return err
 	}
-	// The question may have been open for long.
-	now, err := g.cluster(cl.Name)
-	if err != nil {
-		return err
-	}
-	if err := refuseUnlessServing(now); err != nil {
-		return err
-	}
-	if now.Epoch != cl.Epoch {
-		return term.Exit(term.ExitRefused, fmt.Errorf("%s has switched sites in the meantime, and nothing was discarded", cl.Name))
-	}
-	r := client.DiscardRequest{Cluster: cl.Name, Site: primary, Mark: discard.AsideMark(), Situation: cl.Situation}
+	r := client.DiscardRequest{Cluster: cl.Name, Site: primary, Mark: discard.AsideMark(), Situation: advice.SituationOf(cl)}
 	if discard.Aside != nil {
 		return discardAside(g.App, g.cmd, cl, r, true)
 	}

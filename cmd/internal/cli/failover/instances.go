@@ -114,7 +114,7 @@ func recoverInstances(a *term.App, cmd *cobra.Command, cluster string, f failove
 // confirmAndRecover is one attempt of [recoverInstances].
 func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failoverFlags) error {
 	if f.asks(a) {
-		f.situation = knownSituation(a, cmd, cluster)
+		f.situation = knownCluster(a, cmd, cluster).Situation
 		c, ctx, cancel, err := a.ClientFor(cmd, listTimeout)
 		if err != nil {
 			return err

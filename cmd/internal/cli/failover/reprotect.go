@@ -81,7 +81,7 @@ func confirmAndReprotect(a *term.App, cmd *cobra.Command, args []string, f repro
 		return err
 	}
 
-	r := client.DiscardRequest{Cluster: args[0], Site: site, Mark: discard.AsideMark(), Force: f.force, Situation: cl.Situation}
+	r := client.DiscardRequest{Cluster: args[0], Site: site, Mark: discard.AsideMark(), Force: f.force, Situation: advice.SituationOf(cl)}
 	if discard.Aside != nil {
 		return discardAside(a, cmd, cl, r, f.wait)
 	}
@@ -134,6 +134,19 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 		len(sites), args[0], strings.Join(cl.SiteLabels(sites), ", "))
 }
 
+// checkAndDiscard sends a request unless the cluster has changed for the worse, as it may during a question or a wait.
+func checkAndDiscard(ctx context.Context, c *client.Client, r client.DiscardRequest) error {
+	now, err := c.Cluster(ctx, r.Cluster)
+	if err != nil {
+		return err
+	}
+	if err := advice.CheckDiscard(r, now); err != nil {
+		return err
+	}
+	_, err = c.Discard(ctx, r, "")
+	return err
+}
+
 // discardAside has a site delete what it has set aside.
 //
 //nolint:revive // wait is the flag
@@ -145,7 +158,7 @@ func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.D
 		return err
 	}
 	defer cancel()
-	if _, err := c.Discard(ctx, r, ""); err != nil {
+	if err := checkAndDiscard(ctx, c, r); err != nil {
 		return err
 	}
 	if !wait {
@@ -185,7 +198,7 @@ func requestResync(a *term.App, cmd *cobra.Command, of client.Cluster, r client.
 			return err
 		}
 	}
-	if _, err := c.Discard(ctx, r, ""); err != nil {
+	if err := checkAndDiscard(ctx, c, r); err != nil {
 		return err
 	}
 	if !wait {

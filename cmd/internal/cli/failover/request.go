@@ -142,9 +142,13 @@ func confirmAndRequest(a *term.App, cmd *cobra.Command, name string, f failoverF
 		return err
 	}
 	f.situation = p.Situation
+	isUnseen := false
 	if f.situation == "" && f.asks(a) { // there is no plan without a leader
-		f.situation = knownSituation(a, cmd, name)
+		known := knownCluster(a, cmd, name)
+		f.situation = known.Situation
+		isUnseen = p.Version == "" && known.Name == ""
 	}
+
 	if f.mode == client.Forced {
 		err = confirmForced(a, cmd, name, f, p)
 	} else {
@@ -153,6 +157,16 @@ func confirmAndRequest(a *term.App, cmd *cobra.Command, name string, f failoverF
 	if err != nil {
 		return err
 	}
+
+	// The outage that hid the cluster may have ended while the question was open.
+	if isUnseen && f.mode == client.Forced {
+		now := knownCluster(a, cmd, name)
+		if why := advice.WhyUnseen(now); why != "" {
+			return advice.Outdated(why)
+		}
+		f.situation = now.Situation
+	}
+
 	c, ctx, cancel, err := a.ClientFor(cmd, f.limit())
 	if err != nil {
 		return err
