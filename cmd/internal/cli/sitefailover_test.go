@@ -171,7 +171,7 @@ func TestFailoverOfASite(t *testing.T) {
 		"possible plan":   {"good", "--dry-run", term.ExitDone, "", []string{"good", "the writes of the last 200ms may be lost"}},
 		"unconfirmed":     {"good", "--wait", term.ExitUsage, "", []string{"without node1@good", "--yes"}},
 		"planned":         {"good", "--mode planned --wait", term.ExitDone, "good", []string{"done"}},
-		"nothing there":   {"away", "-y", term.ExitDone, "", []string{"no cluster is active at the primary site"}},
+		"nothing there":   {"away", "-y", term.ExitDone, "", []string{"no cluster has to leave the primary site"}},
 		"misspelled site": {"good", "-y --site north", term.ExitUsage, "", []string{`--site "north": must be the site of a cluster, one of default, site-b`}},
 		"misspelled name": {"good", "-y --priority god", term.ExitUsage, "", []string{`--priority "god": must be a cluster, one of good`}},
 	} {
@@ -341,7 +341,7 @@ func TestARealSiteFailsOverWithOneCommand(t *testing.T) {
 			t.Errorf("exit code %d, %s is not done:\n%s%s", code, cluster, report, said)
 		}
 	}
-	if code, report, said := runs(t, command...); code != term.ExitDone || !strings.Contains(report, "no cluster is active at the primary site") {
+	if code, report, said := runs(t, command...); code != term.ExitDone || !strings.Contains(report, "no cluster has to leave the primary site") {
 		t.Errorf("repeated: exit code %d\n%s%s", code, report, said)
 	}
 }
