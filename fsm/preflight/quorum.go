@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -25,7 +24,19 @@ func (s subject) checkQuorum() Finding {
 
 // quorumWithout returns the quorum after the loss of the physical site that has some storage.
 func (s subject) quorumWithout(backendID string) Quorum {
-	return quorumAfterLoss(s.Nodes, cmp.Or(s.state.PhysicalSite(s.Cluster, backendID), backendID), s.To)
+	return quorumAfterLoss(s.Nodes, s.locationOf(backendID), s.To)
+}
+
+// locationOf returns the site that the nodes beside some storage are expected to name.
+func (s subject) locationOf(backendID string) string {
+	location := s.state.PhysicalSite(s.Cluster, backendID)
+	if location != "" {
+		return location
+	}
+	if name := s.state.PrimaryName(s.Cluster); backendID == fsm.DefaultBackendID && s.nodeSites()[name] {
+		return name
+	}
+	return backendID
 }
 
 // quorumAfterLoss presumes that the site which a forced failover leaves is lost, and the nodes there

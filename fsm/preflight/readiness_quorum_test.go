@@ -1,0 +1,34 @@
+package preflight_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
+)
+
+func TestTheNameOfThePrimarySiteFindsItsVoters(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"":     "lockstep cluster site name " + cluster,
+		"fra1": "",
+		"ams2": "the loss of site ams2 would leave no quorum",
+	} {
+		s := newScene(t)
+		s.Nodes = nil
+		for id, site := range map[string]string{"n1": "fra1", "n2": "ams2", "n3": "ams2"} {
+			s.do(fsm.RegisterNode{Node: fsm.Node{ID: id, Site: site}})
+			s.Nodes = append(s.Nodes, preflight.Node{ID: id, Site: site, Voter: true, Alive: true, LastIndex: 9})
+		}
+		s.do(fsm.NamePrimary{Cluster: cluster, Name: name})
+
+		var got string
+		if _, target := s.survey(); target.NotReady().Err != nil {
+			got = target.NotReady().Err.Error()
+		}
+		if (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("with the name %q: got %q, want %q", name, got, want)
+		}
+	}
+}
