@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { renameSync } from "node:fs";
 import { cluster, judge, logIn, nodes, open, say, sites, tokens, until } from "./browser.mjs";
 
-export async function stale() {
+export async function staleForm() {
   const page = await open();
   const home = nodes[0].api;
   const read = async (path) => (await page.request.get(home + path, { headers: { "X-Auth-Token": tokens.operator } })).json();

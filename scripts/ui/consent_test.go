@@ -7,5 +7,5 @@ import "testing"
 // TestStaleForm leaves the form of a forced failover open until the lost site is back.
 func TestStaleForm(t *testing.T) {
 	cluster, tokens := start(t)
-	tell(t, "stale", cluster, tokens, "")
+	tell(t, "staleForm", cluster, tokens, "")
 }

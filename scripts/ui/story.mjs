@@ -2,7 +2,7 @@
 // see, and fails if it does not come. ui_test.go starts this program and the nodes.
 import assert from "node:assert/strict";
 import { browser, problems, story } from "./browser.mjs";
-import { stale } from "./consent.mjs";
+import { staleForm } from "./consent.mjs";
 import { cycle } from "./cycle.mjs";
 import { details } from "./details.mjs";
 import { abort, failover, lost, run } from "./failover.mjs";
@@ -11,7 +11,7 @@ import { picture } from "./picture.mjs";
 import { sessions } from "./sessions.mjs";
 
 try {
-  await { failover, abort, lost, run, cycle, details, picture, sessions, stale }[story]();
+  await { failover, abort, lost, run, cycle, details, picture, sessions, stale, staleForm }[story]();
   assert.deepEqual(problems, [], problems.join("\n"));
 } catch (error) {
   for (const [i, context] of browser.contexts().entries()) {
