@@ -34,3 +34,13 @@ func TestARepeatedRescueSaysThatItMakesNoVolume(t *testing.T) {
 		"/v3/volumes/v1": jsonObject{"volume": client.Volume{ID: "v1", Status: "available"}},
 	}).expect("lost-writes rescue c db --site default", term.ExitDone, map[string]int{"already rescued as db-rescued": 1, "copying": 0})
 }
+
+func TestARescueOfAllCopiesDoesNotPassOffAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	copies := []client.LostCopy{{BackendID: "default", Reference: "a", Name: "db", EarlierRescueID: "v1"}}
+	s := newScreens(t, nil, map[string]any{
+		"GET /v1/clusters/c/sites/default/lost-writes": client.LostWrites{Copies: copies},
+		"POST /v1/clusters/c/sites/default/rescues":    jsonObject{"outcomes": []client.RescueOutcome{{Reference: "a", VolumeID: "v1", Existing: true}}},
+	})
+	s.expect("lost-writes rescue c --all --site default --wait", term.ExitDone, map[string]int{"A skipped copy": 1, "rescue c NAME": 1})
+}

@@ -97,6 +97,9 @@ func rescuedAs(c client.LostCopy) string {
 	if c.RescuingID != "" {
 		return "(copying)"
 	}
+	if c.EarlierRescueID != "" {
+		return c.EarlierRescueID + " (the copy may have changed since)"
+	}
 	return cmp.Or(c.RescuedName, c.RescuedID)
 }
 

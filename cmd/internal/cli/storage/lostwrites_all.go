@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -99,7 +100,7 @@ func (r *bulkRescue) start(ctx context.Context, c *client.Client, cluster string
 // await waits for each volume, and records its failure. It returns an error only if the command must end.
 func (r *bulkRescue) await(ctx context.Context, c *client.Client, results []rescuedCopy) error {
 	for i, result := range results {
-		if result.VolumeID == "" || result.Copy.RescuedID != "" {
+		if result.VolumeID == "" || result.Copy.RescuedID != "" || result.mayBeOutdated() {
 			continue
 		}
 		r.Err.Printf("[%d/%d] waiting for %d GiB of %s\n", i+1, len(results), result.Copy.Size, cmp.Or(result.Copy.Name, result.Copy.ID))
@@ -126,8 +127,15 @@ func (r *bulkRescue) print(w *term.Screen, cluster string, results []rescuedCopy
 		t.Add(shortID(result.Copy), result.Copy.Name, result.Copy.SiteLabel(result.Copy.BackendID), r.wordFor(result), cmp.Or(result.Name, result.VolumeID))
 	}
 	w.Table(t)
+	if slices.ContainsFunc(results, rescuedCopy.mayBeOutdated) {
+		w.Say("A skipped copy was rescued earlier, but its driver cannot tell whether it has changed since.")
+		w.Line("to rescue it again, type: lockstep lost-writes rescue " + cluster + " NAME --wait")
+	}
 	w.Line("", "to see what is rescued, type: lockstep lost-writes list "+cluster)
 }
+
+// mayBeOutdated reports whether the result is an earlier volume, which may lack the copy's newest writes.
+func (c rescuedCopy) mayBeOutdated() bool { return c.Existing && c.Copy.EarlierRescueID != "" }
 
 func (r *bulkRescue) wordFor(result rescuedCopy) string {
 	switch {
@@ -135,6 +143,8 @@ func (r *bulkRescue) wordFor(result rescuedCopy) string {
 		return "not rescued"
 	case result.Copy.RescuedID != "":
 		return "already rescued"
+	case result.mayBeOutdated():
+		return "skipped"
 	case r.wait:
 		return "rescued"
 	}
