@@ -155,6 +155,8 @@ func (c *twoProjects) paths() (all []string) {
 	return slices.Compact(all)
 }
 
+var hiddenLink = regexp.MustCompile(`href="/ui/\w+/(%28|\()[^"]*`)
+
 // wantNoSecret walks over all paths with the roles that see one project.
 func (c *twoProjects) wantNoSecret() {
 	for _, path := range c.paths() {
@@ -167,6 +169,9 @@ func (c *twoProjects) wantNoSecret() {
 			}
 			if found := secretText.FindString(text); found != "" || status == http.StatusInternalServerError {
 				c.t.Errorf("%s shows a %s: %d %s", path, role, status, found)
+			}
+			if found := hiddenLink.FindString(text); found != "" {
+				c.t.Errorf("%s leads a %s to a hidden record: %s", path, role, found)
 			}
 		}
 	}

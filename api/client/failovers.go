@@ -196,6 +196,9 @@ type FailedVolume struct {
 // it never changes. A volume that was deleted, or that the caller may not see, keeps its ID alone.
 func (c *Client) NameVolumes(ctx context.Context, volumes []FailedVolume) {
 	for i, failed := range volumes {
+		if IsHidden(failed.ID) {
+			continue
+		}
 		if v, err := c.Volume(ctx, failed.ID); err == nil {
 			volumes[i].Name = v.Name
 		}

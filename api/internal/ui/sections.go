@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/client/advice"
 )
 
@@ -52,6 +53,14 @@ func urgentItemsFirst(rows []item) []item {
 }
 
 // volumePath also leads to the instance of a disk that Nova keeps itself.
-func volumePath(id string) string   { return root + "/volumes/" + url.PathEscape(id) }
-func instancePath(id string) string { return root + "/instances/" + url.PathEscape(id) }
-func drillPath(id string) string    { return root + "/drills/" + url.PathEscape(id) }
+func volumePath(id string) string   { return recordPath("volumes", id) }
+func instancePath(id string) string { return recordPath("instances", id) }
+
+// recordPath returns "" for a record of a project that the user may not see.
+func recordPath(kind, id string) string {
+	if client.IsHidden(id) {
+		return ""
+	}
+	return root + "/" + kind + "/" + url.PathEscape(id)
+}
+func drillPath(id string) string { return root + "/drills/" + url.PathEscape(id) }

@@ -72,6 +72,9 @@ func (h *Handlers) functions() template.FuncMap {
 		"join":       strings.Join,
 		"inForm":     inForm,
 
+		"volumePath":   volumePath,
+		"instancePath": instancePath,
+
 		"run":          advice.Run,
 		"runStep":      advice.RunStep,
 		"skipping":     advice.Skipping,
