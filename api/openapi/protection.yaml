@@ -228,7 +228,7 @@ components:
         seconds: {type: array, maxItems: 1440, items: {type: [number, "null"]}, description: "Longest lag in each step, the newest last; null without a measurement."}
         states?:
           description: "The worst state in each step, in this order. All after `ok` count against an RPO target."
-          is: [{enum: [in_use, ok, unmeasured, over, interrupted, source_down]}]
+          is: [{enum: [unknown, in_use, ok, unmeasured, over, interrupted, source_down]}]
         max_loss_seconds?: {type: array, maxItems: 1440, items: {type: number}, description: "The RPO target at the time of each step; 0 if none is known."}
     lag_history:
       record:

@@ -46,10 +46,12 @@ func lastRun(n *apitest.Node) fsm.Run {
 	return r
 }
 
-func wantNoText(t *testing.T, a apitest.Answer, text string) {
+func wantNoText(t *testing.T, a apitest.Answer, texts ...string) {
 	t.Helper()
-	if a.Status != http.StatusOK || bytes.Contains(a.Body, []byte(text)) {
-		t.Errorf("want a page without %q, got %d:\n%s", text, a.Status, a.Body)
+	for _, text := range texts {
+		if a.Status != http.StatusOK || bytes.Contains(a.Body, []byte(text)) {
+			t.Errorf("want a page without %q, got %d:\n%s", text, a.Status, a.Body)
+		}
 	}
 }
 

@@ -256,7 +256,8 @@ func isSpent(state *fsm.State, p *fsm.AutoPolicy) bool {
 func lateForPause(state *fsm.State, p *fsm.AutoPolicy) error {
 	cause := "it is disarmed, and starts no failover until you arm it"
 	if f := policyFailover(state, p); f != nil {
-		cause = "it has already failed over to " + f.Target + ", and does not act again until you arm it"
+		naming := commonNaming(state, p.Terms.Clusters)
+		cause = "it has already failed over to " + naming.SiteName(f.Target) + ", and does not act again until you arm it"
 	} else if run, _ := state.Run(p.Run); run.ID != "" && run.Outcome == "" {
 		cause = "it has acted already, and a pause does not stop its run " + run.ID
 	}

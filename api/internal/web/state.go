@@ -94,7 +94,7 @@ func (x *Exchange) CommitShared(change string, dueIn *fsm.State, cmd fsm.Command
 	// An attempt that dueIn remembers has failed, or was undone.
 	var request string
 	for attempt, isUsed := 0, true; isUsed; attempt++ {
-		key := uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendln(nil, "lockstep shared change", attempt, change))
+		key := uuid.NewSHA1(uuid.NameSpaceURL, fmt.Appendln(nil, "shared change", attempt, change))
 		request = fsm.RequestID(key.String(), "shared")
 		isUsed, _ = dueIn.Repeated(request)
 	}

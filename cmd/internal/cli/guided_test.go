@@ -223,6 +223,8 @@ func TestAnInterruptedWaitSaysHowToFollowTheWork(t *testing.T) {
 			}
 			_ = json.NewEncoder(w).Encode(jsonObject{
 				"id": "f1", "phase": "draining", "volume": client.Volume{ID: "v1"}, "old_sites": []client.OldSite{{BackendID: "default", State: "closed"}},
+				"active_backend_id": "site-b", "members": []client.ClusterMember{{State: client.StateCurrent}},
+				"outlook": []client.Outlook{{BackendID: "site-b", State: client.SiteWorking}},
 			})
 		}))
 		t.Cleanup(server.Close)

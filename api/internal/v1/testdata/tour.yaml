@@ -20,6 +20,7 @@
 - {request: "GET /v1/attachments?stale=true"}
 - {request: "GET /v1/clusters?outlook=true"}
 - {request: "GET /v1/clusters/mycluster@aa/lag"}
+- {request: "PUT /v1/clusters/mycluster@aa/primary-site", body: '{"name": "fra1"}'}
 - {request: "GET /v1/protection?all=true"}
 - {request: "GET /v1/protection/volumes?all=true"}
 - {request: "GET /v1/clusters/solo@bb", then: ahead}

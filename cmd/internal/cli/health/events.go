@@ -158,7 +158,7 @@ func (e changed) String() string {
 func clusterLine(cl client.Cluster) string {
 	text := fmt.Sprintf("cluster %s  at %s, epoch %d, %s", cl.Name, cl.SiteName(cl.ActiveBackendID), cl.Epoch, remarks(cl))
 	if len(cl.NotReady) > 0 {
-		text += ", not ready: " + strings.Join(cl.NotReady, ", ")
+		text += ", not ready: " + strings.Join(cl.SiteLabels(cl.NotReady), ", ")
 	}
 	return text
 }
