@@ -56,6 +56,8 @@ type Step struct {
 
 	// Continuation marks an alternative or a follow-up to the previous step, which states the problem.
 	Continuation bool
+
+	clause string // for the headline, if the step needs no Problem
 }
 
 // String returns the remedy in one line, or "" for a problem without a remedy.

@@ -38,7 +38,7 @@ const longestClause = 100
 // problemAt returns a clause about the first problem of a level that fits into a headline.
 func problemAt(level Level, steps []Step) string {
 	for _, s := range steps {
-		if clause := mainClause(s.Problem); s.Level == level && clause != "" && len(clause) <= longestClause {
+		if clause := cmp.Or(mainClause(s.Problem), s.clause); s.Level == level && clause != "" && len(clause) <= longestClause {
 			return clause
 		}
 	}

@@ -262,6 +262,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 			Level:   Warn,
 			Command: "lockstep cluster thaw " + cl.Name,
 			Note:    "to end the freeze when the work is over",
+			clause:  cl.Name + " is frozen",
 		})
 	}
 	enable := Step{
@@ -269,6 +270,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 		Command: "lockstep cluster enable " + cl.Name,
 		Note:    "to let it take new volumes at " + cl.SiteName(cl.ActiveBackendID),
 		Task:    Task{Kind: TaskEnable, Cluster: cl.Name},
+		clause:  "new volumes are not allowed yet",
 	}
 	runWillEnable := cl.Run != nil && cl.Run.State == client.RunRunning && cl.Run.Asked.Enable
 	thawWillEnable := cl.Frozen && cl.DisabledReason == disabledByFreeze
