@@ -45,8 +45,10 @@ func memberList(ctx context.Context, a *term.App, c *client.Client) error {
 			if a.Outdated != nil {
 				s.State = client.StateUnknown // only a leader knows, and Cinder's API has no word for that
 			}
-			t.Add(s.Host, s.Cluster, namings.ActiveSite(cmp.Or(s.Cluster, s.Host), s.ActiveBackendID), s.ReplicationStatus,
-				term.WithReason(s.Status, s.DisabledReason), s.State, term.YesNo(s.Frozen))
+			cluster := cmp.Or(s.Cluster, s.Host)
+			reason := namings[cluster].NameSites(s.DisabledReason)
+			t.Add(s.Host, s.Cluster, namings.ActiveSite(cluster, s.ActiveBackendID), s.ReplicationStatus,
+				term.WithReason(s.Status, reason), s.State, term.YesNo(s.Frozen))
 		}
 		w.Table(t)
 	})
