@@ -178,8 +178,10 @@ func (d *deployment) loseTheTarget(from, to string) {
 	})
 	d.see(moment{
 		name: "The operator asks what is wrong.", command: d.screen.advised("type:"),
-		when:  func(now truth) bool { return now.cluster.ActiveBackendID == from },
-		shows: func(truth) []string { return []string{`no member reaches site "` + to + `"`, "make it reachable"} },
+		when: func(now truth) bool { return now.cluster.ActiveBackendID == from },
+		shows: func(now truth) []string {
+			return []string{now.cluster.NameSites(`no member reaches site "` + to + `"`), "make it reachable"}
+		},
 	})
 	back()
 }
@@ -226,11 +228,11 @@ func (d *deployment) holdTheCluster(from, to string) {
 	d.see(moment{
 		name: "The failover has failed, and may have promoted " + to + ".", when: isHeld,
 		shows: func(now truth) []string {
-			return []string{d.Name + " is held: site " + to + " may have been promoted, so no member serves\n", "failed: " + now.failover.Error, prompt}
+			return []string{d.Name + " is held: " + now.cluster.SitePhrase(to) + " may have been promoted, so no member serves\n", "failed: " + now.failover.Error, prompt}
 		},
 	})
 	release()
-	advice := d.screen.advised("to use " + from + " again, type:")
+	advice := d.screen.advised("to use " + client.Naming{}.SiteName(from) + " again, type:")
 	d.see(moment{
 		name: "The status says so, too.", command: "lockstep status --verbose", when: isHeld,
 		shows: func(truth) []string { return []string{", held\n", "next: lockstep failover " + d.Name + " SITE"} },
@@ -238,8 +240,8 @@ func (d *deployment) holdTheCluster(from, to string) {
 	d.screen.enter(advice + " --wait")
 	d.see(moment{
 		name: "The operator types what the screen has advised.", when: isHeld,
-		shows: func(truth) []string {
-			return []string{"This lets " + d.Name + " serve from " + from + " again.\n", "Type " + d.Name + " to continue:"}
+		shows: func(now truth) []string {
+			return []string{"This lets " + d.Name + " serve from " + now.cluster.SiteName(from) + " again.\n", "Type " + d.Name + " to continue:"}
 		},
 	})
 	d.screen.answer(d.Name)

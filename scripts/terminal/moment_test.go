@@ -81,7 +81,7 @@ func missingOn(screen string, texts []string) string {
 // promoting returns what a terminal shows that waits for a promotion.
 func promoting(now truth) []string {
 	f := now.failover
-	all := []string{fmt.Sprintf("%s makes %s writable, attempt %d\n", f.Executor, f.Target, f.Attempt)}
+	all := []string{fmt.Sprintf("%s makes %s writable, attempt %d\n", f.Executor, f.SiteName(f.Target), f.Attempt)}
 	for _, m := range f.Members {
 		if m.Up != nil && !*m.Up {
 			all = append(all, m.Host+" down ")

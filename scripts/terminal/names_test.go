@@ -27,7 +27,10 @@ func TestNoScreenCallsANamedSiteDefault(t *testing.T) {
 	db := d.fileOf("volume create --size 1 --type mirrored --name db --wait")
 	r.run("volume create --size 1 --type local --name scratch --wait")
 	r.run("rpo set " + d.Name + " 5m")
-	d.await("db has a replica", func() error { _, err := d.output("drill site-b --yes --wait"); return err })
+	d.await("db has a replica", func() error {
+		_, err := d.output("drill site-b --yes --wait")
+		return err
+	})
 	r.readAll("is active at fra1")
 
 	back := d.away("default")

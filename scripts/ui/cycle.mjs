@@ -136,7 +136,7 @@ async function refused(page) {
 
 async function unprotectedAway(page) {
   await protection(page, "2 volumes are not protected");
-  await page.getByText("Make default reachable again").first().waitFor();
+  await page.getByText("Make the primary site reachable again").first().waitFor();
   await shoot(page, "protection");
 }
 

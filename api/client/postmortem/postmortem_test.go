@@ -92,7 +92,10 @@ func TestTheReportKnowsEveryEnd(t *testing.T) {
 		"unknown": {func(f *client.Failover) { f.Phase, f.Unknown, f.SwitchedAt = client.PhaseFailed, true, time.Time{} }, []string{
 			"may have promoted site-b, so no member serves", "depends on the next failover",
 		}},
-		"aborted": {func(f *client.Failover) { f.Phase, f.SwitchedAt = client.PhaseAborted, time.Time{} }, []string{"aborted after 7.5s", "stayed at the primary site", "No data"}},
+		"aborted": {func(f *client.Failover) {
+			f.Phase = client.PhaseAborted
+			f.SwitchedAt = time.Time{}
+		}, []string{"aborted after 7.5s", "stayed at the primary site", "No data"}},
 		"under way": {func(f *client.Failover) {
 			f.Phase, f.SwitchedAt, f.FinishedAt = client.PhasePromoting, time.Time{}, time.Time{}
 		}, []string{"still promoting, in attempt 2", "| member | state |"}},

@@ -24,7 +24,9 @@ type discarding struct {
 }
 
 func askReprotect(ctx context.Context, l *look, e *entry) sheet {
-	cl, site, due := e.Cluster, e.Cluster.SiteID(e.Text("site")), advice.DueSites(e.Cluster)
+	cl := e.Cluster
+	site := cl.SiteID(e.Text("site"))
+	due := advice.DueSites(cl)
 	if site == "" && len(due) > 0 {
 		site = due[0]
 	}
@@ -46,7 +48,8 @@ func askReprotect(ctx context.Context, l *look, e *entry) sheet {
 }
 
 func sendReprotect(ctx context.Context, c *client.Client, e *entry) (string, error) {
-	cl, site := e.Cluster, e.Cluster.SiteID(e.Text("site"))
+	cl := e.Cluster
+	site := cl.SiteID(e.Text("site"))
 	if err := confirm(e.Values, cl.Name); err != nil { //mutant:page-discards-without-consent
 		return "", err
 	}

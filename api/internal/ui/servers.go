@@ -121,7 +121,8 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 		f.Asked.HostsOff = false
 		f.Asked.LostHosts = nil
 	}
-	target, question := "", fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.SiteName(cl.ActiveBackendID))
+	target := ""
+	question := fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.SiteName(cl.ActiveBackendID))
 	if f.Mode != "" {
 		r := request{card: l.card(cl)}
 		r.Asked.BackendID = x.Query.Get("target")
