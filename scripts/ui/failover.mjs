@@ -164,7 +164,7 @@ export async function failover() {
   await page.goto(`${home}/ui`);
   process.kill(others[1].pid, "SIGKILL");
   await headline(page, "There is no leader");
-  await page.getByText(`what ${others[0].name} knew`).waitFor();
+  await page.locator('[data-fact="more"]').getByText(`what ${others[0].name} knew`).waitFor();
   await look(state, `${home}/ui`, "9-no-leader");
   say("Without a leader, the page says who is missing, and how old its content is.");
 
