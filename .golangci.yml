@@ -234,6 +234,9 @@ linters:
       - path: ^(api/internal/apitest|raftnode/internal/replica|scripts/sim)/
         linters: [forbidigo]
         text: readers share a state
+      # An Exchange carries the context of its request, which the linter cannot follow.
+      - path: ^api/(serve|routes|internal/ui/action_backups)\.go
+        linters: [contextcheck]
       - path-except: ^fsm/
         linters: [forbidigo]
         text: fsm reads no clock

@@ -125,8 +125,8 @@ func WhyOutdated(shown, now string, r Route) string {
 	return change + "; read the plan again"
 }
 
-// WhyUnseen is like [WhyOutdated] for a user who was shown no situation, as in an outage. That consent does not
-// cover a healthy cluster.
+// WhyUnseen is like [WhyOutdated] for a user who saw no plan, which happens in an outage. Such a user has not
+// agreed to leave a healthy site.
 func WhyUnseen(now client.Cluster) string {
 	if !IsHealthy(now) {
 		return ""

@@ -43,7 +43,6 @@ const (
 	fieldPattern   = `[\w@./-]*_[\w@./-]*\w` // with all that can surround it in a name
 )
 
-//nolint:gochecknoglobals // a constant, which Go cannot have
 var apiTerm = regexp.MustCompile(strings.Join([]string{quotedPattern, commandPattern, flagPattern, fieldPattern}, "|"))
 
 // inForm replaces the fields and flags in a message by the labels of the forms. It changes neither quoted

@@ -13,7 +13,7 @@
 
   const timers = () => live.getAnimations({ subtree: true }).filter((a) => a.animationName?.startsWith("fresh-"));
   const renew = () => timers().forEach((timer) => { timer.currentTime = 0; });
-  const expire = () => timers().forEach((timer) => timer.finish());
+  const expire = () => timers().forEach((timer) => { timer.finish(); });
 
   // These follow the wall clock, because the clock of an animation stops while a computer sleeps.
   let tickedAt = Date.now();
@@ -28,7 +28,7 @@
 
   async function show(html) {
     if (globalThis.htmx) {
-      await htmx.swap({ text: html, sourceElement: live, target: live, swap: "innerMorph" }); // keeps the focus
+      await globalThis.htmx.swap({ text: html, sourceElement: live, target: live, swap: "innerMorph" }); // keeps the focus
     } else {
       live.innerHTML = html;
     }
