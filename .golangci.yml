@@ -152,17 +152,17 @@ linters:
             - {pkg: github.com/lockstep-storage/lockstep/api/internal/cinder, desc: "resources share only kit, volume and snapshot"}
         files:
           list-mode: strict
-          files: ["**/api/userfile/**", "**/api/visible/**", "**/api/yamlfile/**", "!$test"]
+          files: ["**/api/text/**", "!$test"]
           allow:
             - $gostd
             - github.com/goccy/go-yaml
-            - github.com/lockstep-storage/lockstep/api/userfile
+            - github.com/lockstep-storage/lockstep/api/text/userfile
         runs: # the simulation runs them, too
           list-mode: lax
-          files: ["**/api/servers/**", "**/cmd/internal/steps/**", "!$test"]
+          files: ["**/api/instances/**", "**/cmd/internal/steps/**", "!$test"]
           allow:
-            - github.com/lockstep-storage/lockstep/api/servers
-            - github.com/lockstep-storage/lockstep/api/visible
+            - github.com/lockstep-storage/lockstep/api/instances
+            - github.com/lockstep-storage/lockstep/api/text/visible
           deny:
             - {pkg: github.com/lockstep-storage/lockstep/api, desc: "take an interface"}
             - {pkg: github.com/lockstep-storage/lockstep/driverhost, desc: "take an interface"}

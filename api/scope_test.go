@@ -13,9 +13,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -63,14 +63,14 @@ func newTwoProjects(t *testing.T) *twoProjects {
 		n.Do(t, fsm.CreateVolume{Volume: v})
 		n.Locate(t)
 	}
-	for _, s := range []servers.Server{
+	for _, s := range []instances.Server{
 		{ID: ourServer, Name: "our-web", Project: apitest.Project, Volumes: []string{ourVolume}},
 		{ID: secretServer, Name: "secret-web", Project: secretProject, Volumes: []string{secretVolume}},
 		{ID: secretBlocked, Name: "secret-proxy", Project: secretProject, Volumes: []string{secretPlain}},
 		{ID: secretIdle, Name: "secret-idle", Project: secretProject},
 	} {
 		s.Host = "c1"
-		s.State = servers.Active
+		s.State = instances.Active
 		if err := nova.Add(s); err != nil {
 			t.Fatal(err)
 		}

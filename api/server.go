@@ -18,14 +18,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/auth/session"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/session"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode/connlimit"
@@ -148,7 +148,7 @@ type Config struct {
 
 	// Compute is Nova, with the node's own account. The server reads from it for the plans of servers,
 	// and marks repaired hosts as up. Nil means that there is no Nova.
-	Compute servers.Compute
+	Compute instances.Compute
 
 	// DefaultZone is the availability zone of a new volume or group for which nothing else
 	// names one. Empty means any.
@@ -186,7 +186,7 @@ type Config struct {
 
 	// LastServerPlan returns what a periodic check has last found about the instances in a forced failover of a
 	// cluster to a target. It must not wait for Nova. The plan is empty if nothing is known, as with nil.
-	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan
+	LastServerPlan func(cl *fsm.Cluster, target string) instances.Plan
 
 	// LastUnselectedServers returns the ids of the instances for which that check has found only disks of Nova, and
 	// no records of them. It must not wait for Nova. Nil means none.
@@ -406,7 +406,7 @@ func (cfg *Config) setDriverDefaults() {
 		cfg.HourlyLags = func(string, time.Time) map[string][]preflight.LagStep { return nil }
 	}
 	if cfg.LastServerPlan == nil {
-		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return servers.Plan{} }
+		cfg.LastServerPlan = func(*fsm.Cluster, string) instances.Plan { return instances.Plan{} }
 	}
 	if cfg.LastUnselectedServers == nil {
 		cfg.LastUnselectedServers = func() []string { return nil }

@@ -20,8 +20,8 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

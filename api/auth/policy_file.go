@@ -13,8 +13,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 
 	"github.com/lockstep-storage/lockstep/api/auth/internal/rule"
-	"github.com/lockstep-storage/lockstep/api/userfile"
-	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 )
 
 // Limits of all policy files together. docs/reference/policy.md states them.

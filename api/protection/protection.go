@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -15,10 +15,10 @@ import (
 type Input struct {
 	State    *fsm.State                    // no other goroutine may use it
 	Evidence map[string]preflight.Evidence // by cluster
-	Nova     servers.Compute               // may be nil; it is only read
+	Nova     instances.Compute               // may be nil; it is only read
 
 	// ServerCauses returns further reasons why a server is not known to be protected. It may be nil.
-	ServerCauses func(*servers.Server) []client.Cause
+	ServerCauses func(*instances.Server) []client.Cause
 }
 
 // Report lists all volumes and servers with their verdicts. Nova has until ctx ends to answer.

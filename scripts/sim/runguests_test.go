@@ -3,8 +3,8 @@ package sim
 import (
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -12,12 +12,12 @@ import (
 const doomed = "c1"
 
 // fleet has a server for each way to follow.
-var fleet = []servers.Server{
-	{ID: "s1", Host: doomed, State: servers.Active, Volumes: []string{"s1a"}},
-	{ID: "s2", Host: doomed, State: servers.Stopped, Volumes: []string{"s2a"}},
-	{ID: "s3", Host: "c2", State: servers.Active, Volumes: []string{"s3a", "s3b"}},
-	{ID: "s4", Host: "c2", State: servers.Stopped, Volumes: []string{"s4a"}},
-	{ID: "s5", Host: "c3", State: servers.Active, Volumes: []string{"s5a"}, LocalDisk: true},
+var fleet = []instances.Server{
+	{ID: "s1", Host: doomed, State: instances.Active, Volumes: []string{"s1a"}},
+	{ID: "s2", Host: doomed, State: instances.Stopped, Volumes: []string{"s2a"}},
+	{ID: "s3", Host: "c2", State: instances.Active, Volumes: []string{"s3a", "s3b"}},
+	{ID: "s4", Host: "c2", State: instances.Stopped, Volumes: []string{"s4a"}},
+	{ID: "s5", Host: "c3", State: instances.Active, Volumes: []string{"s5a"}, LocalDisk: true},
 }
 
 func (r *runStory) boot() {
@@ -46,7 +46,7 @@ func (r *runStory) unharmed() {
 			for _, harm := range g.Harm {
 				r.t.Errorf("runs: %s was %s", s.ID, harm)
 			}
-			if s.State == servers.Stopped && wasBootedWithoutNeed(g.Accepted) && !r.forgot {
+			if s.State == instances.Stopped && wasBootedWithoutNeed(g.Accepted) && !r.forgot {
 				r.t.Errorf("runs: %s was stopped, and got %v", s.ID, g.Accepted)
 			}
 		})
@@ -56,12 +56,12 @@ func (r *runStory) unharmed() {
 
 // wasBootedWithoutNeed judges the actions of a stopped server. Only the repair of a failed migration may boot it, and
 // that begins with a stop, which clears the error.
-func wasBootedWithoutNeed(actions []servers.Action) bool {
-	boot := slices.IndexFunc(actions, func(a servers.Action) bool { return a == servers.Start || a == servers.Unshelve })
+func wasBootedWithoutNeed(actions []instances.Action) bool {
+	boot := slices.IndexFunc(actions, func(a instances.Action) bool { return a == instances.Start || a == instances.Unshelve })
 	if boot < 0 {
 		return false
 	}
-	return !slices.Contains(actions[:boot], servers.Migrate) || !slices.Contains(actions[:boot], servers.Stop)
+	return !slices.Contains(actions[:boot], instances.Migrate) || !slices.Contains(actions[:boot], instances.Stop)
 }
 
 // noneInSilence checks that each server runs if and only if it did at first, unless the last run
@@ -92,7 +92,7 @@ func (r *runStory) noneInSilence() {
 				wrong = final && record.State == fsm.ServerFollowed && !current(state, g)
 			default:
 				r.stats.Add("checked: servers", 1)
-				wrong = g.State != s.State || g.PoweredOn != (s.State == servers.Active) || final && !current(state, g)
+				wrong = g.State != s.State || g.PoweredOn != (s.State == instances.Active) || final && !current(state, g)
 			}
 			if wrong {
 				r.t.Errorf("runs: %s was %s; run %s has %+v, and Nova %+v", s.ID, s.State, last.ID, record, *g)
@@ -105,7 +105,7 @@ func (r *runStory) noneInSilence() {
 // Only a move gives a server new connections, and one with a local disk cannot move again before it has started.
 func needsOperator(g *novatest.Guest) bool {
 	hasOldConnections := slices.ContainsFunc(g.Volumes, func(volume string) bool { return g.Stored[volume] != g.Uses[volume] })
-	return g.LocalDisk && (g.State == servers.Broken || (g.NoGuest && hasOldConnections))
+	return g.LocalDisk && (g.State == instances.Broken || (g.NoGuest && hasOldConnections))
 }
 
 func current(state *fsm.State, g *novatest.Guest) bool {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -34,31 +34,31 @@ func over[T any](ctx context.Context, l novaLink, call func() (T, error)) (none 
 	return answer, err
 }
 
-func (l novaLink) Servers(ctx context.Context, since time.Time) (all []servers.Server, at time.Time, err error) {
-	all, err = over(ctx, l, func() ([]servers.Server, error) {
+func (l novaLink) Servers(ctx context.Context, since time.Time) (all []instances.Server, at time.Time, err error) {
+	all, err = over(ctx, l, func() ([]instances.Server, error) {
 		all, at, err = l.r.nova.Servers(ctx, since)
 		return all, err
 	})
 	return all, at, err
 }
 
-func (l novaLink) Server(ctx context.Context, id string) (servers.Server, error) {
-	return over(ctx, l, func() (servers.Server, error) { return l.r.nova.Server(ctx, id) })
+func (l novaLink) Server(ctx context.Context, id string) (instances.Server, error) {
+	return over(ctx, l, func() (instances.Server, error) { return l.r.nova.Server(ctx, id) })
 }
 
 func (l novaLink) Attachments(ctx context.Context, id string) (map[string]string, error) {
 	return over(ctx, l, func() (map[string]string, error) { return l.r.nova.Attachments(ctx, id) })
 }
 
-func (l novaLink) Evacuation(ctx context.Context, id string) (servers.Evacuation, error) {
-	return over(ctx, l, func() (servers.Evacuation, error) { return l.r.nova.Evacuation(ctx, id) })
+func (l novaLink) Evacuation(ctx context.Context, id string) (instances.Evacuation, error) {
+	return over(ctx, l, func() (instances.Evacuation, error) { return l.r.nova.Evacuation(ctx, id) })
 }
 
-func (l novaLink) Hosts(ctx context.Context) ([]servers.Host, error) {
-	return over(ctx, l, func() ([]servers.Host, error) { return l.r.nova.Hosts(ctx) })
+func (l novaLink) Hosts(ctx context.Context) ([]instances.Host, error) {
+	return over(ctx, l, func() ([]instances.Host, error) { return l.r.nova.Hosts(ctx) })
 }
 
-func (l novaLink) ForceDown(ctx context.Context, host servers.Host) error {
+func (l novaLink) ForceDown(ctx context.Context, host instances.Host) error {
 	if !slices.Contains(l.r.lostHosts(), host.Name) {
 		l.r.t.Errorf("runs: %s forces %s down, which lives", l.p.node, host.Name)
 	}
@@ -66,13 +66,13 @@ func (l novaLink) ForceDown(ctx context.Context, host servers.Host) error {
 	return err
 }
 
-func (l novaLink) Act(ctx context.Context, id string, action servers.Action) error {
+func (l novaLink) Act(ctx context.Context, id string, action instances.Action) error {
 	_, err := over(ctx, l, func() (bool, error) { return true, l.send(context.WithoutCancel(ctx), id, action) })
 	return err
 }
 
 // send checks the intent, and delivers a request now, late or never.
-func (l novaLink) send(ctx context.Context, id string, action servers.Action) error {
+func (l novaLink) send(ctx context.Context, id string, action instances.Action) error {
 	r, recorded := l.r, false
 	for run := range l.p.peer.Applied().Runs(0) {
 		recorded = recorded || slices.ContainsFunc(run.Servers, func(v fsm.RunServer) bool { return v.ID == id && v.Sent == string(action) })
@@ -80,7 +80,7 @@ func (l novaLink) send(ctx context.Context, id string, action servers.Action) er
 	if !recorded {
 		r.t.Errorf("runs: %s sends %s for %s without a committed intent", l.p.node, action, id)
 	}
-	if late, _ := r.late.Load(id); action == servers.Evacuate && late == action {
+	if late, _ := r.late.Load(id); action == instances.Evacuate && late == action {
 		r.t.Errorf("runs: %s evacuates %s while an earlier request for that is on its way", l.p.node, id)
 	}
 	deliver := func() error {
@@ -93,7 +93,7 @@ func (l novaLink) send(ctx context.Context, id string, action servers.Action) er
 	case r.unlucky(60):
 		r.note("nova: %s of %s is lost", action, id)
 		r.stats.Add("nova: request lost", 1)
-	case r.unlucky(20), action == servers.Evacuate && r.unlucky(2):
+	case r.unlucky(20), action == instances.Evacuate && r.unlucky(2):
 		r.note("nova: %s of %s is late", action, id)
 		r.stats.Add("nova: request late", 1)
 		r.late.Store(id, action)

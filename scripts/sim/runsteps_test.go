@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/agenttest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -28,7 +28,7 @@ type attempt struct {
 
 // runSteps runs the product's loop and mover in a process.
 func (r *runStory) runSteps(ctx context.Context, p *process) {
-	mover := servers.Mover{Compute: novaLink{r, p}, Log: p.peer}
+	mover := instances.Mover{Compute: novaLink{r, p}, Log: p.peer}
 	member := agenttest.StepMember{
 		Host: p.services[0].Host, Lease: p.services[0].Lease, Log: p.peer, Logger: r.logger.With("node", p.node),
 		Offer: func() fsm.Offer { return offer },

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -27,7 +27,7 @@ type Census struct {
 	Led    bool                      // whether the node hears from a leader
 
 	Unpaged        bool                                 // the lists have no limit
-	ServerCauses   func(*servers.Server) []client.Cause // adds what the state cannot tell; may be nil
+	ServerCauses   func(*instances.Server) []client.Cause // adds what the state cannot tell; may be nil
 	WithoutDrivers bool                                 // no driver has told the state whether it takes recovery points
 
 	sets   map[string]*clusterSets // by cluster; see [Census.setsOf]
@@ -35,7 +35,7 @@ type Census struct {
 }
 
 // Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.
-func (c *Census) Take(ctx context.Context, nova servers.Compute) client.Protection {
+func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protection {
 	t := tally{}
 	p := c.judgeServers(ctx, nova, t)
 	p.Warnings = append(p.Warnings, c.storageWarnings()...)

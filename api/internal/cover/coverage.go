@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -13,9 +13,9 @@ import (
 // Coverage counts the verdicts of [Census.Take] for each cluster, by name. In place of Nova it asks lastPlan,
 // which returns the last forecast for the forced failover of a cluster to a target, or an empty one.
 // unselected has the ids of the servers that had no volume and no recorded disk at that time.
-func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) servers.Plan, unselected []string) map[string]*client.Coverage {
+func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) instances.Plan, unselected []string) map[string]*client.Coverage {
 	all := map[string]*client.Coverage{}
-	f := forecast{verdicts: map[trip]*servers.Verdict{}}
+	f := forecast{verdicts: map[trip]*instances.Verdict{}}
 	for name := range c.Covers {
 		cl, _ := c.State.Cluster(name)
 		all[name] = &client.Coverage{Drills: c.drillCoverage(&cl), Changes: c.changesCoverage(name), Points: c.pointCoverage(name)}

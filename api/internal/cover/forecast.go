@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // forecast is what would become of Nova's servers in the forced failover of each site.
 type forecast struct {
-	servers    map[string]*servers.Server // by id
-	verdicts   map[trip]*servers.Verdict
+	servers    map[string]*instances.Server // by id
+	verdicts   map[trip]*instances.Verdict
 	isHostDown func(name string) bool // set together with servers
 	warnings   []string
-	novaDisks  servers.NovaDisks
+	novaDisks  instances.NovaDisks
 	images     images
 	missing    client.Cause // why there is no forecast
 
@@ -31,7 +31,7 @@ type forecast struct {
 // trip identifies the move of one server in the failover of a cluster to a target.
 type trip struct{ server, cluster, target string }
 
-func (c *Census) forecast(ctx context.Context, nova servers.Compute) forecast {
+func (c *Census) forecast(ctx context.Context, nova instances.Compute) forecast {
 	if nova == nil {
 		return forecast{missing: doubt(client.CauseNoNova, "this node cannot ask Nova about servers")}
 	}
@@ -59,7 +59,7 @@ func novaSilent(ctx context.Context, err error) client.Cause {
 	if ctx.Err() != nil {
 		cause.Detail = "its answer did not arrive in time"
 	}
-	for _, unready := range []error{servers.ErrInventoryCold, servers.ErrInventoryDistrusted} {
+	for _, unready := range []error{instances.ErrInventoryCold, instances.ErrInventoryDistrusted} {
 		if errors.Is(err, unready) {
 			cause.Detail = unready.Error()
 		}
@@ -73,22 +73,22 @@ func doubt(code, message string) client.Cause {
 }
 
 // ask surveys the cloud once for all clusters.
-func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error) {
-	f := forecast{verdicts: map[trip]*servers.Verdict{}}
-	survey, err := servers.Ask(ctx, nova)
+func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, error) {
+	f := forecast{verdicts: map[trip]*instances.Verdict{}}
+	survey, err := instances.Ask(ctx, nova)
 	if err != nil {
 		return f, err
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(c.Covers)) {
 		for _, target := range c.targets(cluster) {
-			plan, err := survey.Look(ctx, c.State, servers.Question{Cluster: cluster, Target: target, Forced: true, SiteLost: true})
+			plan, err := survey.Look(ctx, c.State, instances.Question{Cluster: cluster, Target: target, Forced: true, SiteLost: true})
 			if err != nil {
 				return f, err
 			}
 			f.add(cluster, target, plan)
 		}
 	}
-	if locator, ok := nova.(servers.DiskLocator); ok {
+	if locator, ok := nova.(instances.DiskLocator); ok {
 		f.novaDisks = locator.NovaDisks()
 	}
 	f.servers = survey.Servers()
@@ -100,7 +100,7 @@ func (c *Census) ask(ctx context.Context, nova servers.Compute) (forecast, error
 }
 
 // add records the verdicts of a plan, and those of its warnings that are new and concern a server.
-func (f *forecast) add(cluster, target string, plan servers.Plan) {
+func (f *forecast) add(cluster, target string, plan instances.Plan) {
 	for i, v := range plan.Servers {
 		f.verdicts[trip{v.ID, cluster, target}] = &plan.Servers[i]
 	}
@@ -120,8 +120,8 @@ func (c *Census) targets(cluster string) []string {
 }
 
 // causeWithoutVolumes returns why a server that belongs to no cluster is not protected.
-func (f *forecast) causeWithoutVolumes(s *servers.Server) client.Cause {
-	if f.novaDisks == servers.DisksInSitePool && s != nil && s.LocalDisk {
+func (f *forecast) causeWithoutVolumes(s *instances.Server) client.Cause {
+	if f.novaDisks == instances.DisksInSitePool && s != nil && s.LocalDisk {
 		return unselectedDisks()
 	}
 	return client.Cause{Code: client.CauseNoVolumes, Verdict: client.Unprotected, Message: "no disk is a volume of Lockstep, so no failover applies"}
@@ -146,10 +146,10 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 	case v == nil:
 		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
 	}
-	add := func(n servers.Note, verdict string) {
+	add := func(n instances.Note, verdict string) {
 		switch {
 		case lacksReplicas && n.AboutNovaDisk():
-		case n.Code == "local_disk" && f.novaDisks == servers.DisksInSitePool && !f.isHostDown(v.Host):
+		case n.Code == "local_disk" && f.novaDisks == instances.DisksInSitePool && !f.isHostDown(v.Host):
 			all = append(all, unselectedDisks())
 		default:
 			all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
@@ -157,7 +157,7 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 	}
 	for _, n := range v.Obstacles {
 		switch {
-		case n.Code == servers.Unknown: // Nova does not answer for it, so its other obstacles are guesses
+		case n.Code == instances.Unknown: // Nova does not answer for it, so its other obstacles are guesses
 			all = nil
 			add(n, client.ProtectionUnknown)
 			return all

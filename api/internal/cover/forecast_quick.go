@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -15,17 +15,17 @@ const maxPlannedInRequest = 1000
 
 // Cloud is where a quick forecast learns about instances.
 type Cloud struct {
-	Nova servers.Compute // may be nil
+	Nova instances.Compute // may be nil
 
 	// LastPlan is as in [Census.Coverage].
-	LastPlan func(cl *fsm.Cluster, target string) servers.Plan
+	LastPlan func(cl *fsm.Cluster, target string) instances.Plan
 }
 
 // quickForecast is like [Census.forecast] for one server, or with "" for all. A plan covers all servers, which
 // compete for capacity, so a large cloud gets the plans of the periodic check. Without Nova's answer, the forecast
 // has the servers as the inventory remembers them.
 func (c *Census) quickForecast(ctx context.Context, cloud Cloud, only string) forecast {
-	isSmall := c.State.VolumeCount()+c.State.DiskCount() <= maxPlannedInRequest && servers.IsSmall(cloud.Nova)
+	isSmall := c.State.VolumeCount()+c.State.DiskCount() <= maxPlannedInRequest && instances.IsSmall(cloud.Nova)
 	var f forecast
 	if isSmall || cloud.Nova == nil {
 		f = c.forecast(ctx, cloud.Nova)
@@ -38,9 +38,9 @@ func (c *Census) quickForecast(ctx context.Context, cloud Cloud, only string) fo
 
 	f.isHostDown = func(string) bool { return false }
 	if only == "" {
-		f.setServers(servers.RememberedServers(cloud.Nova))
-	} else if s, known := servers.RememberedServer(cloud.Nova, only); known {
-		f.setServers([]servers.Server{s})
+		f.setServers(instances.RememberedServers(cloud.Nova))
+	} else if s, known := instances.RememberedServer(cloud.Nova, only); known {
+		f.setServers([]instances.Server{s})
 	}
 	return f
 }
@@ -56,17 +56,17 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 		return forecast{missing: novaSilent(ctx, err)}
 	}
 
-	f := forecast{verdicts: map[trip]*servers.Verdict{}, isPeriodic: true}
+	f := forecast{verdicts: map[trip]*instances.Verdict{}, isPeriodic: true}
 	f.setServers(listed)
 	isDown := map[string]bool{}
 	for _, host := range hosts {
 		isDown[host.Name] = !host.Up
 	}
 	f.isHostDown = func(name string) bool { return isDown[name] }
-	if locator, ok := cloud.Nova.(servers.DiskLocator); ok {
+	if locator, ok := cloud.Nova.(instances.DiskLocator); ok {
 		f.novaDisks = locator.NovaDisks()
 	}
-	if slices.ContainsFunc(listed, func(s servers.Server) bool { return s.IsShelvedToImage() }) {
+	if slices.ContainsFunc(listed, func(s instances.Server) bool { return s.IsShelvedToImage() }) {
 		f.images = listImages(ctx, cloud.Nova)
 	}
 
@@ -88,22 +88,22 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 }
 
 // readServers returns one server, or with "" all. A deleted one is left out.
-func readServers(ctx context.Context, nova servers.Compute, only string) ([]servers.Server, error) {
+func readServers(ctx context.Context, nova instances.Compute, only string) ([]instances.Server, error) {
 	if only == "" {
-		return servers.RecentServers(ctx, nova)
+		return instances.RecentServers(ctx, nova)
 	}
 	s, err := nova.Server(ctx, only)
 	switch {
-	case err != nil, s.State == servers.Deleted:
+	case err != nil, s.State == instances.Deleted:
 		return nil, err
 	case s.State == "":
-		return nil, servers.ErrCellDown
+		return nil, instances.ErrCellDown
 	}
-	return []servers.Server{s}, nil
+	return []instances.Server{s}, nil
 }
 
-func (f *forecast) setServers(listed []servers.Server) {
-	f.servers = make(map[string]*servers.Server, len(listed))
+func (f *forecast) setServers(listed []instances.Server) {
+	f.servers = make(map[string]*instances.Server, len(listed))
 	for i := range listed {
 		f.servers[listed[i].ID] = &listed[i]
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -16,15 +16,15 @@ const maxNamedImages = 20
 
 // images is what Glance has said about the stores of its images.
 type images struct {
-	servers.ImageInventory
+	instances.ImageInventory
 
 	err      error                            // why the inventory is empty
-	byServer map[string][]servers.StoredImage // those of shelved servers
+	byServer map[string][]instances.StoredImage // those of shelved servers
 }
 
-func listImages(ctx context.Context, nova servers.Compute) (found images) {
-	found.ImageInventory, found.err = servers.ListImages(ctx, nova)
-	found.byServer = map[string][]servers.StoredImage{}
+func listImages(ctx context.Context, nova instances.Compute) (found images) {
+	found.ImageInventory, found.err = instances.ListImages(ctx, nova)
+	found.byServer = map[string][]instances.StoredImage{}
 	for _, image := range found.Images {
 		found.byServer[image.ShelvedServer] = append(found.byServer[image.ShelvedServer], image)
 	}
@@ -33,7 +33,7 @@ func listImages(ctx context.Context, nova servers.Compute) (found images) {
 
 // shelvedCauses returns why the root disk of a shelved server may not survive a site loss. Each image that claims
 // to be that disk must be safe, so that a tenant cannot make another's server look protected.
-func (all *images) shelvedCauses(s *servers.Server, hasVolumes bool) []client.Cause {
+func (all *images) shelvedCauses(s *instances.Server, hasVolumes bool) []client.Cause {
 	unchecked := doubt(client.CauseImageUnchecked, "the instance is shelved, and its image in Glance may not survive a site loss")
 	own := all.byServer[s.ID]
 	switch {
@@ -63,14 +63,14 @@ func (all *images) shelvedCauses(s *servers.Server, hasVolumes bool) []client.Ca
 }
 
 // missingStores returns the stores that lack an image. A Glance with a single store does not name it.
-func (all *images) missingStores(image *servers.StoredImage) []string {
+func (all *images) missingStores(image *instances.StoredImage) []string {
 	if len(all.Stores) == 1 && len(image.Stores) == 0 {
 		return nil
 	}
 	return image.MissingFrom(all.Stores)
 }
 
-func notCopied(image *servers.StoredImage, store string) client.Cause {
+func notCopied(image *instances.StoredImage, store string) client.Cause {
 	progress := "is not in store " + store + " yet"
 	switch {
 	case image.Copying:
@@ -113,7 +113,7 @@ func (c *Census) imageWarnings(f *forecast) (warnings []string) {
 	return warnings
 }
 
-func (c *Census) describeImage(image *servers.StoredImage) string {
+func (c *Census) describeImage(image *instances.StoredImage) string {
 	if image.Name == "" || !c.Sees(image.Project) {
 		return image.ID
 	}

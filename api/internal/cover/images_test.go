@@ -8,35 +8,35 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 )
 
 // novaWithGlance has one shelved server, which boots from an image.
 type novaWithGlance struct {
 	*novatest.Nova
 
-	inventory servers.ImageInventory
+	inventory instances.ImageInventory
 	err       error
 }
 
-func (n novaWithGlance) ImageInventory(context.Context) (servers.ImageInventory, error) {
+func (n novaWithGlance) ImageInventory(context.Context) (instances.ImageInventory, error) {
 	return n.inventory, n.err
 }
 
-func (novaWithGlance) NovaDisks() servers.NovaDisks { return servers.DisksInSitePool }
+func (novaWithGlance) NovaDisks() instances.NovaDisks { return instances.DisksInSitePool }
 
-func (n novaWithGlance) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
-	return []servers.Server{{ID: "s", State: servers.Offloaded, Image: "base", LocalDisk: true}}, since, ctx.Err()
+func (n novaWithGlance) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
+	return []instances.Server{{ID: "s", State: instances.Offloaded, Image: "base", LocalDisk: true}}, since, ctx.Err()
 }
 
 func TestAShelvedInstanceIsProtectedOnceEachSiteHasItsImage(t *testing.T) {
 	t.Parallel()
 	both := []string{"a", "b"}
-	inventory := func(stores []string, storesOfImages ...[]string) servers.ImageInventory {
-		found := servers.ImageInventory{Stores: stores}
+	inventory := func(stores []string, storesOfImages ...[]string) instances.ImageInventory {
+		found := instances.ImageInventory{Stores: stores}
 		for _, has := range storesOfImages {
-			found.Images = append(found.Images, servers.StoredImage{ID: "i", ShelvedServer: "s", Stores: has})
+			found.Images = append(found.Images, instances.StoredImage{ID: "i", ShelvedServer: "s", Stores: has})
 		}
 		return found
 	}
@@ -72,9 +72,9 @@ func TestAShelvedInstanceIsProtectedOnceEachSiteHasItsImage(t *testing.T) {
 
 func TestProtectionNamesTheOtherImagesThatASiteLacks(t *testing.T) {
 	t.Parallel()
-	glance := novaWithGlance{Nova: novatest.New(nil, "host"), inventory: servers.ImageInventory{
+	glance := novaWithGlance{Nova: novatest.New(nil, "host"), inventory: instances.ImageInventory{
 		Stores: []string{"a", "b"},
-		Images: []servers.StoredImage{
+		Images: []instances.StoredImage{
 			{ID: "1", Name: "golden", Stores: []string{"a"}},
 			{ID: "2", Name: "copied", Stores: []string{"a", "b"}},
 			{ID: "3", Name: "web", Stores: []string{"http"}},

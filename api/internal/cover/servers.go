@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -25,7 +25,7 @@ type disk struct {
 }
 
 // judgeServers returns the part of the answer that is about servers.
-func (c *Census) judgeServers(ctx context.Context, nova servers.Compute, t tally) client.Protection {
+func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tally) client.Protection {
 	f := c.forecast(ctx, nova)
 	p := client.Protection{NovaAnswered: f.missing.Code == "", Warnings: f.warnings, Servers: []client.ServerProtection{}}
 	if !p.NovaAnswered && (nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)) {
@@ -67,8 +67,8 @@ func unnamed(s *client.ServerProtection) *client.ServerProtection {
 }
 
 // inventoryView returns nil unless the node has an inventory that has read all servers, and that it trusts.
-func inventoryView(nova servers.Compute) *client.Inventory {
-	inventory := servers.InventoryOf(nova)
+func inventoryView(nova instances.Compute) *client.Inventory {
+	inventory := instances.InventoryOf(nova)
 	if inventory == nil {
 		return nil
 	}

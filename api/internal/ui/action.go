@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // action is a form without a template of its own. It states what it would do, and does that only while the

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // BenchmarkLargeCloud measures pages with 100,000 volumes, of which 30,000 are attached to 10,000 instances.
 func BenchmarkLargeCloud(b *testing.B) {
-	const volumes, instances, disks = 100_000, 10_000, 3
+	const volumes, instanceCount, disks = 100_000, 10_000, 3
 	volumeID := func(i int) string { return fmt.Sprintf("%08d-0000-4000-8000-000000000000", i) }
 	instanceID := func(i int) string { return fmt.Sprintf("%08d-0000-4000-8000-000000000001", i) }
 
@@ -30,20 +30,20 @@ func BenchmarkLargeCloud(b *testing.B) {
 		}
 	}
 	nova := novaFor(b, n)
-	plan := servers.Plan{AsOf: time.Now()}
-	for i := range instances {
-		s := servers.Server{ID: instanceID(i), Name: fmt.Sprint("instance-", i), Project: "shop", Host: "c1", State: servers.Active}
+	plan := instances.Plan{AsOf: time.Now()}
+	for i := range instanceCount {
+		s := instances.Server{ID: instanceID(i), Name: fmt.Sprint("instance-", i), Project: "shop", Host: "c1", State: instances.Active}
 		for disk := range disks {
 			s.Volumes = append(s.Volumes, volumeID(disks*i+disk))
 		}
 		if err := nova.Add(s); err != nil {
 			b.Fatal(err)
 		}
-		plan.Servers = append(plan.Servers, servers.Verdict{ID: s.ID, Outlook: servers.Follows})
+		plan.Servers = append(plan.Servers, instances.Verdict{ID: s.ID, Outlook: instances.Follows})
 	}
 	handler := apitest.NewServer(b, n, bothTargetsReplicate, func(c *api.Config) {
 		c.Compute = nova
-		c.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return plan }
+		c.LastServerPlan = func(*fsm.Cluster, string) instances.Plan { return plan }
 	}).Handler()
 
 	for _, page := range []struct{ name, path, has string }{

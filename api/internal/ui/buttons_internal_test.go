@@ -12,14 +12,14 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // taskKinds reads the constants from the sources, so that a new one cannot be missed.
 func taskKinds(t *testing.T) (kinds []advice.TaskKind) {
 	t.Helper()
-	paths, _ := filepath.Glob("../../client/advice/*.go")
+	paths, _ := filepath.Glob("../../operator/advice/*.go")
 	for _, path := range paths {
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
 		if err != nil {

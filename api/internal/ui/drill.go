@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/postmortem"
 )
 
 // openStragglers is fewer than [openRows], because a drill has three such lists.

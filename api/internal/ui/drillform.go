@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // drilling is the content of the form that starts a drill.

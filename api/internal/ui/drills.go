@@ -2,8 +2,8 @@ package ui
 
 import (
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // maxListedDrills is the number of drills that a list has, most of them folded.

@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // form asks for one change of a cluster.

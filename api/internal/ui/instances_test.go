@@ -15,9 +15,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -36,21 +36,21 @@ type watchedNova struct {
 	lists  atomic.Int64
 }
 
-func (n *watchedNova) Hosts(ctx context.Context) ([]servers.Host, error) {
+func (n *watchedNova) Hosts(ctx context.Context) ([]instances.Host, error) {
 	if n.isDown.Load() {
 		return nil, errors.New("connection refused")
 	}
 	return n.Nova.Hosts(ctx)
 }
 
-func (n *watchedNova) Server(ctx context.Context, id string) (servers.Server, error) {
+func (n *watchedNova) Server(ctx context.Context, id string) (instances.Server, error) {
 	if n.isDown.Load() {
-		return servers.Server{}, errors.New("connection refused")
+		return instances.Server{}, errors.New("connection refused")
 	}
 	return n.Nova.Server(ctx, id)
 }
 
-func (n *watchedNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+func (n *watchedNova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	n.lists.Add(1)
 	return n.Nova.Servers(ctx, since)
 }
@@ -61,7 +61,7 @@ type shopCloud struct {
 
 	nova   *watchedNova
 	server *api.Server
-	plan   servers.Plan // of the periodic check
+	plan   instances.Plan // of the periodic check
 }
 
 func newShop(t *testing.T) *shopCloud {
@@ -78,8 +78,8 @@ func newShop(t *testing.T) *shopCloud {
 		n.Locate(t)
 	}
 	err := errors.Join(
-		s.nova.Add(servers.Server{ID: shopID, Name: "shop", Project: apitest.Project, Host: "c1", State: servers.Active, Volumes: []string{"data", "root"}}),
-		s.nova.Add(servers.Server{ID: foreignID, Name: "payroll", Project: "other", Host: "c1", State: servers.Active, Volumes: []string{"ledger"}, TPM: true}),
+		s.nova.Add(instances.Server{ID: shopID, Name: "shop", Project: apitest.Project, Host: "c1", State: instances.Active, Volumes: []string{"data", "root"}}),
+		s.nova.Add(instances.Server{ID: foreignID, Name: "payroll", Project: "other", Host: "c1", State: instances.Active, Volumes: []string{"ledger"}, TPM: true}),
 	)
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func newShop(t *testing.T) *shopCloud {
 	s.server = apitest.NewServer(t, n, bothTargetsReplicate, func(c *api.Config) {
 		c.Authenticator = apitest.EveryRole()
 		c.Compute = s.nova
-		c.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return s.plan }
+		c.LastServerPlan = func(*fsm.Cluster, string) instances.Plan { return s.plan }
 	})
 	return s
 }
@@ -287,7 +287,7 @@ func TestInALargeCloudThePageOfAnInstanceListsNoOthers(t *testing.T) {
 		b := s.browserOf(t, auth.RoleOperator)
 		wantText(t, b.open(shopPage, nil), "It is unknown whether instance shop", "periodic check", "lockstep protection --all --search "+shopID)
 
-		s.plan = servers.Plan{AsOf: time.Now().Add(-7 * time.Minute), Servers: []servers.Verdict{{ID: shopID, Outlook: servers.Follows}}}
+		s.plan = instances.Plan{AsOf: time.Now().Add(-7 * time.Minute), Servers: []instances.Verdict{{ID: shopID, Outlook: instances.Follows}}}
 		wantText(t, b.open(shopPage, nil), "Instance shop is protected.", "was checked 7m ago")
 		wantText(t, b.open("/ui/volumes/data", nil), ">shop<")
 		if lists := s.nova.lists.Load(); lists != 0 {

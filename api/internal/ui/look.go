@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // look is what this node knows at one moment, as far as the caller may see it. A page needs

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // sheet is what a page shows.

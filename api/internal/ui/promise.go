@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 func termsOf(cl client.Cluster) client.Terms { return cmp.Or(cl.Promise, &client.Promise{}).Terms }

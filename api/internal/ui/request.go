@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // request is the form that asks for a failover, with what a user should know first.

@@ -15,9 +15,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -32,7 +32,7 @@ func cloud(t *testing.T, programs ...fsm.StepOffer) (*apitest.Node, *browser) {
 	for _, name := range []string{"web", "db"} {
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: name, ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: true}})
 		n.Locate(t)
-		if err := nova.Add(servers.Server{ID: "id-" + name, Name: name, Host: "c1", State: servers.Active, Volumes: []string{name}, TPM: name == "db"}); err != nil {
+		if err := nova.Add(instances.Server{ID: "id-" + name, Name: name, Host: "c1", State: instances.Active, Volumes: []string{name}, TPM: name == "db"}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -125,9 +125,9 @@ func TestARunIsSteeredFromThePage(t *testing.T) {
 	wantText(t, b.open(page, nil), "was cancelled", "Cancelled by operator")
 }
 
-type hangingNova struct{ servers.Compute }
+type hangingNova struct{ instances.Compute }
 
-func (hangingNova) Hosts(ctx context.Context) ([]servers.Host, error) {
+func (hangingNova) Hosts(ctx context.Context) ([]instances.Host, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // A section shows its first rows, folds the following ones, and only counts the rest. So a page stays short on a phone.

@@ -10,9 +10,9 @@ import (
 	"sync"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/auth/session"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/session"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // cookieName is the name of the cookie that holds a session. Browsers send it only

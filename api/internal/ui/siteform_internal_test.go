@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/departure"
+	"github.com/lockstep-storage/lockstep/api/operator/departure"
 )
 
 func TestASiteThatHasPartlyLeftForgetsOutdatedChoices(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/postmortem"
 )
 
 // story is a failover as a page shows it.

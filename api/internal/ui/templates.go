@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/text/visible"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 

@@ -3,8 +3,8 @@ package ui
 import (
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/client/advice"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // unlessTroubled wraps a view about one subject. Its good news must not be the headline while there is no

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -120,15 +120,15 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 	if len(clusters) > 0 {
 		stopped = append(stopped, "the workloads of "+strings.Join(clusters, ", "))
 	}
-	instances, err := h.stoppedInstances(x, t)
+	affected, err := h.stoppedInstances(x, t)
 	if err != nil {
 		stopped = append(stopped, fmt.Sprintf("possibly instances that Nova did not list (%s)", web.Cut(err.Error())))
 	}
-	if count := len(instances); count > 0 {
+	if count := len(affected); count > 0 {
 		if count > maxNamedInstances {
-			instances = append(instances[:maxNamedInstances], "...")
+			affected = append(affected[:maxNamedInstances], "...")
 		}
-		stopped = append(stopped, explain.Count(count, "instance")+" ("+strings.Join(instances, ", ")+")")
+		stopped = append(stopped, explain.Count(count, "instance")+" ("+strings.Join(affected, ", ")+")")
 	}
 	if len(stopped) == 0 {
 		return ""
@@ -146,7 +146,7 @@ func (h *Handlers) stoppedInstances(x *web.Exchange, t *fsm.AutoTerms) ([]string
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), min(novaPatience, h.Timeout*2/3)) // the commit needs the rest
 	defer cancel()
-	survey, err := servers.Ask(ctx, h.Compute)
+	survey, err := instances.Ask(ctx, h.Compute)
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
 // listComputeHosts answers GET /v1/compute-hosts.
@@ -24,7 +24,7 @@ func (h *Handlers) listComputeHosts(x *web.Exchange) error {
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
 	defer cancel()
-	survey, err := servers.AskHosts(ctx, h.Compute)
+	survey, err := instances.AskHosts(ctx, h.Compute)
 	if err != nil {
 		return novaFault("list the compute hosts", err)
 	}
@@ -41,7 +41,7 @@ func (h *Handlers) listComputeHosts(x *web.Exchange) error {
 }
 
 // forcedDownHosts asks Nova, and sorts the hosts by name.
-func (h *Handlers) forcedDownHosts(ctx context.Context) ([]servers.Host, error) {
+func (h *Handlers) forcedDownHosts(ctx context.Context) ([]instances.Host, error) {
 	if h.Compute == nil {
 		return nil, noNova()
 	}
@@ -49,8 +49,8 @@ func (h *Handlers) forcedDownHosts(ctx context.Context) ([]servers.Host, error) 
 	if err != nil {
 		return nil, novaFault("list the compute hosts", err)
 	}
-	hosts = slices.DeleteFunc(hosts, func(host servers.Host) bool { return !host.ForcedDown })
-	slices.SortFunc(hosts, func(a, b servers.Host) int { return strings.Compare(a.Name, b.Name) })
+	hosts = slices.DeleteFunc(hosts, func(host instances.Host) bool { return !host.ForcedDown })
+	slices.SortFunc(hosts, func(a, b instances.Host) int { return strings.Compare(a.Name, b.Name) })
 	return hosts, nil
 }
 
@@ -77,7 +77,7 @@ func (h *Handlers) markHostUp(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(hosts, func(host servers.Host) bool { return host.Name == x.Param("host") })
+	i := slices.IndexFunc(hosts, func(host instances.Host) bool { return host.Name == x.Param("host") })
 	if i < 0 {
 		x.WriteHeader(http.StatusNoContent)
 		return nil
@@ -87,13 +87,13 @@ func (h *Handlers) markHostUp(x *web.Exchange) error {
 	if !host.IsReporting() {
 		return web.NewFault(http.StatusConflict, "compute host %s sends no heartbeats: start nova-compute there, and try again", host.Name)
 	}
-	marker, canMark := h.Compute.(servers.HostMarker)
+	marker, canMark := h.Compute.(instances.HostMarker)
 	if !canMark {
 		return web.NewFault(http.StatusConflict, "this node cannot mark compute host %s as up: do that with OpenStack's client", host.Name)
 	}
 	err = marker.MarkUp(ctx, host)
 	switch {
-	case errors.Is(err, servers.ErrRefused): // each start of nova-compute completes one evacuation record per instance
+	case errors.Is(err, instances.ErrRefused): // each start of nova-compute completes one evacuation record per instance
 		return web.NewFault(http.StatusConflict, "Nova keeps compute host %s forced down (%s): restart nova-compute there, and try again",
 			host.Name, web.Cut(err.Error()))
 	case err != nil:

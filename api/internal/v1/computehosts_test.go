@@ -11,17 +11,17 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 )
 
 // novaWithEvacuations refuses to mark one host as up.
 type novaWithEvacuations struct{ *novatest.Nova }
 
-func (n novaWithEvacuations) MarkUp(ctx context.Context, host servers.Host) error {
+func (n novaWithEvacuations) MarkUp(ctx context.Context, host instances.Host) error {
 	if host.Name == "unclean" {
-		return fmt.Errorf("%w: evacuation records remain", servers.ErrRefused)
+		return fmt.Errorf("%w: evacuation records remain", instances.ErrRefused)
 	}
 	return n.Nova.MarkUp(ctx, host)
 }
@@ -32,7 +32,7 @@ func TestOnlyAHostThatIsBackIsMarkedUp(t *testing.T) {
 		nova := novatest.New(nil, "unclean", "dead", "back", "healthy")
 		nova.Kill("dead")
 		for _, name := range []string{"unclean", "dead", "back"} {
-			if err := nova.ForceDown(t.Context(), servers.Host{Name: name}); err != nil {
+			if err := nova.ForceDown(t.Context(), instances.Host{Name: name}); err != nil {
 				t.Fatal(err)
 			}
 		}

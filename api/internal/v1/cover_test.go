@@ -11,10 +11,10 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -36,7 +36,7 @@ func mixedCloud(t *testing.T) (*apitest.Node, *novatest.Nova) {
 	n.Offer(t)
 	nova := novatest.New(func(cmd fsm.Command) error { n.Do(t, cmd); return nil }, "c1", "c2")
 	for _, name := range []string{"web", "cache", "vault", "bare"} {
-		s := servers.Server{ID: name, Name: name, Project: "shop", Host: "c1", State: servers.Active, Locked: name == "vault", TPM: name == "vault"}
+		s := instances.Server{ID: name, Name: name, Project: "shop", Host: "c1", State: instances.Active, Locked: name == "vault", TPM: name == "vault"}
 		if name != "bare" {
 			s.Volumes = []string{name}
 			n.Do(t, volumeOf(name, "shop", name != "cache"))
@@ -141,7 +141,7 @@ func TestAServerThatWasNotCheckedIsNeverProtected(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := mixedCloud(t)
-		for cause, nova := range map[string]servers.Compute{"no_nova": nil, "nova_silent": silentNova{}, "not_in_nova": novatest.New(nil)} {
+		for cause, nova := range map[string]instances.Compute{"no_nova": nil, "nova_silent": silentNova{}, "not_in_nova": novatest.New(nil)} {
 			c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) { cfg.Compute = nova }))
 			p := must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
 			wantServers(t, p, map[string]judged{

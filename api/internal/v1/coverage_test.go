@@ -11,24 +11,24 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func TestCoverageCountsAnInstanceAsProtectedOnlyAfterNovaWasAsked(t *testing.T) {
 	t.Parallel()
 	n, nova := mixedCloud(t)
-	var plan servers.Plan
+	var plan instances.Plan
 	c := goClient(t, apitest.NewServer(t, n, inSync, func(cfg *api.Config) {
-		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return plan }
+		cfg.LastServerPlan = func(*fsm.Cluster, string) instances.Plan { return plan }
 	}))
 	coverage := func() *client.Coverage { return must(c.Cluster(t.Context(), apitest.ClusterAA)).Coverage }
 	if got := coverage(); got.Volumes != (client.ProtectionCount{Protected: 2, Unprotected: 1}) || got.Servers != (client.ProtectionCount{Unprotected: 1, Unknown: 2}) {
 		t.Errorf("before the check: %+v", got)
 	}
-	plan = must(servers.Look(t.Context(), nova, n.Known(), servers.Question{Cluster: apitest.ClusterAA, Target: "site-b", Forced: true, SiteLost: true}))
+	plan = must(instances.Look(t.Context(), nova, n.Known(), instances.Question{Cluster: apitest.ClusterAA, Target: "site-b", Forced: true, SiteLost: true}))
 	if got := coverage().Servers; got != (client.ProtectionCount{Protected: 1, Unprotected: 2}) {
 		t.Errorf("after the check: %+v", got)
 	}

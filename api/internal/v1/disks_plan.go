@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -53,7 +53,7 @@ type diskPlanner struct {
 	unmeasured int // see [client.DiskPlan]
 
 	state     *fsm.State
-	instances []servers.Server
+	instances []instances.Server
 	siteOf    map[string]string // by compute host
 	recorded  map[string]client.InstanceDisks
 	found     DiskAnswer
@@ -134,19 +134,19 @@ func (p *diskPlanner) readMeasurements(x *web.Exchange, h *Handlers) error {
 	return nil
 }
 
-func (p *diskPlanner) readNova(ctx context.Context, nova servers.Compute, state *fsm.State) error {
-	hosts, err := servers.AskHosts(ctx, nova)
+func (p *diskPlanner) readNova(ctx context.Context, nova instances.Compute, state *fsm.State) error {
+	hosts, err := instances.AskHosts(ctx, nova)
 	if err != nil {
 		return err
 	}
 	p.state = state
 	p.siteOf = hosts.SitesOfHosts(state, p.cluster.Name)
 	property, _, _ := strings.Cut(p.selection.Property, "=")
-	listed, err := servers.ListServers(ctx, nova, property)
-	p.instances = slices.DeleteFunc(listed, func(s servers.Server) bool {
+	listed, err := instances.ListServers(ctx, nova, property)
+	p.instances = slices.DeleteFunc(listed, func(s instances.Server) bool {
 		records := state.DisksOf(s.ID)
 		isInOtherCluster := len(records) > 0 && cmp.Or(records[0].Cluster, records[0].Host) != p.cluster.Name
-		return s.State == servers.Deleted || isInOtherCluster
+		return s.State == instances.Deleted || isInOtherCluster
 	})
 	return err
 }
@@ -214,7 +214,7 @@ func (p *diskPlanner) plan() client.DiskPlan {
 }
 
 // changeOf returns what the selection means for an instance, or "" if nothing.
-func (p *diskPlanner) changeOf(s *servers.Server) string {
+func (p *diskPlanner) changeOf(s *instances.Server) string {
 	recorded, isRecorded := p.recorded[s.ID]
 	isSelected := p.selection.Selects(s.Project, s.Metadata)
 	found := p.found.Instances[s.ID].Disks
@@ -230,7 +230,7 @@ func (p *diskPlanner) changeOf(s *servers.Server) string {
 }
 
 // problemOf returns why a change will not end by itself, or "".
-func (p *diskPlanner) problemOf(s *servers.Server, change string) string {
+func (p *diskPlanner) problemOf(s *instances.Server, change string) string {
 	recorded, isRecorded := p.recorded[s.ID]
 	switch {
 	case change == client.DisksKeep, s.Task != "", s.State == "building":
@@ -297,7 +297,7 @@ func (p *diskPlanner) warnings() (all []string) {
 		all = append(all, fmt.Sprintf("project %q has no instance: check its ID with `openstack project list`", web.Cut(project)))
 	}
 	byProperty := &fsm.DiskSelection{Property: p.selection.Property}
-	hasProperty := func(s servers.Server) bool { return byProperty.Selects(s.Project, s.Metadata) }
+	hasProperty := func(s instances.Server) bool { return byProperty.Selects(s.Project, s.Metadata) }
 	if byProperty.SelectsAny() && !slices.ContainsFunc(p.instances, hasProperty) {
 		all = append(all, fmt.Sprintf("no instance has the property %q: check it, or set it with `openstack server set --property`", web.Cut(byProperty.Property)))
 	}

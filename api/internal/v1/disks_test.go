@@ -11,10 +11,10 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -39,7 +39,7 @@ func newDiskCloud(t *testing.T, opts ...func(*api.Config)) *diskCloud {
 	}
 	d.nova = &novatest.Sites{
 		Nova:  novatest.New(commit, "c1", "c2"),
-		Zones: map[string]string{"c1": "az1", "c2": "az2"}, MemoryMB: map[string]int64{"c1": 1 << 20, "c2": 1 << 20}, Disks: servers.DisksInSitePool,
+		Zones: map[string]string{"c1": "az1", "c2": "az2"}, MemoryMB: map[string]int64{"c1": 1 << 20, "c2": 1 << 20}, Disks: instances.DisksInSitePool,
 	}
 	connect := func(cfg *api.Config) {
 		cfg.Compute = d.nova
@@ -51,7 +51,7 @@ func newDiskCloud(t *testing.T, opts ...func(*api.Config)) *diskCloud {
 }
 
 // boot adds an instance with one disk. Unless the stage is empty, that disk has a record.
-func (d *diskCloud) boot(t *testing.T, s servers.Server, stage fsm.DiskStage, problem string) {
+func (d *diskCloud) boot(t *testing.T, s instances.Server, stage fsm.DiskStage, problem string) {
 	t.Helper()
 	if err := d.nova.Add(s); err != nil {
 		t.Fatal(err)
@@ -66,8 +66,8 @@ func (d *diskCloud) boot(t *testing.T, s servers.Server, stage fsm.DiskStage, pr
 	}
 }
 
-func fromImage(name, project string) servers.Server {
-	return servers.Server{ID: name, Name: name, Project: project, Host: "c1", State: servers.Active, Status: "ACTIVE", LocalDisk: true}
+func fromImage(name, project string) instances.Server {
+	return instances.Server{ID: name, Name: name, Project: project, Host: "c1", State: instances.Active, Status: "ACTIVE", LocalDisk: true}
 }
 
 func TestASelectionOfInstancesIsStoredAndKeepsItsRate(t *testing.T) {
@@ -295,9 +295,9 @@ func TestAClusterCountsTheInstancesThatAreStillUnselected(t *testing.T) {
 
 func TestTheCountsOfAClusterIncludeInstancesWithOnlyNovasDisks(t *testing.T) {
 	t.Parallel()
-	var plan servers.Plan
+	var plan instances.Plan
 	d := newDiskCloud(t, func(cfg *api.Config) {
-		cfg.LastServerPlan = func(*fsm.Cluster, string) servers.Plan { return plan }
+		cfg.LastServerPlan = func(*fsm.Cluster, string) instances.Plan { return plan }
 	})
 	d.boot(t, fromImage("replicated", "shop"), fsm.DisksReplicated, "")
 	d.boot(t, fromImage("flattening", "shop"), fsm.DisksFlattening, "")
@@ -307,7 +307,7 @@ func TestTheCountsOfAClusterIncludeInstancesWithOnlyNovasDisks(t *testing.T) {
 	if got := counts(); got != (client.ProtectionCount{Unprotected: 1, Unknown: 1}) {
 		t.Errorf("before the dry run: %+v", got)
 	}
-	plan = must(servers.Look(t.Context(), d.nova, d.Known(), servers.Question{Cluster: apitest.ClusterAA, Target: "site-b", Forced: true, SiteLost: true}))
+	plan = must(instances.Look(t.Context(), d.nova, d.Known(), instances.Question{Cluster: apitest.ClusterAA, Target: "site-b", Forced: true, SiteLost: true}))
 	if got := counts(); got != (client.ProtectionCount{Protected: 1, Unprotected: 1}) {
 		t.Errorf("after the dry run: %+v", got)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -23,7 +23,7 @@ const usualBootTimeout = 10 * time.Minute
 
 // originals is a Nova that can describe the servers of which a drill boots twins.
 type originals interface {
-	servers.Compute
+	instances.Compute
 	// TwinOf returns the name, the flavor, the image properties and the volumes of a server. If Nova keeps the root
 	// disk itself, the first disk has no volume.
 	TwinOf(ctx context.Context, server string) (fsm.Twin, error)
@@ -46,8 +46,8 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
 	defer cancel()
-	c := twinChoice{nova: nova, state: x.State, cmd: cmd, list: sync.OnceValues(func() ([]servers.Server, error) {
-		return servers.ListServers(ctx, nova)
+	c := twinChoice{nova: nova, state: x.State, cmd: cmd, list: sync.OnceValues(func() ([]instances.Server, error) {
+		return instances.ListServers(ctx, nova)
 	})}
 	c.replicated, _ = x.State.DrillScope(cmd.Cluster, target, fsm.DrillOptions{})
 	for _, name := range asked.Servers {
@@ -84,7 +84,7 @@ func bootTerms(asked *client.DrillBoot) (*fsm.Boot, error) {
 type twinChoice struct {
 	nova       originals
 	state      *fsm.State
-	list       func() ([]servers.Server, error)
+	list       func() ([]instances.Server, error)
 	cmd        fsm.RequestDrill
 	replicated []string // the volumes that the drill could copy
 }
@@ -149,7 +149,7 @@ func (c twinChoice) find(ctx context.Context, name string) (string, error) {
 		if err != nil {
 			return "", undescribed(name, err)
 		}
-		if s.State != servers.Deleted {
+		if s.State != instances.Deleted {
 			return s.ID, nil
 		}
 	}
@@ -157,7 +157,7 @@ func (c twinChoice) find(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", undescribed(name, err)
 	}
-	named := slices.DeleteFunc(slices.Clone(all), func(s servers.Server) bool { return s.Name != name })
+	named := slices.DeleteFunc(slices.Clone(all), func(s instances.Server) bool { return s.Name != name })
 	if len(named) != 1 {
 		return "", web.BadRequest("--boot %q matches %d instances: take the id from: lockstep instances list %s", web.Cut(name), len(named), c.cmd.Cluster)
 	}

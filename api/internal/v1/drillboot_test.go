@@ -8,23 +8,23 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 const dbID, production = "00000000-0000-4000-8000-0000000000db", "00000000-0000-4000-8000-00000000abcd"
 
 // originals is a Nova in which only db can have a twin.
-type originals struct{ servers.Compute }
+type originals struct{ instances.Compute }
 
-func (originals) Servers(context.Context, time.Time) ([]servers.Server, time.Time, error) {
-	return []servers.Server{{ID: dbID, Name: "db"}, {Name: dbID}, {ID: "mixed", Name: "mixed"}, {Name: "local"}, {Name: "web"}, {Name: "web"}}, time.Time{}, nil
+func (originals) Servers(context.Context, time.Time) ([]instances.Server, time.Time, error) {
+	return []instances.Server{{ID: dbID, Name: "db"}, {Name: dbID}, {ID: "mixed", Name: "mixed"}, {Name: "local"}, {Name: "web"}, {Name: "web"}}, time.Time{}, nil
 }
 
-func (originals) Server(_ context.Context, id string) (servers.Server, error) {
-	return servers.Server{ID: id}, nil
+func (originals) Server(_ context.Context, id string) (instances.Server, error) {
+	return instances.Server{ID: id}, nil
 }
 
 func (originals) TwinOf(_ context.Context, id string) (fsm.Twin, error) {

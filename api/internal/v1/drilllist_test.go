@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/api/operator/postmortem"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -75,7 +75,7 @@ type Config struct {
 	Timeout    time.Duration // of the part of a blocking read that does not wait
 
 	Sealer  Sealer
-	Compute servers.Compute
+	Compute instances.Compute
 
 	// ConnectionInfo returns the connection of an attachment as Cinder's API shows it, or nil.
 	ConnectionInfo func(x *web.Exchange, a *fsm.Attachment) (map[string]any, error)
@@ -109,7 +109,7 @@ type Config struct {
 	KnownNodes func(context.Context) []preflight.Node
 
 	// LastServerPlan returns the last forecast for the instances in a forced failover, or an empty one.
-	LastServerPlan func(cl *fsm.Cluster, target string) servers.Plan
+	LastServerPlan func(cl *fsm.Cluster, target string) instances.Plan
 	// LastUnselectedServers returns the ids of the instances that had only unrecorded disks of Nova at that time.
 	LastUnselectedServers func() []string
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -158,7 +158,7 @@ func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, client.PointsTime)
 	defer cancel()
-	all, err := servers.ListServers(ctx, h.Compute)
+	all, err := instances.ListServers(ctx, h.Compute)
 	for _, s := range all {
 		if s.Name == name {
 			ids = append(ids, strings.ToLower(s.ID))

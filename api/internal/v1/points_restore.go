@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -119,34 +119,34 @@ func checkRestore(state *fsm.State, history *fsm.PointHistory, asked restoreRequ
 }
 
 // locksOf returns the history that a request names, and the locks of all instances that can open its disks.
-func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, servers.RestoreLocks, error) {
+func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.RestoreLocks, error) {
 	history, err := historyOf(x)
 	if err != nil {
-		return history, servers.RestoreLocks{}, err
+		return history, instances.RestoreLocks{}, err
 	}
-	nova, canLock := h.Compute.(servers.Locker)
+	nova, canLock := h.Compute.(instances.Locker)
 	if !canLock && (h.Compute != nil || x.State.HasNova(history.Cluster)) {
-		return history, servers.RestoreLocks{}, noNova()
+		return history, instances.RestoreLocks{}, noNova()
 	}
 	if !canLock {
-		return history, servers.RestoreLocks{}, nil
+		return history, instances.RestoreLocks{}, nil
 	}
 
 	// The set lacks the instances that only read, and no longer exists once its volumes are deleted.
 	set, exists := setOfHistory(x.State, &history)
-	instances := slices.Clone(set.Instances)
+	ids := slices.Clone(set.Instances)
 	if !exists {
-		instances = []string{history.Set}
+		ids = []string{history.Set}
 	}
 	for _, id := range set.Volumes {
 		for _, a := range x.State.Attachments(id) {
 			if a.Instance != "" {
-				instances = append(instances, strings.ToLower(a.Instance))
+				ids = append(ids, strings.ToLower(a.Instance))
 			}
 		}
 	}
-	slices.Sort(instances)
-	return history, servers.RestoreLocks{Nova: nova, Instances: slices.Compact(instances)}, nil
+	slices.Sort(ids)
+	return history, instances.RestoreLocks{Nova: nova, Instances: slices.Compact(ids)}, nil
 }
 
 // unlockRestored answers POST /v1/clusters/{name}/points/{set}/unlock.
@@ -169,7 +169,7 @@ func (h *Handlers) unlockRestored(x *web.Exchange) error {
 }
 
 // releaseUnused removes the locks of a set, unless a rollback needs them.
-func releaseUnused(x *web.Exchange, locks servers.RestoreLocks) error {
+func releaseUnused(x *web.Exchange, locks instances.RestoreLocks) error {
 	rollback := func() *fsm.Rollback { return x.State.PointHistory(x.Param("name"), x.Param("set")).Rollback }
 	if len(locks.Instances) == 0 {
 		return nil
@@ -189,7 +189,7 @@ func releaseUnused(x *web.Exchange, locks servers.RestoreLocks) error {
 }
 
 func lockFault(err error) error {
-	if running, ok := errors.AsType[*servers.NotStoppedError](err); ok {
+	if running, ok := errors.AsType[*instances.NotStoppedError](err); ok {
 		return web.NewFault(http.StatusConflict, "%s", running.Error())
 	}
 	if err != nil {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -48,7 +48,7 @@ func newPointCloud(t *testing.T) *pointCloud {
 	t.Helper()
 	c := &pointCloud{node: apitest.NewNode(t), nova: novatest.New(nil, "c1")}
 	c.node.AddTwoDisks(t)
-	if err := c.nova.Add(servers.Server{ID: apitest.PointInstance, Name: "db", Host: "c1", State: servers.Stopped}); err != nil {
+	if err := c.nova.Add(instances.Server{ID: apitest.PointInstance, Name: "db", Host: "c1", State: instances.Stopped}); err != nil {
 		t.Fatal(err)
 	}
 	c.server = apitest.NewServer(t, c.node, func(cfg *api.Config) {
@@ -202,7 +202,7 @@ func TestARecreatedInstanceReturnsToAPointOfItsVolumes(t *testing.T) {
 	const again = "99999999-9999-4999-8999-999999999999"
 	c := newPointCloud(t)
 	c.node.TakePoint(t, "p1", time.Now())
-	if err := c.nova.Add(servers.Server{ID: again, Name: "again", Host: "c1", State: servers.Stopped}); err != nil {
+	if err := c.nova.Add(instances.Server{ID: again, Name: "again", Host: "c1", State: instances.Stopped}); err != nil {
 		t.Fatal(err)
 	}
 	for _, id := range []string{"data", "root"} {

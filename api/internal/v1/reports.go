@@ -10,18 +10,18 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 )
 
 // reportRoutes returns the routes that describe instances, and single volumes.
 func (h *Handlers) reportRoutes() []web.Route {
-	instances := web.Needs("lockstep:clusters:get", "volume:get_all", "lockstep:servers:get")
+	seesInstances := web.Needs("lockstep:clusters:get", "volume:get_all", "lockstep:servers:get")
 	return []web.Route{
 		{Method: http.MethodGet, Path: "/v1/protection/volumes/:id", Access: web.Needs("volume:get_all"), Handle: shown(h.showVolumeReport)},
-		{Method: http.MethodGet, Path: "/v1/protection/instances", Access: instances, Handle: shown(h.listInstances)},
-		{Method: http.MethodGet, Path: "/v1/protection/instances/:id", Access: instances, Handle: shown(h.showInstanceReport)},
+		{Method: http.MethodGet, Path: "/v1/protection/instances", Access: seesInstances, Handle: shown(h.listInstances)},
+		{Method: http.MethodGet, Path: "/v1/protection/instances/:id", Access: seesInstances, Handle: shown(h.showInstanceReport)},
 	}
 }
 
@@ -134,7 +134,7 @@ func hideDeployment(disk *client.DiskReport) {
 }
 
 // nameInstances adds the names of the instances to some attachments. It asks Nova only what the inventory lacks.
-func (r *reporter) nameInstances(nova servers.Compute, attachments []client.DiskAttachment) {
+func (r *reporter) nameInstances(nova instances.Compute, attachments []client.DiskAttachment) {
 	ctx, cancel := context.WithTimeout(r.x.Context(), novaGlance)
 	defer cancel()
 	for i := range attachments {
@@ -146,7 +146,7 @@ func (r *reporter) nameInstances(nova servers.Compute, attachments []client.Disk
 			r.omit(client.PartNova, "this node cannot ask Nova about servers")
 			return
 		}
-		s, known := servers.RememberedServer(nova, a.Instance)
+		s, known := instances.RememberedServer(nova, a.Instance)
 		if !known {
 			var err error
 			if s, err = nova.Server(ctx, a.Instance); err != nil {

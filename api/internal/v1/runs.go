@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -140,7 +140,7 @@ func answerRun(x *web.Exchange, status int, id string) error {
 		return err
 	}
 	if v.Progress != nil {
-		v.Progress.TimeLeft = estimateView(servers.EstimateTimeLeft(x.State, &r, fsm.TimeOf(time.Now())))
+		v.Progress.TimeLeft = estimateView(instances.EstimateTimeLeft(x.State, &r, fsm.TimeOf(time.Now())))
 	}
 	drillAudience{state: x.State, sees: x.Sees}.restrict(&v, &r)
 	x.Header().Set(headerIndex, strconv.FormatUint(r.Index, 10))

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -66,7 +66,7 @@ func progressOf(r *fsm.Run) *client.RunProgress {
 }
 
 // estimateView returns nil for an estimate that is not known.
-func estimateView(e servers.Estimate, known bool) *client.Estimate { //nolint:revive // it takes both results of an estimate
+func estimateView(e instances.Estimate, known bool) *client.Estimate { //nolint:revive // it takes both results of an estimate
 	if !known {
 		return nil
 	}
@@ -138,7 +138,7 @@ func serverView(s *fsm.RunServer) client.RunServer {
 		arrivedOn = s.NewHost
 	}
 	queuedOn := ""
-	if s.State == fsm.ServerFollowed && servers.HarmsWhenQueued(s.Tasks) {
+	if s.State == fsm.ServerFollowed && instances.HarmsWhenQueued(s.Tasks) {
 		queuedOn = s.Host
 	}
 	return client.RunServer{

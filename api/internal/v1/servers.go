@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -29,33 +29,33 @@ func noNova() error {
 }
 
 // look asks Nova what would happen to the servers.
-func (h *Handlers) look(x *web.Exchange, q servers.Question, limit time.Duration) (servers.Plan, error) {
+func (h *Handlers) look(x *web.Exchange, q instances.Question, limit time.Duration) (instances.Plan, error) {
 	if h.Compute == nil {
-		return servers.Plan{}, noNova()
+		return instances.Plan{}, noNova()
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), limit)
 	defer cancel()
-	p, err := servers.Look(ctx, h.Compute, x.State, q)
-	if errors.Is(err, servers.ErrSlow) && limit < client.ServerListTime {
-		return servers.Plan{}, fmt.Errorf("the run will check the instances; Nova did not answer in %s, because %w: to see them first, run `lockstep instances list %s %s`",
-			limit, servers.ErrSlow, q.Cluster, q.Target)
+	p, err := instances.Look(ctx, h.Compute, x.State, q)
+	if errors.Is(err, instances.ErrSlow) && limit < client.ServerListTime {
+		return instances.Plan{}, fmt.Errorf("the run will check the instances; Nova did not answer in %s, because %w: to see them first, run `lockstep instances list %s %s`",
+			limit, instances.ErrSlow, q.Cluster, q.Target)
 	}
 	if err != nil {
-		return servers.Plan{}, novaFault("list the instances", err)
+		return instances.Plan{}, novaFault("list the instances", err)
 	}
 	return p, nil
 }
 
 // following returns the question for servers that follow to the site in use.
-func following(cluster string, o fsm.RunOptions) servers.Question {
-	return servers.Question{
+func following(cluster string, o fsm.RunOptions) instances.Question {
+	return instances.Question{
 		Cluster: cluster, Forced: true, LostHosts: o.LostHosts, Leave: o.Leave, HostsOff: o.HostsOff, With: o.With,
 		OldDisksRemoved: o.OldDisksRemoved,
 	}
 }
 
 // questionOf returns what a failover means for servers. Without a switch they only follow.
-func questionOf(r preflight.Request, o fsm.RunOptions) servers.Question {
+func questionOf(r preflight.Request, o fsm.RunOptions) instances.Question {
 	q := following(r.Cluster, o)
 	if !r.Idle {
 		q.Target, q.Forced = r.To, r.Mode == fsm.Forced
@@ -65,7 +65,7 @@ func questionOf(r preflight.Request, o fsm.RunOptions) servers.Question {
 
 // planServers answers GET /v1/servers/plan.
 func (h *Handlers) planServers(x *web.Exchange) error {
-	var q servers.Question
+	var q instances.Question
 	err := x.Within(h.Timeout, func() (err error) {
 		q, err = question(x)
 		return err
@@ -81,7 +81,7 @@ func (h *Handlers) planServers(x *web.Exchange) error {
 }
 
 // question reads the query of planServers. The failover need not be possible now.
-func question(x *web.Exchange) (servers.Question, error) {
+func question(x *web.Exchange) (instances.Question, error) {
 	asked := failoverRequest{Cluster: x.Query.Get("cluster"), Target: x.Query.Get("backend_id"), Mode: fsm.Mode(x.Query.Get("mode"))}
 	off, errOff := x.Flag("hosts_off")
 	removed, errRemoved := x.Flag("old_disks_removed")
@@ -146,14 +146,14 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 		c.Result, limit = preflight.Failed, min(novaPatience, h.Timeout*2/3) // the commit needs the rest
 	}
 	p, err := h.look(x, q, limit)
-	if errors.Is(err, servers.ErrSlow) { // a large cloud; the run stops no server before its own list
+	if errors.Is(err, instances.ErrSlow) { // a large cloud; the run stops no server before its own list
 		c.Result = preflight.Warning
 	}
 	if err != nil {
 		c.Message = err.Error()
 		return c, nil
 	}
-	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(servers.Follows), len(p.Servers)-p.Count(servers.Current))
+	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(instances.Follows), len(p.Servers)-p.Count(instances.Current))
 	shown := serverPlan(x.State, q, p)
 	withoutConsent := writersOf(x.State, r, shown).Refusal()
 	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover)); {
@@ -183,14 +183,14 @@ func writersOf(state *fsm.State, r preflight.Request, plan *client.ServerPlan) f
 }
 
 // caveatsOf names what keeps a plan from passing, although no server is blocked.
-func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
-	if slices.ContainsFunc(p.Servers, servers.Verdict.Deletes) {
+func caveatsOf(p instances.Plan, steps []fsm.Step) (all []string) {
+	if slices.ContainsFunc(p.Servers, instances.Verdict.Deletes) {
 		all = append(all, "instances that are marked for it, or that their owners have deleted, are deleted to release their volumes")
 	}
-	if slices.ContainsFunc(p.Servers, func(v servers.Verdict) bool { return v.Outlook == servers.Left && !v.Deletes() }) {
+	if slices.ContainsFunc(p.Servers, func(v instances.Verdict) bool { return v.Outlook == instances.Left && !v.Deletes() }) {
 		all = append(all, "an instance that is left behind may lose writes")
 	}
-	if n := p.Count(servers.Unknown); n > 0 {
+	if n := p.Count(instances.Unknown); n > 0 {
 		all = append(all, fmt.Sprintf("%d unknown", n))
 	}
 	if len(p.AssumedLost) > 0 && !slices.ContainsFunc(steps, func(st fsm.Step) bool { return st.Kind == fsm.StepFence }) {
@@ -202,12 +202,12 @@ func caveatsOf(p servers.Plan, steps []fsm.Step) (all []string) {
 	return all
 }
 
-func serverPlan(state *fsm.State, q servers.Question, p servers.Plan) *client.ServerPlan {
+func serverPlan(state *fsm.State, q instances.Question, p instances.Plan) *client.ServerPlan {
 	shown := &client.ServerPlan{
 		Cluster: q.Cluster, Target: q.Target, Mode: client.Planned, Servers: []client.PlannedServer{},
 		DownHosts: p.DownHosts, UnknownHosts: p.UnknownHosts, UnknownLeave: p.UnknownLeave, Others: p.Others,
 		From: p.From, With: p.With, AssumedLost: p.AssumedLost, Warnings: notes(p.Warnings),
-		RecoveryTime: estimateView(servers.EstimateRecovery(state, q, p)),
+		RecoveryTime: estimateView(instances.EstimateRecovery(state, q, p)),
 	}
 	if age := p.NotableAge(); age > 0 {
 		shown.Age = age.String()
@@ -226,7 +226,7 @@ func serverPlan(state *fsm.State, q servers.Question, p servers.Plan) *client.Se
 	return shown
 }
 
-func notes(all []servers.Note) (shown []client.ServerNote) {
+func notes(all []instances.Note) (shown []client.ServerNote) {
 	for _, n := range all {
 		shown = append(shown, client.ServerNote{Code: n.Code, Message: n.Message, Remedy: n.Remedy()})
 	}

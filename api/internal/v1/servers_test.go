@@ -11,9 +11,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -26,7 +26,7 @@ func withNova(t *testing.T) (*apitest.Node, *api.Server) {
 	for _, name := range []string{"cache", "web"} {
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: name, ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: name == "web"}})
 		n.Locate(t)
-		if err := nova.Add(servers.Server{ID: name + "-id", Name: name, Host: "c1", State: servers.Active, Volumes: []string{name}}); err != nil {
+		if err := nova.Add(instances.Server{ID: name + "-id", Name: name, Host: "c1", State: instances.Active, Volumes: []string{name}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -75,9 +75,9 @@ func TestAnInstanceThatIsLeftBehindByNameNeedsConsent(t *testing.T) {
 }
 
 // silentNova never answers.
-type silentNova struct{ servers.Compute }
+type silentNova struct{ instances.Compute }
 
-func (silentNova) Hosts(ctx context.Context) ([]servers.Host, error) {
+func (silentNova) Hosts(ctx context.Context) ([]instances.Host, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -155,9 +155,9 @@ func TestMistakesAboutServersAreRefusedByName(t *testing.T) {
 }
 
 // vastNova answers, but never ends its list of servers.
-type vastNova struct{ servers.Compute }
+type vastNova struct{ instances.Compute }
 
-func (vastNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+func (vastNova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	<-ctx.Done()
 	return nil, since, ctx.Err()
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/api/session"
+	"github.com/lockstep-storage/lockstep/api/auth/session"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/keys"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
@@ -40,7 +40,7 @@ type cloud struct {
 	keys     *keys.Keeper // see keepKeys
 	catalog  *catalogMonitor
 
-	inventory *servers.Inventory // see keepInventory
+	inventory *instances.Inventory // see keepInventory
 }
 
 // openCloud contacts no service, so that a node starts while they are down.
@@ -56,7 +56,7 @@ func openCloud(cfg config.Config, authenticator auth.Authenticator) (c cloud, er
 	}
 	services := openstack.Cloud{
 		Session: keystone.Session, Region: o.Region, Interface: o.Interface, Placement: endpoint(o.Placement),
-		Transport: transport, Glance: endpoint(o.Glance), Neutron: endpoint(o.Neutron), NovaDisks: servers.NovaDisks(o.NovaDisks),
+		Transport: transport, Glance: endpoint(o.Glance), Neutron: endpoint(o.Neutron), NovaDisks: instances.NovaDisks(o.NovaDisks),
 		Deployment:  cfg.Deployment,
 		ImageStores: o.ImageStores,
 
@@ -146,25 +146,25 @@ func (c *cloud) forAPI() (glance api.Glance, barbican api.Barbican, attachment f
 }
 
 // compute returns an untyped nil without Nova.
-func (c *cloud) compute() servers.Compute {
+func (c *cloud) compute() instances.Compute {
 	if c.nova == nil {
 		return nil
 	}
 	return keyedNova{Nova: c.nova, keys: c.keys, inventory: c.inventory}
 }
 
-// keyedNova is a Nova that is a [servers.KeyChecker] and a [servers.InventoryKeeper].
+// keyedNova is a Nova that is a [instances.KeyChecker] and a [instances.InventoryKeeper].
 type keyedNova struct {
 	*openstack.Nova
 
 	keys      *keys.Keeper
-	inventory *servers.Inventory
+	inventory *instances.Inventory
 }
 
-// Inventory implements [servers.InventoryKeeper].
-func (n keyedNova) Inventory() *servers.Inventory { return n.inventory }
+// Inventory implements [instances.InventoryKeeper].
+func (n keyedNova) Inventory() *instances.Inventory { return n.inventory }
 
-// CheckKeys implements [servers.KeyChecker].
+// CheckKeys implements [instances.KeyChecker].
 func (n keyedNova) CheckKeys(ctx context.Context, volumes []fsm.Volume) preflight.KeyReport {
 	return n.keys.Check(ctx, volumes)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
@@ -20,7 +20,7 @@ const (
 
 // computeHostMonitor polls Nova for dead compute hosts, so that no status request waits for Nova.
 type computeHostMonitor struct {
-	nova   servers.Compute // nil without Nova
+	nova   instances.Compute // nil without Nova
 	logger hclog.Logger
 
 	mu   sync.Mutex
@@ -45,7 +45,7 @@ func (m *computeHostMonitor) pollNova(ctx context.Context) {
 	if err != nil {
 		m.logger.Debug("compute hosts not listed", "error", err)
 	}
-	down := servers.DownHosts(hosts)
+	down := instances.DownHosts(hosts)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -59,7 +59,7 @@ func (m *computeHostMonitor) downHosts() []string {
 }
 
 // ComputeHosts asks Nova for its compute hosts, with the account that the agent would use.
-func ComputeHosts(ctx context.Context, cfg config.Config) ([]servers.Host, error) {
+func ComputeHosts(ctx context.Context, cfg config.Config) ([]instances.Host, error) {
 	u, err := openUsers(cfg, hclog.NewNullLogger())
 	if err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/disks"
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -19,7 +19,7 @@ func (n *apiNode) diskStorage(cluster string, epoch uint64) driverhost.DiskRepli
 }
 
 // trackDisks returns the part that tracks Nova's own disks, whenever it is this node's turn for a cluster.
-func trackDisks(cfg config.Config, node *apiNode, nova servers.Compute, logger hclog.Logger) func(context.Context) error {
+func trackDisks(cfg config.Config, node *apiNode, nova instances.Compute, logger hclog.Logger) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var clusters sync.WaitGroup
 		defer clusters.Wait()

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/metric"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
@@ -34,7 +34,7 @@ func (c *cloud) keepInventory(dir string, state func() *fsm.State, logger hclog.
 	if c.nova == nil {
 		return
 	}
-	c.inventory = servers.NewInventory(c.nova, state)
+	c.inventory = instances.NewInventory(c.nova, state)
 	path := filepath.Join(dir, inventoryFileName)
 	file, err := os.Open(path)
 	if err == nil {
@@ -60,7 +60,7 @@ func (c *cloud) runInventory(cfg config.Config, logger hclog.Logger) func(contex
 		var updates sync.WaitGroup
 		updates.Go(func() { run(ctx) })
 
-		var saved servers.InventoryStatus
+		var saved instances.InventoryStatus
 		for range ticks.Every(ctx, inventoryTick) {
 			now := c.inventory.Status()
 			if !now.PassedAt.Equal(saved.PassedAt) || now.UpdatedAt.Sub(saved.UpdatedAt) >= saveInventoryEvery {
@@ -74,7 +74,7 @@ func (c *cloud) runInventory(cfg config.Config, logger hclog.Logger) func(contex
 	}
 }
 
-func saveInventory(inventory *servers.Inventory, dir string, logger hclog.Logger) {
+func saveInventory(inventory *instances.Inventory, dir string, logger hclog.Logger) {
 	path := filepath.Join(dir, inventoryFileName)
 	content, err := inventory.Encode()
 	if err == nil && content != nil {
@@ -86,7 +86,7 @@ func saveInventory(inventory *servers.Inventory, dir string, logger hclog.Logger
 }
 
 // inventoryCollector has the metrics of an inventory, which is nil without Nova.
-type inventoryCollector struct{ inventory *servers.Inventory }
+type inventoryCollector struct{ inventory *instances.Inventory }
 
 // Describe implements [prometheus.Collector]. It sends nothing, because a cold inventory has no metrics.
 func (inventoryCollector) Describe(chan<- *prometheus.Desc) {}

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/metric"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -31,7 +31,7 @@ const (
 // It keeps the result, so that no scrape waits for Nova.
 type serverCheck struct {
 	node   string
-	nova   servers.Compute // nil without Nova
+	nova   instances.Compute // nil without Nova
 	state  func() *fsm.State
 	logger hclog.Logger
 	found  atomic.Pointer[serverFindings]
@@ -40,12 +40,12 @@ type serverCheck struct {
 // serverFindings is the result of one check.
 type serverFindings struct {
 	metrics []prometheus.Metric
-	plans   map[plannedFailover]servers.Plan
+	plans   map[plannedFailover]instances.Plan
 
 	unselected []string // see [unselectedServers]
 
 	isAnswered bool   // Nova has listed its servers
-	distrusts  uint64 // see [servers.Distrusts]; as of the start of the check
+	distrusts  uint64 // see [instances.Distrusts]; as of the start of the check
 }
 
 type plannedFailover struct {
@@ -56,18 +56,18 @@ type plannedFailover struct {
 // current returns the last result, or nil if it rests on an inventory that the node has distrusted since.
 func (c *serverCheck) current() *serverFindings {
 	found := c.found.Load()
-	if found != nil && found.isAnswered && found.distrusts != servers.Distrusts(c.nova) {
+	if found != nil && found.isAnswered && found.distrusts != instances.Distrusts(c.nova) {
 		return nil
 	}
 	return found
 }
 
 // lastPlan implements [api.Config].LastServerPlan.
-func (c *serverCheck) lastPlan(cl *fsm.Cluster, target string) servers.Plan {
+func (c *serverCheck) lastPlan(cl *fsm.Cluster, target string) instances.Plan {
 	if found := c.current(); found != nil {
 		return found.plans[plannedFailover{cl.Name, target, cl.Epoch}]
 	}
-	return servers.Plan{}
+	return instances.Plan{}
 }
 
 // lastUnselected implements [api.Config].LastUnselectedServers.
@@ -100,7 +100,7 @@ func (c *serverCheck) Run(ctx context.Context) error {
 			continue
 		}
 		inputs := serverCheckInputs(c.state())
-		distrusts := servers.Distrusts(c.nova)
+		distrusts := instances.Distrusts(c.nova)
 		pause := checkServersEvery
 		if inputs != checkedInputs || distrusts != checkedDistrusts {
 			pause = min(pause, earlyCheckPause*ended.Sub(began))
@@ -140,12 +140,12 @@ func serverCheckInputs(state *fsm.State) string {
 
 // check judges the clusters of this node. It leaves Nova to a run that is at work.
 func (c *serverCheck) check(ctx context.Context) *serverFindings {
-	found := &serverFindings{plans: map[plannedFailover]servers.Plan{}, distrusts: servers.Distrusts(c.nova)}
+	found := &serverFindings{plans: map[plannedFailover]instances.Plan{}, distrusts: instances.Distrusts(c.nova)}
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
 	state := c.state()
-	ask := sync.OnceValues(func() (*servers.Survey, error) {
-		survey, err := servers.AskAndRenew(ctx, c.nova)
+	ask := sync.OnceValues(func() (*instances.Survey, error) {
+		survey, err := instances.AskAndRenew(ctx, c.nova)
 		if err == nil {
 			found.isAnswered = true
 			found.unselected = unselectedServers(survey, state)
@@ -159,7 +159,7 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 		}
 		for _, target := range state.BackendIDs(cl.Name) {
 			if target != cl.ActiveBackendID {
-				plan, metrics := c.judge(ctx, ask, state, servers.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})
+				plan, metrics := c.judge(ctx, ask, state, instances.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})
 				found.plans[plannedFailover{cl.Name, target, cl.Epoch}] = plan
 				found.metrics = append(found.metrics, metrics...)
 			}
@@ -169,7 +169,7 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 }
 
 // unselectedServers returns the ids of the servers that have only disks of Nova, and no records of them.
-func unselectedServers(survey *servers.Survey, state *fsm.State) (ids []string) {
+func unselectedServers(survey *instances.Survey, state *fsm.State) (ids []string) {
 	for id, s := range survey.Servers() {
 		if s.LocalDisk && len(s.Volumes) == 0 && len(state.DisksOf(id)) == 0 && !state.IsTwin(id) {
 			ids = append(ids, id)
@@ -178,27 +178,27 @@ func unselectedServers(survey *servers.Survey, state *fsm.State) (ids []string) 
 	return ids
 }
 
-func (c *serverCheck) judge(ctx context.Context, ask func() (*servers.Survey, error), state *fsm.State, q servers.Question) (servers.Plan, []prometheus.Metric) {
+func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, error), state *fsm.State, q instances.Question) (instances.Plan, []prometheus.Metric) {
 	labels := []string{"cluster", q.Cluster, "backend_id", q.Target}
 	checkFailed := func(value float64) prometheus.Metric {
 		return metric.Sample("lockstep_servers_check_failed", "1 if the last check got no answer from Nova.", value, labels...)
 	}
-	var plan servers.Plan
+	var plan instances.Plan
 	survey, err := ask()
 	if err == nil {
 		plan, err = survey.Look(ctx, state, q)
 	}
 	if err != nil {
 		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
-		return servers.Plan{}, []prometheus.Metric{checkFailed(1)}
+		return instances.Plan{}, []prometheus.Metric{checkFailed(1)}
 	}
 	return plan, []prometheus.Metric{
 		checkFailed(0),
 		metric.Sample("lockstep_servers_checked", "Servers of Nova that use volumes of the cluster.",
 			float64(len(plan.Servers)), labels...),
 		metric.Sample("lockstep_servers_blocked", "Instances that could not be recovered after a forced failover to the site.",
-			float64(plan.Count(servers.Blocked)), labels...),
+			float64(plan.Count(instances.Blocked)), labels...),
 		metric.Sample("lockstep_servers_unknown", "Instances for which it is unknown whether they could be recovered.",
-			float64(plan.Count(servers.Unknown)), labels...),
+			float64(plan.Count(instances.Unknown)), labels...),
 	}
 }

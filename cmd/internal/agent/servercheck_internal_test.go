@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -25,7 +25,7 @@ type tiredNova struct {
 	listed atomic.Bool
 }
 
-func (n *tiredNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+func (n *tiredNova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	if n.listed.Swap(true) {
 		<-ctx.Done()
 		return nil, since, ctx.Err()
@@ -56,12 +56,12 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 			must(commit(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: host, ProjectID: "p", Size: 1, Replicated: id != "cache"}}))
 			must(commit(fsm.EndOperation{Operation: state.Owed(host, 1)[0].ID, Host: host, Epoch: 1}))
 			inputs := serverCheckInputs(state)
-			must(nova.Add(servers.Server{ID: id, Host: "c1", State: servers.Active, LocalDisk: id == "cache", Volumes: []string{id}}))
+			must(nova.Add(instances.Server{ID: id, Host: "c1", State: instances.Active, LocalDisk: id == "cache", Volumes: []string{id}}))
 			if serverCheckInputs(state) == inputs {
 				t.Error("a new attachment does not bring the check forward")
 			}
 		}
-		must(nova.Add(servers.Server{ID: "batch", Host: "c1", State: servers.Active, LocalDisk: true}))
+		must(nova.Add(instances.Server{ID: "batch", Host: "c1", State: instances.Active, LocalDisk: true}))
 		check := &serverCheck{node: "n1", nova: nova, state: func() *fsm.State { return state }, logger: hclog.NewNullLogger()}
 		registry := prometheus.NewRegistry()
 		must(registry.Register(check))
@@ -105,7 +105,7 @@ type slowNova struct {
 	lists atomic.Int64
 }
 
-func (n *slowNova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+func (n *slowNova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	n.lists.Add(1)
 	time.Sleep(n.takes)
 	return n.Nova.Servers(ctx, since)
@@ -155,10 +155,10 @@ func TestServersAreCheckedEarlyAfterAChangeIfNovaIsQuick(t *testing.T) {
 type inventoriedNova struct {
 	*novatest.Nova
 
-	inventory *servers.Inventory
+	inventory *instances.Inventory
 }
 
-func (n inventoriedNova) Inventory() *servers.Inventory { return n.inventory }
+func (n inventoriedNova) Inventory() *instances.Inventory { return n.inventory }
 
 func TestACheckKeepsNoResultFromADistrustedInventory(t *testing.T) {
 	t.Parallel()
@@ -176,10 +176,10 @@ func TestACheckKeepsNoResultFromADistrustedInventory(t *testing.T) {
 		}
 		nova := inventoriedNova{Nova: novatest.New(nil, "c1")}
 		empty := nova.CopyDatabase()
-		if err := nova.Add(servers.Server{ID: "batch", Host: "c1", State: servers.Active, LocalDisk: true}); err != nil {
+		if err := nova.Add(instances.Server{ID: "batch", Host: "c1", State: instances.Active, LocalDisk: true}); err != nil {
 			t.Fatal(err)
 		}
-		nova.inventory = servers.NewInventory(nova.Nova, func() *fsm.State { return state })
+		nova.inventory = instances.NewInventory(nova.Nova, func() *fsm.State { return state })
 		go nova.inventory.Run(t.Context())
 		check := &serverCheck{node: "n1", nova: nova, state: func() *fsm.State { return state }, logger: hclog.NewNullLogger()}
 		go func() { _ = check.Run(t.Context()) }()

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/disks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
@@ -22,16 +22,16 @@ import (
 type runners []*steps.Member
 
 // newRunners accepts missing programs: a node must start without them.
-func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.Compute, logger hclog.Logger) (all runners) {
+func newRunners(cfg config.Config, node *apiNode, held leases, compute instances.Compute, logger hclog.Logger) (all runners) {
 	for _, backend := range cfg.Backends {
 		host := backend.Host(cfg.Node)
 		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied, Compute: compute}
 		offers := programs.Offers(logger.With("service", host))
 		fence := guard.Fence{Log: node, Hook: programs.Run, Logger: logger.With("service", host)}
 		if compute != nil {
-			fence.Running = func(ctx context.Context) ([]fsm.RunningServer, error) { return servers.ListRunning(ctx, compute) }
+			fence.Running = func(ctx context.Context) ([]fsm.RunningServer, error) { return instances.ListRunning(ctx, compute) }
 			fence.SiteHosts = func(ctx context.Context, r *fsm.Run) ([]string, error) {
-				return servers.HostsOfSiteLeft(ctx, compute, node.Applied(), r)
+				return instances.HostsOfSiteLeft(ctx, compute, node.Applied(), r)
 			}
 		}
 		member := &steps.Member{
@@ -44,7 +44,7 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute servers.C
 		}).Do
 		if compute != nil {
 			gate := &disks.Gate{State: node.Applied, Nova: compute, Storage: node.diskStorage}
-			member.Servers = (&servers.Mover{Compute: compute, Log: node, Disconnect: node.disconnect, Disks: gate}).Do
+			member.Servers = (&instances.Mover{Compute: compute, Log: node, Disconnect: node.disconnect, Disks: gate}).Do
 		}
 		all = append(all, member)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -22,7 +22,7 @@ const (
 )
 
 // confirmUses returns the part with which the leader asks Nova about unconfirmed volumes.
-func confirmUses(process *raftnode.Process, nova servers.Compute, logger hclog.Logger) func(context.Context) error {
+func confirmUses(process *raftnode.Process, nova instances.Compute, logger hclog.Logger) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for ticks.Sleep(ctx, confirmUsesTick) == nil {
 			state := process.Applied()
@@ -50,10 +50,10 @@ func isAnyUseInDoubt(state *fsm.State) bool {
 }
 
 // reportUses commits what Nova can confirm, even if it cannot confirm everything.
-func reportUses(ctx context.Context, process *raftnode.Process, nova servers.Compute, state *fsm.State) error {
+func reportUses(ctx context.Context, process *raftnode.Process, nova instances.Compute, state *fsm.State) error {
 	ctx, cancel := context.WithTimeout(ctx, confirmUsesLimit)
 	defer cancel()
-	uses, errNova := servers.FindUses(ctx, nova, state)
+	uses, errNova := instances.FindUses(ctx, nova, state)
 	for part := range slices.Chunk(uses, fsm.MaxVolumeUses) {
 		if _, err := process.Propose(ctx, "", fsm.ReportUses{Incarnation: state.Incarnation(), Volumes: part}); err != nil {
 			return errors.Join(errNova, fmt.Errorf("record the attachments: %w", err))

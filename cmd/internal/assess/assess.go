@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/protection"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
@@ -84,14 +84,14 @@ type assessment struct {
 	omitted    []*fsm.Volume       // that cannot be imported
 	hostGroups map[string][]string // the hosts of Nova's zones and aggregates
 
-	listServers func() ([]servers.Server, error) // asks Nova at most once
+	listServers func() ([]instances.Server, error) // asks Nova at most once
 }
 
 // Run assesses a cloud. It takes the records out of cloud, so that they are not in memory twice.
 func Run(ctx context.Context, cloud *convert.Cloud, o Options) (*Report, error) {
 	a := &assessment{Options: o, plan: cloud.Plan, backends: findBackends(cloud), state: fsm.NewState()}
 	a.hostGroups = listHostGroups(ctx, o.Nova)
-	a.listServers = sync.OnceValues(func() ([]servers.Server, error) { return listServers(ctx, o.Nova) })
+	a.listServers = sync.OnceValues(func() ([]instances.Server, error) { return listServers(ctx, o.Nova) })
 	if err := a.checkNames(); err != nil {
 		return nil, err
 	}

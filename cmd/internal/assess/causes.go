@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -73,7 +73,7 @@ var wordings = map[string]wording{
 func (a *assessment) reword(c *client.Cause) {
 	c.Message = cmp.Or(strings.ReplaceAll(wordings[c.Code].message, "SITE", c.Site), c.Message)
 	if c.Code == causeNoRoom {
-		c.Message = servers.Note{Code: c.Code, Message: c.Message}.Problem()
+		c.Message = instances.Note{Code: c.Code, Message: c.Message}.Problem()
 	}
 	if c.Code == string(preflight.NotMeasured) {
 		c.Detail = a.backends[c.Cluster].unmeasured[c.Site]
@@ -84,7 +84,7 @@ func (a *assessment) reword(c *client.Cause) {
 func (a *assessment) rewordShared(c *client.SharedCause, volumes []client.VolumeProtection) {
 	a.reword(&c.Cause)
 	c.Remedy = strings.ReplaceAll(wordings[c.Code].remedy, "SITE", c.Site)
-	if c.Code == client.CauseNoVolumes && a.NovaDisks != nil && a.NovaDisks.Setting == servers.DisksInSitePool {
+	if c.Code == client.CauseNoVolumes && a.NovaDisks != nil && a.NovaDisks.Setting == instances.DisksInSitePool {
 		c.Remedy = "after the migration, replicate their disks with `lockstep instances protect`"
 	}
 	if c.Code == causeNoSites {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
@@ -31,7 +31,7 @@ type cloud struct {
 
 	tables  map[string][]row
 	config  map[string]map[string]string
-	server  servers.Server
+	server  instances.Server
 	spare   int64  // vCPUs at the target
 	reader  string // a shell script in place of rbdassess.py
 	options assess.Options
@@ -47,7 +47,7 @@ func newCloud() *cloud {
 			"volume_type_extra_specs": {{"volume_type_id": "gold", "key": "replication_enabled", "value": "<is> True"}},
 			"volume_attachment":       {{"id": "at", "volume_id": "root", "attach_status": "attached", "instance_uuid": "web"}},
 		},
-		server: servers.Server{ID: "web", Host: "one", State: servers.Active, Volumes: []string{"root"}, Flavor: room.Flavor{CPUs: 1}},
+		server: instances.Server{ID: "web", Host: "one", State: instances.Active, Volumes: []string{"root"}, Flavor: room.Flavor{CPUs: 1}},
 		spare:  1,
 	}
 	c.options = assess.Options{
@@ -77,12 +77,12 @@ func (c *cloud) setReplicas(list string) {
 	c.reader = `echo '{"targets": {"site-b": {"replicas": [` + list + `]}}}'`
 }
 
-func (c *cloud) Servers(context.Context, time.Time) ([]servers.Server, time.Time, error) {
-	return []servers.Server{c.server}, time.Now(), nil
+func (c *cloud) Servers(context.Context, time.Time) ([]instances.Server, time.Time, error) {
+	return []instances.Server{c.server}, time.Now(), nil
 }
 
-func (*cloud) Hosts(context.Context) ([]servers.Host, error) {
-	return []servers.Host{{Name: "one", Zone: "nova", Up: true}, {Name: "two", Zone: "nova", Up: true}}, nil
+func (*cloud) Hosts(context.Context) ([]instances.Host, error) {
+	return []instances.Host{{Name: "one", Zone: "nova", Up: true}, {Name: "two", Zone: "nova", Up: true}}, nil
 }
 
 func (*cloud) Aggregates(context.Context) ([]room.Aggregate, error) {

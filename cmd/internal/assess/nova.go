@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Nova is the compute service with its Placement. An assessment only reads from it.
 type Nova interface {
-	servers.Compute
-	servers.Placer
+	instances.Compute
+	instances.Placer
 }
 
 // listHostGroups returns the hosts of each zone and aggregate. It returns nil if Nova does not
@@ -45,7 +45,7 @@ func listHostGroups(ctx context.Context, nova Nova) map[string][]string {
 	return groups
 }
 
-func listServers(ctx context.Context, nova Nova) ([]servers.Server, error) {
+func listServers(ctx context.Context, nova Nova) ([]instances.Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime)
 	defer cancel()
 	all, _, err := nova.Servers(ctx, time.Time{})
@@ -123,7 +123,7 @@ func (a *assessment) computeHostsOf(b *backend) []fsm.KeyValue {
 }
 
 // serverDoubts returns what a deployment would know about a server, and an assessment does not.
-func (a *assessment) serverDoubts(s *servers.Server) []client.Cause {
+func (a *assessment) serverDoubts(s *instances.Server) []client.Cause {
 	var doubts []client.Cause
 	add := func(doubt client.Cause) {
 		doubt.Verdict = client.ProtectionUnknown

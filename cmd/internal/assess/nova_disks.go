@@ -3,7 +3,7 @@ package assess
 import (
 	"fmt"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -12,7 +12,7 @@ import (
 type NovaDisks struct {
 	ImagesType string            `json:"images_type"`
 	Pool       string            `json:"pool,omitempty"` // of Ceph
-	Setting    servers.NovaDisks `json:"setting"`        // the value for openstack.nova_disks; empty: none fits
+	Setting    instances.NovaDisks `json:"setting"`        // the value for openstack.nova_disks; empty: none fits
 
 	Cost *DiskCost `json:"cost,omitempty"` // only for a Ceph pool, and if Nova has listed the instances
 }
@@ -27,7 +27,7 @@ type DiskCost struct {
 
 // addDiskCost completes a.NovaDisks, if Nova's disks can be replicated.
 func (a *assessment) addDiskCost() {
-	if a.Nova == nil || a.NovaDisks == nil || a.NovaDisks.Setting != servers.DisksInSitePool {
+	if a.Nova == nil || a.NovaDisks == nil || a.NovaDisks.Setting != instances.DisksInSitePool {
 		return
 	}
 	all, err := a.listServers()
@@ -38,12 +38,12 @@ func (a *assessment) addDiskCost() {
 	a.NovaDisks.Cost = diskCostOf(all)
 }
 
-func diskCostOf(all []servers.Server) *DiskCost {
+func diskCostOf(all []instances.Server) *DiskCost {
 	const mebibytesPerGiB = 1024
 	cost := &DiskCost{}
 	for i := range all {
 		s := &all[i]
-		if s.State == servers.Deleted || s.State == servers.Offloaded {
+		if s.State == instances.Deleted || s.State == instances.Offloaded {
 			continue
 		}
 		cost.MaxGiB += s.Flavor.EphemeralGB + (s.Flavor.SwapMB+mebibytesPerGiB-1)/mebibytesPerGiB
@@ -97,11 +97,11 @@ func ReadNovaDisks(paths []string) (*NovaDisks, error) {
 	disks := &NovaDisks{ImagesType: storage.ImagesType}
 	switch storage.ImagesType {
 	case "rbd": // one file cannot show that both sites use the same pool, and this value is safe either way
-		disks.Setting = servers.DisksInSitePool
+		disks.Setting = instances.DisksInSitePool
 		disks.Pool = storage.Pool
 	case "default", "qcow2", "raw", "flat":
 		if !storage.IsAssumed { // a file that was not passed may choose Ceph
-			disks.Setting = servers.DisksInFiles
+			disks.Setting = instances.DisksInFiles
 		}
 	}
 	return disks, nil
@@ -113,7 +113,7 @@ func (d *NovaDisks) limit() string {
 	case d == nil:
 		return "It is unknown where Nova keeps its own disks, so a planned failover would move no ephemeral disk. " +
 			"Pass a compute host's nova.conf with --nova-conf."
-	case d.Setting == servers.DisksInSitePool:
+	case d.Setting == instances.DisksInSitePool:
 		return fmt.Sprintf("Nova keeps its own disks in the Ceph pool %q, and this report counts them as not replicated. "+
 			"Lockstep's Ceph driver can replicate them: set openstack.nova_disks to rbd and the driver's nova_pool, "+
 			"and run `lockstep instances protect`. %s", d.Pool, d.Cost)
@@ -121,7 +121,7 @@ func (d *NovaDisks) limit() string {
 		return "No file of --nova-conf sets images_type, but another file of nova-compute may. " +
 			"Run `grep -r images_type /etc/nova` on the compute hosts, and pass the file that sets it. " +
 			"If none does, set openstack.nova_disks to files."
-	case d.Setting == servers.DisksInFiles:
+	case d.Setting == instances.DisksInFiles:
 		return "Nova keeps its own disks in files (images_type = " + d.ImagesType + "), which a planned failover can copy. " +
 			"Set openstack.nova_disks to files, if all compute hosts agree."
 	}

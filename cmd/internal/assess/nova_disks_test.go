@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
 )
 
 func TestNovasConfigurationGivesTheSettingForItsDisks(t *testing.T) {
 	t.Parallel()
-	inPool := assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: servers.DisksInSitePool}
+	inPool := assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: instances.DisksInSitePool}
 	for content, want := range map[string]assess.NovaDisks{
 		"[DEFAULT]\ncompute_driver = libvirt.LibvirtDriver\n":                         {ImagesType: "default"},
-		"[libvirt]\nimages_type = default\n":                                          {ImagesType: "default", Setting: servers.DisksInFiles},
-		"[libvirt]\n#images_type = rbd\nimages_type = qcow2\n":                        {ImagesType: "qcow2", Setting: servers.DisksInFiles},
+		"[libvirt]\nimages_type = default\n":                                          {ImagesType: "default", Setting: instances.DisksInFiles},
+		"[libvirt]\n#images_type = rbd\nimages_type = qcow2\n":                        {ImagesType: "qcow2", Setting: instances.DisksInFiles},
 		"[libvirt]\nimages_type = rbd\nimages_rbd_pool = vms\n":                       inPool,
 		"[libvirt]\r\nimages_type=raw\r\nimages_type=\"rbd\" \r\nimages_rbd_pool=vms": inPool,
 		"[libvirt]\nimages_type = lvm\n":                                              {ImagesType: "lvm"},
@@ -56,7 +56,7 @@ func TestAMissingNovaConfigurationIsNamed(t *testing.T) {
 func TestTheCostOfReplicatingNovasDisksIsAnUpperBound(t *testing.T) {
 	t.Parallel()
 	c := newCloud()
-	c.options.NovaDisks = &assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: servers.DisksInSitePool}
+	c.options.NovaDisks = &assess.NovaDisks{ImagesType: "rbd", Pool: "vms", Setting: instances.DisksInSitePool}
 	c.server.Volumes = nil
 	c.server.LocalDisk = true
 	c.server.Image = "cirros"

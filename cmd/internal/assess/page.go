@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/api/text/visible"
 )
 
 // maxRows bounds each table of the page, so that a browser can open the report of any cloud.

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -35,7 +35,7 @@ const (
 type Monitor struct {
 	Raft    *raftnode.Process
 	Hosts   *driverhost.Host
-	Compute servers.Compute // nil without Nova
+	Compute instances.Compute // nil without Nova
 	Logger  hclog.Logger
 
 	// FetchReports returns [Monitor.Reports] of a node, which may be this one.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -70,14 +70,14 @@ func (m *Monitor) probeOnce(ctx context.Context, state *fsm.State, cluster, targ
 // novaPoll is the result of asking Nova for its compute hosts.
 type novaPoll struct {
 	failed bool
-	hosts  *servers.Survey // of the last poll that has succeeded; nil if none has
+	hosts  *instances.Survey // of the last poll that has succeeded; nil if none has
 }
 
 // pollNova keeps the list of compute hosts current while a policy recovers instances, until ctx ends.
 func (m *Monitor) pollNova(ctx context.Context) {
 	recoversInstances := func(p fsm.AutoPolicy) bool { return p.Terms.Servers }
 	var polledAt time.Time
-	var lastHosts *servers.Survey
+	var lastHosts *instances.Survey
 	for range ticks.Every(ctx, probeInterval) {
 		needed := slices.ContainsFunc(enabledPolicies(m.Raft.Applied()), recoversInstances)
 		if !needed || time.Since(polledAt) < novaInterval {
@@ -85,7 +85,7 @@ func (m *Monitor) pollNova(ctx context.Context) {
 		}
 		polledAt = time.Now()
 		pollCtx, cancel := context.WithTimeout(ctx, novaInterval)
-		hosts, err := servers.AskHosts(pollCtx, m.Compute)
+		hosts, err := instances.AskHosts(pollCtx, m.Compute)
 		cancel()
 		if err == nil {
 			lastHosts = hosts

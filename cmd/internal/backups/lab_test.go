@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
 	"github.com/lockstep-storage/lockstep/driverhost"

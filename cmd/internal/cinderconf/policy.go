@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
-	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 )
 
 const policySection = "oslo_policy"

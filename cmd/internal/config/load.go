@@ -14,8 +14,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/token"
 
-	"github.com/lockstep-storage/lockstep/api/userfile"
-	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 )
 

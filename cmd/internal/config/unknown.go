@@ -11,7 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/spelling"
+	"github.com/lockstep-storage/lockstep/api/text/spelling"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 )
 

@@ -2,7 +2,7 @@
 //
 // Nova creates, replaces and deletes these disks without telling anyone, and uses whatever image has the right
 // name. So a replica alone proves nothing. Each replicated disk carries a label, which names its generation
-// (see [servers.DiskGeneration]) and all disks of its instance. The label reaches the replica after the data.
+// (see [instances.DiskGeneration]) and all disks of its instance. The label reaches the replica after the data.
 //
 //	label.go       when the disks at a site are complete and current
 //	tracker.go     finds the instances that have changed

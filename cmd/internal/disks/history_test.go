@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -109,11 +109,11 @@ func (h *history) live(seconds int) {
 func (h *history) actAsTenant() {
 	in := pick(h, h.allInstances()...)
 	switch {
-	case in.is(servers.Resized):
+	case in.is(instances.Resized):
 		pick(h, h.confirmResize, h.revertResize)(in)
-	case in.is(servers.Rescued):
+	case in.is(instances.Rescued):
 		h.toggleRescue(in)
-	case in.is(servers.Offloaded):
+	case in.is(instances.Offloaded):
 		h.unshelve(in)
 	case h.odds(40):
 		h.delete(in)
@@ -226,10 +226,10 @@ func (h *history) calmDown() {
 	h.locked(func() {
 		for _, in := range h.allInstances() {
 			h.confirmResize(in)
-			if in.is(servers.Rescued) {
+			if in.is(instances.Rescued) {
 				h.toggleRescue(in)
 			}
-			if in.is(servers.Broken) {
+			if in.is(instances.Broken) {
 				h.togglePower(in)
 			}
 		}
@@ -245,7 +245,7 @@ func (h *history) checkAllAreProtected() {
 			h.failf("the reprotect does not end")
 		}
 		for _, in := range h.allInstances() {
-			if names := h.at[site].namesOf(in.ID); in.is(servers.Offloaded) && slices.ContainsFunc(names, func(name string) bool { return h.at[site][name].mirror != 0 }) {
+			if names := h.at[site].namesOf(in.ID); in.is(instances.Offloaded) && slices.ContainsFunc(names, func(name string) bool { return h.at[site][name].mirror != 0 }) {
 				h.failf("%s is shelved, but has the disks %s", in.ID, names)
 			}
 			if in.IsIdle() && siteOf(in.Host) == site && h.isIntact(in) {

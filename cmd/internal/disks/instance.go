@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -18,8 +18,8 @@ import (
 type instance struct {
 	*round
 
-	server     servers.Server
-	generation servers.DiskGeneration
+	server     instances.Server
+	generation instances.DiskGeneration
 	disks      []driverhost.InstanceDisk // at the active site
 	records    []fsm.Volume
 }
@@ -38,11 +38,11 @@ func (r *round) track(ctx context.Context, id string) (finished bool, err error)
 	site := in.site()
 	isDeselected := r.cluster.Disks != nil && !r.cluster.Disks.Selects(s.Project, s.Metadata)
 	switch {
-	case s.State == servers.Deleted:
+	case s.State == instances.Deleted:
 		return true, in.trackDeleted(ctx)
-	case s.State == servers.Offloaded && s.Task == "":
+	case s.State == instances.Offloaded && s.Task == "":
 		return true, in.trackShelved(ctx)
-	case s.Host == "" && s.State != servers.Offloaded && s.State != servers.Broken: // its cell may be down
+	case s.Host == "" && s.State != instances.Offloaded && s.State != instances.Broken: // its cell may be down
 		return false, nil
 	case site != "" && site != r.cluster.ActiveBackendID:
 		return true, in.trackAtFormerPrimary(ctx, site)
@@ -60,7 +60,7 @@ func (r *round) track(ctx context.Context, id string) (finished bool, err error)
 // action of that generation is still changing the disks. A later action may be, but it begins another generation.
 func (r *round) readInstance(ctx context.Context, id string) (in *instance, err error) {
 	in = &instance{round: r, records: r.state.DisksOf(id)}
-	if in.generation, err = servers.ReadDiskGeneration(ctx, r.Nova, id); err != nil {
+	if in.generation, err = instances.ReadDiskGeneration(ctx, r.Nova, id); err != nil {
 		return nil, err
 	}
 	if in.server, err = r.Nova.Server(ctx, id); err != nil {
@@ -76,7 +76,7 @@ func (r *round) readInstance(ctx context.Context, id string) (in *instance, err 
 func (in *instance) site() string {
 	site, isKnown := in.siteOf[in.server.Host]
 	if !isKnown && in.server.Host != "" && slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return in.state.AwaitsCheck(&v) }) {
-		return servers.FormerPrimary(in.state, in.Cluster)
+		return instances.FormerPrimary(in.state, in.Cluster)
 	}
 	return site
 }
@@ -102,7 +102,7 @@ func (in *instance) owner(stage fsm.DiskStage, problem string) fsm.DiskOwner {
 }
 
 // recoveryOf returns the valid choice of an instance's owner, if the log format can hold one.
-func (r *round) recoveryOf(s *servers.Server) fsm.RecoveryChoice {
+func (r *round) recoveryOf(s *instances.Server) fsm.RecoveryChoice {
 	choice := fsm.RecoveryChoice(s.Metadata[fsm.RecoveryKey])
 	if !slices.Contains(fsm.RecoveryChoices(), choice) || r.state.Supports(fsm.RecordDisks{Owner: fsm.DiskOwner{Recovery: choice}}) != nil {
 		return ""

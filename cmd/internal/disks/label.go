@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -35,9 +35,9 @@ func namesOf(disks []driverhost.InstanceDisk) (names []string) {
 }
 
 // checkSet returns why an instance must not start on the disks that a site has of it, or nil.
-func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *servers.DiskError {
+func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *instances.DiskError {
 	if len(disks) == 0 {
-		return &servers.DiskError{Cause: site + " has no disk of the instance"}
+		return &instances.DiskError{Cause: site + " has no disk of the instance"}
 	}
 	present := namesOf(disks)
 	isOutdated := false
@@ -45,9 +45,9 @@ func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *
 		labelled, expected := parseLabel(d)
 		switch {
 		case !d.Writable:
-			return &servers.DiskError{Cause: "disk " + d.Name + " is read-only at " + site + ", because no failover has promoted it"}
+			return &instances.DiskError{Cause: "disk " + d.Name + " is read-only at " + site + ", because no failover has promoted it"}
 		case !d.Replicated || len(expected) == 0: // a clone inherits the label of its image
-			return &servers.DiskError{Cause: "image " + d.Name + " at " + site + " is no replica of the instance's disk"}
+			return &instances.DiskError{Cause: "image " + d.Name + " at " + site + " is no replica of the instance's disk"}
 		}
 		var missing []string
 		for _, name := range expected {
@@ -56,12 +56,12 @@ func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *
 			}
 		}
 		if len(missing) > 0 {
-			return &servers.DiskError{Cause: site + " has no replica of " + servers.ListDisks(d.Instance, missing)}
+			return &instances.DiskError{Cause: site + " has no replica of " + instances.ListDisks(d.Instance, missing)}
 		}
 		isOutdated = isOutdated || labelled != generation //mutant:outdated-disk-unnoticed
 	}
 	if isOutdated {
-		return &servers.DiskError{Cause: site + " has only the disks from before the instance's last rebuild, unshelve or resize", Outdated: true}
+		return &instances.DiskError{Cause: site + " has only the disks from before the instance's last rebuild, unshelve or resize", Outdated: true}
 	}
 	return nil
 }

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -92,17 +92,17 @@ type agent struct {
 type inventoried struct {
 	trackedNova
 
-	inventory *servers.Inventory
+	inventory *instances.Inventory
 }
 
 // trackedNova is what a tracker uses of Nova.
 type trackedNova interface {
-	servers.Compute
-	servers.Placer
-	servers.ActionLister
+	instances.Compute
+	instances.Placer
+	instances.ActionLister
 }
 
-func (n inventoried) Inventory() *servers.Inventory { return n.inventory }
+func (n inventoried) Inventory() *instances.Inventory { return n.inventory }
 
 func (a agent) Applied() *fsm.State { return a.cloud.log.Applied() }
 
@@ -141,14 +141,14 @@ func (c *cloud) noteChanges() {
 }
 
 // Servers lists only the changes, if it is asked to. Only those include deleted servers.
-func (a agent) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+func (a agent) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	var at time.Time
-	listed, err := call(ctx, a.cloud, "servers", func() (all []servers.Server, err error) {
+	listed, err := call(ctx, a.cloud, "servers", func() (all []instances.Server, err error) {
 		all, at, err = a.Sites.Servers(ctx, since)
 		a.cloud.locked(func() {
 			a.cloud.noteChanges()
-			all = slices.DeleteFunc(all, func(s servers.Server) bool {
-				return a.cloud.shown[s.ID].since.Before(since) || (since.IsZero() && s.State == servers.Deleted)
+			all = slices.DeleteFunc(all, func(s instances.Server) bool {
+				return a.cloud.shown[s.ID].since.Before(since) || (since.IsZero() && s.State == instances.Deleted)
 			})
 		})
 		return all, err
@@ -156,20 +156,20 @@ func (a agent) Servers(ctx context.Context, since time.Time) ([]servers.Server, 
 	return listed, at, err
 }
 
-func (a agent) Server(ctx context.Context, id string) (servers.Server, error) {
-	return call(ctx, a.cloud, "server "+id, func() (servers.Server, error) { return a.Sites.Server(ctx, id) })
+func (a agent) Server(ctx context.Context, id string) (instances.Server, error) {
+	return call(ctx, a.cloud, "server "+id, func() (instances.Server, error) { return a.Sites.Server(ctx, id) })
 }
 
-func (a agent) Actions(ctx context.Context, id string) ([]servers.ActionRecord, error) {
-	return call(ctx, a.cloud, "actions "+id, func() ([]servers.ActionRecord, error) { return a.Sites.Actions(ctx, id) })
+func (a agent) Actions(ctx context.Context, id string) ([]instances.ActionRecord, error) {
+	return call(ctx, a.cloud, "actions "+id, func() ([]instances.ActionRecord, error) { return a.Sites.Actions(ctx, id) })
 }
 
-func (a agent) Act(ctx context.Context, id string, action servers.Action) error {
+func (a agent) Act(ctx context.Context, id string, action instances.Action) error {
 	_, err := call(ctx, a.cloud, "act "+id, func() (bool, error) { return true, a.Sites.Act(ctx, id, action) })
 	return err
 }
 
-func (a agent) Place(ctx context.Context, id string, action servers.Action, to servers.Destination) error {
+func (a agent) Place(ctx context.Context, id string, action instances.Action, to instances.Destination) error {
 	_, err := call(ctx, a.cloud, "place "+id, func() (bool, error) { return true, a.Sites.Place(ctx, id, action, to) })
 	return err
 }

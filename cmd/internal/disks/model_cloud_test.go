@@ -17,8 +17,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/cmd/internal/disks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -77,7 +77,7 @@ func inCloud(t *testing.T, seed uint64, test func(*cloud)) {
 			Nova:     novatest.New(c.try, "a1", "a2", "b1", "b2"),
 			Zones:    map[string]string{"a1": "az1", "a2": "az1", "b1": "az2", "b2": "az2"},
 			MemoryMB: map[string]int64{"a1": 100, "a2": 100, "b1": 100, "b2": 100},
-			Disks:    servers.DisksInSitePool,
+			Disks:    instances.DisksInSitePool,
 		}
 		c.nova.Hypervisor = c.hypervisor
 		zones := []fsm.KeyValue{{Key: siteA, Value: "az1"}, {Key: siteB, Value: "az2"}}
@@ -152,7 +152,7 @@ func (c *cloud) allInstances() (all []*instance) {
 
 // boot creates an instance at the active site. The words of its id describe it. No id may begin with another.
 func (c *cloud) boot(id string) *instance {
-	s := servers.Server{ID: id, Name: id, Project: "p", Host: hostsAt(c.activeSite())[0], State: "building", LocalDisk: true, RootDevice: "/dev/vda"}
+	s := instances.Server{ID: id, Name: id, Project: "p", Host: hostsAt(c.activeSite())[0], State: "building", LocalDisk: true, RootDevice: "/dev/vda"}
 	s.Flavor.MemoryMB = 1
 	s.Metadata = map[string]string{}
 	for word := range strings.SplitSeq(id, "-") {
@@ -352,7 +352,7 @@ func (c *cloud) startWorkers() {
 		c.workers.Go(func() {
 			defer crash()
 			gate := &disks.Gate{State: c.log.Applied, Nova: agent, Storage: agent.storage}
-			err := (&servers.Mover{Compute: agent, Log: agent, Disks: gate}).Do(ctx, owed.Task)
+			err := (&instances.Mover{Compute: agent, Log: agent, Disks: gate}).Do(ctx, owed.Task)
 			end := fsm.EndStep{Task: owed.Task, Failed: err != nil, Interrupted: ctx.Err() != nil, Message: fmt.Sprintf("%.1000s", fmt.Sprint(err))}
 			_, _ = c.log.Propose(ctx, "", end) // another run may have replaced it
 		})
@@ -363,7 +363,7 @@ func (c *cloud) startWorkers() {
 	ctx, crash := crashable(c.t.Context(), "tracker")
 	c.stopTracker = crash
 	nova := inventoried{trackedNova: cmp.Or[trackedNova](c.trackedNova, agent)}
-	nova.inventory = servers.NewInventory(nova.trackedNova, agent.Applied)
+	nova.inventory = instances.NewInventory(nova.trackedNova, agent.Applied)
 	c.workers.Go(func() { nova.inventory.Run(ctx) })
 	c.workers.Go(func() {
 		defer c.isTracked.Store(false)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 )
 
 // This file models what Nova does to its disks, and knows which data each instance must find. All of it
@@ -151,42 +151,42 @@ func (c *cloud) write(in *instance) {
 }
 
 // hypervisor does a host's part of Lockstep's actions, and judges each start.
-func (c *cloud) hypervisor(g *novatest.Guest, action servers.Action, host string) error {
+func (c *cloud) hypervisor(g *novatest.Guest, action instances.Action, host string) error {
 	in := c.instances[g.ID]
 	site := siteOf(host)
 	c.notef("%s: %s on %s", in.ID, action, host)
 	switch action {
-	case servers.Shelve:
+	case instances.Shelve:
 		c.upload(in, site)
-	case servers.Offload:
+	case instances.Offload:
 		c.offload(in, site)
-	case servers.Unshelve:
+	case instances.Unshelve:
 		if names := c.at[site].namesOf(in.ID); len(names) > 0 {
 			c.failf("%s is unshelved on the old disks %s", in.ID, names)
 		}
 		c.launch(in, site)
-	case servers.Confirm:
+	case instances.Confirm:
 		return c.confirm(in, site)
-	case servers.Start, servers.Evacuate, servers.Migrate:
+	case instances.Start, instances.Evacuate, instances.Migrate:
 		if flaw := c.flawAt(in, site, in.Metadata[consentKey]); flaw != "" {
 			c.failf("%s on %s, although %s", action, host, flaw)
 		}
-		if action != servers.Start {
+		if action != instances.Start {
 			return c.arrive(in, site, action)
 		}
-	case servers.Stop, servers.Reset, servers.Delete, servers.Attach, servers.Detach:
+	case instances.Stop, instances.Reset, instances.Delete, instances.Attach, instances.Detach:
 	}
 	return nil
 }
 
-func (c *cloud) arrive(in *instance, site string, action servers.Action) error {
+func (c *cloud) arrive(in *instance, site string, action instances.Action) error {
 	outcome := string(action)
 	if c.flawAt(in, site, "") != "" {
 		in.usedConsent = in.Metadata[consentKey]
 		outcome += " with " + in.Metadata[consentKey]
 	}
 	created := c.createDisks(in, site, in.diskNames()...)
-	if action == servers.Evacuate && in.failingStarts > 0 {
+	if action == instances.Evacuate && in.failingStarts > 0 {
 		in.failingStarts--
 		c.count("failed start")
 		if created {
@@ -194,7 +194,7 @@ func (c *cloud) arrive(in *instance, site string, action servers.Action) error {
 		}
 		return errors.New("the guest does not start")
 	}
-	if root := c.at[site][in.ID+rootDisk]; action == servers.Migrate {
+	if root := c.at[site][in.ID+rootDisk]; action == instances.Migrate {
 		if root.resizeSnapshot != nil && site != siteOf(in.Host) {
 			c.failf("%s is migrated with the snapshot of an earlier resize", in.ID)
 		}
@@ -243,14 +243,14 @@ func (in *instance) is(states ...string) bool { return slices.Contains(states, i
 
 func (in *instance) become(state string) {
 	in.State = state
-	in.PoweredOn = in.is(servers.Active, servers.Resized, servers.Rescued)
+	in.PoweredOn = in.is(instances.Active, instances.Resized, instances.Rescued)
 }
 
 // request begins a request whose steps fail unless the instance has its writable disks.
 func (c *cloud) request(in *instance, name, task string, from []string, do func(site string)) {
 	step := func() {
 		if !c.isIntact(in) {
-			in.become(servers.Broken)
+			in.become(instances.Broken)
 			return
 		}
 		c.count(task)
@@ -261,7 +261,7 @@ func (c *cloud) request(in *instance, name, task string, from []string, do func(
 	}
 }
 
-func settled() []string { return []string{servers.Active, servers.Stopped} }
+func settled() []string { return []string{instances.Active, instances.Stopped} }
 
 // spawnSteps create the root disk, and then the others.
 func (c *cloud) spawnSteps(in *instance, event string) []func() {
@@ -269,7 +269,7 @@ func (c *cloud) spawnSteps(in *instance, event string) []func() {
 		func() { c.createDisks(in, siteOf(in.Host), in.ID+rootDisk) },
 		func() {
 			c.launch(in, siteOf(in.Host))
-			in.become(servers.Active)
+			in.become(instances.Active)
 			c.count(event)
 		},
 	}
@@ -277,22 +277,22 @@ func (c *cloud) spawnSteps(in *instance, event string) []func() {
 
 func (c *cloud) rebuild(in *instance) {
 	destroy := func() {
-		in.become(servers.Stopped)
+		in.become(instances.Stopped)
 		in.hasShelveData = false
 		if root := c.at[siteOf(in.Host)][in.ID+rootDisk]; root != nil {
 			in.glance.label = root.label // the image may be a snapshot of the instance
 		}
 		if !c.deleteDisks(in, siteOf(in.Host)) {
-			in.become(servers.Broken)
+			in.become(instances.Broken)
 			return
 		}
 		in.expected = nil
 	}
-	if !in.is(servers.Active, servers.Stopped, servers.Broken) || in.Host == "" || in.Task != "" {
+	if !in.is(instances.Active, instances.Stopped, instances.Broken) || in.Host == "" || in.Task != "" {
 		return
 	}
-	if in.is(servers.Broken) {
-		in.become(servers.Stopped)
+	if in.is(instances.Broken) {
+		in.become(instances.Stopped)
 	}
 	if in.Request("rebuild", "rebuilding", append([]func(){destroy}, c.spawnSteps(in, "rebuild")...)...) {
 		c.notef("%s: rebuild", in.ID)
@@ -307,7 +307,7 @@ func (c *cloud) resize(in *instance) {
 		root.version = c.nextNumber()
 		in.Flavor.SwapMB = 1
 		c.launch(in, site)
-		in.become(servers.Resized)
+		in.become(instances.Resized)
 	})
 }
 
@@ -317,37 +317,37 @@ func (c *cloud) failResize(in *instance) {
 }
 
 func (c *cloud) confirmResize(in *instance) {
-	c.request(in, "confirmResize", "resize_confirming", []string{servers.Resized}, func(site string) {
+	c.request(in, "confirmResize", "resize_confirming", []string{instances.Resized}, func(site string) {
 		c.at[site][in.ID+rootDisk].resizeSnapshot = nil
-		in.become(servers.Active)
+		in.become(instances.Active)
 	})
 }
 
 func (c *cloud) revertResize(in *instance) {
-	c.request(in, "revertResize", "resize_reverting", []string{servers.Resized}, func(site string) {
+	c.request(in, "revertResize", "resize_reverting", []string{instances.Resized}, func(site string) {
 		if root := c.at[site][in.ID+rootDisk]; root.resizeSnapshot != nil {
 			root.data = *root.resizeSnapshot
 			root.resizeSnapshot = nil
 			root.rollbacks++
 		}
 		c.launch(in, site)
-		in.become(servers.Active)
+		in.become(instances.Active)
 	})
 }
 
 // toggleRescue changes no disk that the driver lists.
 func (c *cloud) toggleRescue(in *instance) {
-	c.request(in, "unrescue", "unrescuing", []string{servers.Rescued}, func(string) { in.become(servers.Active) })
-	c.request(in, "rescue", "rescuing", settled(), func(string) { in.become(servers.Rescued) })
+	c.request(in, "unrescue", "unrescuing", []string{instances.Rescued}, func(string) { in.become(instances.Active) })
+	c.request(in, "rescue", "rescuing", settled(), func(string) { in.become(instances.Rescued) })
 }
 
 func (c *cloud) togglePower(in *instance) {
-	c.request(in, "stop", "powering-off", []string{servers.Active}, func(string) { in.become(servers.Stopped) })
-	c.request(in, "reboot", "rebooting_hard", []string{servers.Stopped, servers.Broken}, func(string) { in.become(servers.Active) })
+	c.request(in, "stop", "powering-off", []string{instances.Active}, func(string) { in.become(instances.Stopped) })
+	c.request(in, "reboot", "rebooting_hard", []string{instances.Stopped, instances.Broken}, func(string) { in.become(instances.Active) })
 }
 
 func (c *cloud) migrateLive(in *instance) {
-	c.request(in, "live-migration", "migrating", []string{servers.Active}, func(string) {
+	c.request(in, "live-migration", "migrating", []string{instances.Active}, func(string) {
 		in.Host = strings.NewReplacer("1", "2", "2", "1").Replace(in.Host)
 	})
 }
@@ -359,7 +359,7 @@ func (c *cloud) shelve(in *instance) {
 	c.request(in, "shelve", "shelving", settled(), func(site string) {
 		c.upload(in, site)
 		c.offload(in, site)
-		in.become(servers.Offloaded)
+		in.become(instances.Offloaded)
 		in.Host = ""
 	})
 }
@@ -368,7 +368,7 @@ func (c *cloud) shelve(in *instance) {
 func (c *cloud) unshelve(in *instance) {
 	choose := func() { in.Host = hostsAt(c.activeSite())[0] }
 	hasOldDisks := len(c.at[c.activeSite()].namesOf(in.ID)) > 0
-	if !in.is(servers.Offloaded) || len(in.Volumes) > 0 || hasOldDisks || in.Task != "" {
+	if !in.is(instances.Offloaded) || len(in.Volumes) > 0 || hasOldDisks || in.Task != "" {
 		return
 	}
 	if in.Request("unshelve", "unshelving", c.spawnSteps(in, "unshelve")...) {
@@ -379,7 +379,7 @@ func (c *cloud) unshelve(in *instance) {
 
 // delete leaves the disks if the host is down, or if they are read-only.
 func (c *cloud) delete(in *instance) {
-	if in.Task != "" || len(in.Volumes) > 0 || in.is(servers.Deleted) {
+	if in.Task != "" || len(in.Volumes) > 0 || in.is(instances.Deleted) {
 		return
 	}
 	if in.Host != "" && siteOf(in.Host) != c.lostSite {
@@ -388,5 +388,5 @@ func (c *cloud) delete(in *instance) {
 	c.notef("%s: delete", in.ID)
 	c.count("delete")
 	in.expected = nil
-	in.become(servers.Deleted)
+	in.become(instances.Deleted)
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // countingNova counts the visits of a tracker.
@@ -17,7 +17,7 @@ type countingNova struct {
 	visits *atomic.Int64
 }
 
-func (n countingNova) Actions(ctx context.Context, id string) ([]servers.ActionRecord, error) {
+func (n countingNova) Actions(ctx context.Context, id string) ([]instances.ActionRecord, error) {
 	n.visits.Add(1)
 	return n.agent.Actions(ctx, id)
 }

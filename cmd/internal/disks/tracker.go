@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -33,12 +33,12 @@ const (
 type Tracker struct {
 	Cluster string
 	Service string // the member that reports
-	Log     servers.Log
-	Nova    servers.Compute // a [servers.InventoryKeeper]
+	Log     instances.Log
+	Nova    instances.Compute // a [instances.InventoryKeeper]
 	Storage Storage
 	Logger  hclog.Logger
 
-	instances map[string]servers.Server // as last listed
+	instances map[string]instances.Server // as last listed
 	visits    map[string]visit          // by instance
 	flattener flattener
 	lastError string
@@ -112,7 +112,7 @@ func (t *Tracker) runRound(ctx context.Context) error {
 func (r *round) read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	hosts, err := servers.AskHosts(ctx, r.Nova)
+	hosts, err := instances.AskHosts(ctx, r.Nova)
 	if err != nil {
 		return err
 	}
@@ -134,11 +134,11 @@ func (r *round) read(ctx context.Context) error {
 
 // listInstances updates r.instances.
 func (r *round) listInstances(ctx context.Context) error {
-	listed, err := servers.ListServers(ctx, r.Nova, servers.SelectingProperties(r.state)...)
-	if err != nil && !errors.Is(err, servers.ErrCellDown) {
+	listed, err := instances.ListServers(ctx, r.Nova, instances.SelectingProperties(r.state)...)
+	if err != nil && !errors.Is(err, instances.ErrCellDown) {
 		return err
 	}
-	r.instances = make(map[string]servers.Server, len(listed))
+	r.instances = make(map[string]instances.Server, len(listed))
 	for _, s := range listed {
 		r.instances[s.ID] = s
 	}
@@ -151,8 +151,8 @@ func (r *round) dueInstances() []string {
 	relevant := map[string]bool{}
 	for id := range r.listed {
 		s, isListed := r.instances[id]
-		isSelected := isListed && s.State != servers.Deleted && r.cluster.Disks.Selects(s.Project, s.Metadata)
-		hasOldReplica := s.State == servers.Offloaded && slices.ContainsFunc(r.listed[id], func(d driverhost.InstanceDisk) bool { return d.Replicated })
+		isSelected := isListed && s.State != instances.Deleted && r.cluster.Disks.Selects(s.Project, s.Metadata)
+		hasOldReplica := s.State == instances.Offloaded && slices.ContainsFunc(r.listed[id], func(d driverhost.InstanceDisk) bool { return d.Replicated })
 		if isSelected || hasOldReplica {
 			relevant[id] = true
 		}

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -284,9 +284,9 @@ func TestG17_NoInstanceIsEvacuatedToAPoolWithoutATrash(t *testing.T) {
 
 func TestAMigrationIsConfirmedOnlyAfterItsSnapshotHasLeftTheFormerPrimary(t *testing.T) {
 	withProtected(t, "i-plain", func(c *cloud, in *instance) {
-		c.nova.Hypervisor = func(g *novatest.Guest, action servers.Action, host string) error {
+		c.nova.Hypervisor = func(g *novatest.Guest, action instances.Action, host string) error {
 			err := c.hypervisor(g, action, host)
-			if action == servers.Migrate {
+			if action == instances.Migrate {
 				c.replicate(in.ID + rootDisk)
 				c.stalled[in.ID+rootDisk] = true
 			}
@@ -380,8 +380,8 @@ func TestG17_AnInstanceThatWasLeftBehindKeepsItsDisksIfTheReprotectIsInterrupted
 // silentNova does not show where its servers are, like a Nova whose cell is down.
 type silentNova struct{ agent }
 
-func (silentNova) Server(_ context.Context, id string) (servers.Server, error) {
-	return servers.Server{ID: id, Status: "UNKNOWN"}, nil
+func (silentNova) Server(_ context.Context, id string) (instances.Server, error) {
+	return instances.Server{ID: id, Status: "UNKNOWN"}, nil
 }
 
 func TestG17_AnInstanceThatNovaDoesNotShowIsNotCalledCompared(t *testing.T) {

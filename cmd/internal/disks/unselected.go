@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -38,13 +38,13 @@ func (r *round) recordUnselected(ctx context.Context) error {
 }
 
 // unselectedByHost asks the selections of all clusters, so that their trackers agree.
-func unselectedByHost(state *fsm.State, instances map[string]servers.Server) map[string][]string {
+func unselectedByHost(state *fsm.State, listed map[string]instances.Server) map[string][]string {
 	clusters := slices.Collect(state.Clusters())
 	byHost := map[string][]string{}
-	for id, s := range instances {
+	for id, s := range listed {
 		hasDisks := s.LocalDisk || s.Flavor.SwapMB > 0 || s.ConfigDrive
 		isSelected := slices.ContainsFunc(clusters, func(cl fsm.Cluster) bool { return cl.Disks.Selects(s.Project, s.Metadata) })
-		if hasDisks && !isSelected && !s.MayLeaveItsDisks() && s.State != servers.Deleted {
+		if hasDisks && !isSelected && !s.MayLeaveItsDisks() && s.State != instances.Deleted {
 			byHost[s.Host] = append(byHost[s.Host], id)
 		}
 	}

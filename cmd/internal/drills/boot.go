@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -27,14 +27,14 @@ var errNoNova = errors.New("this node cannot ask Nova: set openstack.nova on all
 // Nova is the part of Nova that twins need. Each call has a deadline of its own.
 type Nova interface {
 	// Boot asks for a server in the node's own project. After an error other than
-	// [servers.ErrRefused], the server may still come.
+	// [instances.ErrRefused], the server may still come.
 	Boot(ctx context.Context, o Order) error
-	// Server is [servers.Compute.Server].
-	Server(ctx context.Context, id string) (servers.Server, error)
+	// Server is [instances.Compute.Server].
+	Server(ctx context.Context, id string) (instances.Server, error)
 	// Console returns the end of what a server has printed.
 	Console(ctx context.Context, id string) (string, error)
 	// Twins lists some of the servers that Boot has made for a cluster, and none of another project.
-	Twins(ctx context.Context, cluster string) ([]servers.Server, error)
+	Twins(ctx context.Context, cluster string) ([]instances.Server, error)
 	// Delete begins to delete a server, unless Nova does not know it.
 	Delete(ctx context.Context, id string) error
 }
@@ -107,7 +107,7 @@ func (b *booting) tell(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) er
 
 // look returns news of the twin, or else what it waits for.
 func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
-	s := servers.Server{State: servers.Deleted}
+	s := instances.Server{State: instances.Deleted}
 	if twin.ID != "" {
 		s, waiting = b.Nova.Server(ctx, twin.ID)
 		if waiting != nil {
@@ -115,13 +115,13 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 		}
 	}
 	switch {
-	case s.State == servers.Deleted && twin.StartedAt == 0:
+	case s.State == instances.Deleted && twin.StartedAt == 0:
 		return b.ask(ctx, twin)
-	case s.State == servers.Broken:
+	case s.State == instances.Broken:
 		return fsm.TwinNews{Host: s.Host, Problem: "Nova could not start it: " + cmp.Or(s.Fault, "see the log of Nova")}, nil
-	case s.State == servers.Deleted, s.State == servers.Stopped:
+	case s.State == instances.Deleted, s.State == instances.Stopped:
 		return fsm.TwinNews{Problem: "it was " + s.State + " before it had passed: drill with --keep, and read its console"}, nil
-	case s.State != servers.Active:
+	case s.State != instances.Active:
 		return news, fmt.Errorf("it is still %s: raise --boot-timeout, or see the log of Nova", s.State)
 	case twin.StartedAt == 0:
 		return fsm.TwinNews{Host: s.Host, Started: true}, nil
@@ -141,7 +141,7 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 func (b *booting) ask(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
 	switch {
 	case time.Since(b.orderedAt) < orderEvery:
-	case errors.Is(b.answer, servers.ErrRefused):
+	case errors.Is(b.answer, instances.ErrRefused):
 		return fsm.TwinNews{Problem: b.answer.Error()}, nil
 	case twin.ID == "":
 		b.answer = b.Nova.Boot(ctx, b.order)

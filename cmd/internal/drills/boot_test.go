@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -65,7 +65,7 @@ func TestATwinThatDoesNotComeUpFailsItsDrill(t *testing.T) {
 	for want, spoil := range map[string]func(*nova){
 		"13 bytes on its console do not match": func(*nova) {},
 		"could not start it: No valid host":    func(n *nova) { n.fault = "No valid host" },
-		"db: refused: quota":                   failing("boot", fmt.Errorf("%w: quota", servers.ErrRefused)),
+		"db: refused: quota":                   failing("boot", fmt.Errorf("%w: quota", instances.ErrRefused)),
 		"no route":                             failing("boot", errors.New("no route")),
 		"cannot be read: 501":                  failing("console", errors.New("501")),
 	} {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 
@@ -56,20 +56,20 @@ func (a *attempt) deleteTwins(ctx context.Context) error {
 }
 
 // findTwins also asks for each twin that the log knows, because Nova's list omits a cell that is down.
-func (a *attempt) findTwins(ctx context.Context) ([]servers.Server, error) {
+func (a *attempt) findTwins(ctx context.Context) ([]instances.Server, error) {
 	found, err := a.Nova.Twins(ctx, a.run.Cluster)
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range a.run.Drill.Twins() {
-		if t.ID == "" || slices.ContainsFunc(found, func(s servers.Server) bool { return s.ID == t.ID }) {
+		if t.ID == "" || slices.ContainsFunc(found, func(s instances.Server) bool { return s.ID == t.ID }) {
 			continue
 		}
 		s, err := a.Nova.Server(ctx, t.ID)
 		if err != nil {
 			return nil, err
 		}
-		if s.State != servers.Deleted {
+		if s.State != instances.Deleted {
 			found = append(found, s)
 		}
 	}
@@ -87,7 +87,7 @@ func (a *attempt) awaitsTwin(deleted map[string]bool) bool {
 }
 
 // deleteEach deletes only servers that have the mark of this cluster's twins, and no real volume.
-func (a *attempt) deleteEach(ctx context.Context, found []servers.Server, deleted map[string]bool) (spared error) {
+func (a *attempt) deleteEach(ctx context.Context, found []instances.Server, deleted map[string]bool) (spared error) {
 	state := a.Log.Applied()
 	for _, s := range found {
 		marked := s.Metadata[keyCluster] == a.run.Cluster //mutant:unmarked-server-is-deleted

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -29,10 +29,10 @@ func (a *attempt) diskHasChanged(ctx context.Context, before *fsm.State, v *fsm.
 	if err != nil {
 		return false
 	}
-	if s.Task != "" || s.State == servers.Deleted || s.State == servers.Offloaded {
+	if s.Task != "" || s.State == instances.Deleted || s.State == instances.Offloaded {
 		return true
 	}
-	generation, err := servers.ReadDiskGeneration(ctx, a.Compute, owner.ID)
+	generation, err := instances.ReadDiskGeneration(ctx, a.Compute, owner.ID)
 	return err == nil && generation.ID != owner.Generation
 }
 
@@ -51,12 +51,12 @@ func (a *attempt) diskOwners(state *fsm.State) map[string]fsm.DiskOwner {
 }
 
 // addUnreplicated adds the instances that a plan ignores, because the replication of their only disks has not begun.
-func (o *outlook) addUnreplicated(plan servers.Plan, owners map[string]fsm.DiskOwner) {
+func (o *outlook) addUnreplicated(plan instances.Plan, owners map[string]fsm.DiskOwner) {
 	for id, owner := range owners {
 		if owner.Stage != fsm.DisksWaiting && owner.Stage != fsm.DisksFlattening {
 			continue
 		}
-		if !slices.ContainsFunc(plan.Servers, func(v servers.Verdict) bool { return v.ID == id }) {
+		if !slices.ContainsFunc(plan.Servers, func(v instances.Verdict) bool { return v.ID == id }) {
 			o.servers[id] = fsm.Straggler{ID: id, Name: short(owner.Name), Why: "its disks have no replicas yet: see lockstep instances protect"}
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -15,16 +15,16 @@ import (
 type novaWithActions struct {
 	*novatest.Sites
 
-	actions []servers.ActionRecord
+	actions []instances.ActionRecord
 }
 
-func (n *novaWithActions) Actions(context.Context, string) ([]servers.ActionRecord, error) {
+func (n *novaWithActions) Actions(context.Context, string) ([]instances.ActionRecord, error) {
 	return n.actions, nil
 }
 
 // bootFromImage adds an instance whose only disk is one that Nova keeps.
 func (w *world) bootFromImage(sites *novatest.Sites, id string, stage fsm.DiskStage) {
-	if err := sites.Add(servers.Server{ID: id, Name: id, Host: "a", State: servers.Active, LocalDisk: true, Flavor: room.Flavor{MemoryMB: 1}}); err != nil {
+	if err := sites.Add(instances.Server{ID: id, Name: id, Host: "a", State: instances.Active, LocalDisk: true, Flavor: room.Flavor{MemoryMB: 1}}); err != nil {
 		w.Fatal(err)
 	}
 	w.recordRootDisk(id, stage, "none")
@@ -63,11 +63,11 @@ func TestADiskThatNovaChangesFailsNoDrill(t *testing.T) {
 	}
 	for name, change := range map[string]func(*world, *novaWithActions){
 		"unchanged":  func(*world, *novaWithActions) {},
-		"deleted":    edit(func(g *novatest.Guest) { g.State = servers.Deleted }),
-		"shelved":    edit(func(g *novatest.Guest) { g.State = servers.Offloaded }),
+		"deleted":    edit(func(g *novatest.Guest) { g.State = instances.Deleted }),
+		"shelved":    edit(func(g *novatest.Guest) { g.State = instances.Offloaded }),
 		"rebuilding": edit(func(g *novatest.Guest) { g.Task = "rebuilding" }),
 		"resized": func(_ *world, nova *novaWithActions) {
-			nova.actions = []servers.ActionRecord{{Name: "resize", Request: "req-2"}}
+			nova.actions = []instances.ActionRecord{{Name: "resize", Request: "req-2"}}
 		},
 		"recorded": func(w *world, _ *novaWithActions) { w.recordRootDisk("app", fsm.DisksReplicated, "req-2") },
 	} {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -137,12 +137,12 @@ func TestForecastNamesWhatWouldStayBehind(t *testing.T) {
 		w.spoil["v1"] = func(c *driverhost.DrillCopy) { *c = driverhost.DrillCopy{Problem: "no replica"} }
 		nova := novatest.New(func(cmd fsm.Command) error { _, err := w.Propose(w.Context(), "", cmd); return err }, "a", "b")
 		for id, volumes := range map[string][]string{"follows": {"v0"}, "broken": {"v1"}, "mixed": {"v2", "plain"}, "locked": {"v3"}} {
-			state := map[bool]string{true: servers.Resized, false: servers.Active}[id == "locked"]
-			if err := nova.Add(servers.Server{ID: id, Name: "name-" + id, Project: "p", Host: "a", State: state, Volumes: volumes}); err != nil {
+			state := map[bool]string{true: instances.Resized, false: instances.Active}[id == "locked"]
+			if err := nova.Add(instances.Server{ID: id, Name: "name-" + id, Project: "p", Host: "a", State: state, Volumes: volumes}); err != nil {
 				w.Fatal(err)
 			}
 		}
-		for compute, want := range map[servers.Compute]string{nil: "plain v1 | broken mixed", nova: "plain v1 | broken locked mixed"} {
+		for compute, want := range map[instances.Compute]string{nil: "plain v1 | broken mixed", nova: "plain v1 | broken locked mixed"} {
 			w.runner.Compute = compute
 			d := w.drill(fsm.DrillOptions{}).Drill
 			if got := names(d.StayingVolumes) + " | " + names(d.StayingServers); got != want {

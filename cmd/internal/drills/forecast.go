@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -150,17 +150,17 @@ func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers 
 	return all
 }
 
-func (a *attempt) askNova(ctx context.Context, state *fsm.State) (servers.Plan, error) {
+func (a *attempt) askNova(ctx context.Context, state *fsm.State) (instances.Plan, error) {
 	if a.Compute == nil {
-		return servers.Plan{}, errNoNova
+		return instances.Plan{}, errNoNova
 	}
 	ctx, cancel := context.WithTimeout(ctx, novaPatience)
 	defer cancel()
-	return servers.Look(ctx, a.Compute, state, servers.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true, SiteLost: true})
+	return instances.Look(ctx, a.Compute, state, instances.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true, SiteLost: true})
 }
 
 // add takes what a plan says about some servers.
-func (o *outlook) add(plan servers.Plan, users map[string]string) {
+func (o *outlook) add(plan instances.Plan, users map[string]string) {
 	for _, note := range plan.Warnings {
 		o.warnings = append(o.warnings, short(note.Message))
 	}
@@ -170,11 +170,11 @@ func (o *outlook) add(plan servers.Plan, users map[string]string) {
 		case stays:
 			o.servers[s.ID] = because(known.Why)
 		case users[s.ID] == "":
-		case s.Outlook == servers.Blocked:
+		case s.Outlook == instances.Blocked:
 			o.servers[s.ID] = because(s.Obstacles[0].Message)
 		case s.Deletes():
 			o.servers[s.ID] = because(s.Losses[0].Message)
-		case s.Outlook == servers.Unknown:
+		case s.Outlook == instances.Unknown:
 			o.unknown[s.ID] = because(s.Doubts[0].Message)
 		}
 	}

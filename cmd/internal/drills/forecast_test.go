@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -44,7 +44,7 @@ func (w *world) withSites(able fsm.Abilities, places int64) *novatest.Sites {
 		HostAggregates: []room.Aggregate{{Name: "east", Hosts: []string{"a"}}, {Name: "west", Hosts: []string{"b"}}},
 	}
 	for id, volume := range map[string]string{"db": "v0", "web": "v2"} {
-		if err := sites.Add(servers.Server{ID: id, Name: id, Host: "a", State: servers.Active, Volumes: []string{volume}, Flavor: room.Flavor{MemoryMB: 1}}); err != nil {
+		if err := sites.Add(instances.Server{ID: id, Name: id, Host: "a", State: instances.Active, Volumes: []string{volume}, Flavor: room.Flavor{MemoryMB: 1}}); err != nil {
 			w.Fatal(err)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/novatest"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -59,15 +59,15 @@ func (n *nova) left() (ids []string) {
 	return ids
 }
 
-func (n *nova) shown(g *guest) servers.Server {
-	s := servers.Server{ID: g.id, Host: "b", State: servers.Active, Metadata: g.Metadata, Volumes: g.Disks, Fault: n.fault}
+func (n *nova) shown(g *guest) instances.Server {
+	s := instances.Server{ID: g.id, Host: "b", State: instances.Active, Metadata: g.Metadata, Volumes: g.Disks, Fault: n.fault}
 	switch age := time.Since(g.ordered); {
 	case age < appearsAfter || g.gone():
-		return servers.Server{ID: g.id, State: servers.Deleted}
+		return instances.Server{ID: g.id, State: instances.Deleted}
 	case age < startsAfter:
 		s.State = "building"
 	case n.fault != "":
-		s.State = servers.Broken
+		s.State = instances.Broken
 	}
 	return s
 }
@@ -95,14 +95,14 @@ func (n *nova) Boot(ctx context.Context, o drills.Order) error {
 	g := &guest{Order: o, id: fmt.Sprint("twin", len(n.guests)), ordered: time.Now()}
 	for _, disk := range o.Disks {
 		if _, err := n.w.Propose(ctx, "", fsm.ReserveTwin{Disk: disk, Instance: g.id}); err != nil {
-			return fmt.Errorf("%w: %w", servers.ErrRefused, err)
+			return fmt.Errorf("%w: %w", instances.ErrRefused, err)
 		}
 	}
 	n.guests = append(n.guests, g)
 	return n.hook("booted")
 }
 
-func (n *nova) Server(_ context.Context, id string) (s servers.Server, err error) {
+func (n *nova) Server(_ context.Context, id string) (s instances.Server, err error) {
 	err = n.call("server", func() { s = n.shown(n.guest(id)) })
 	return s, err
 }
@@ -116,10 +116,10 @@ func (n *nova) Console(_ context.Context, id string) (text string, err error) {
 	return text, err
 }
 
-func (n *nova) Twins(context.Context, string) (all []servers.Server, err error) {
+func (n *nova) Twins(context.Context, string) (all []instances.Server, err error) {
 	err = n.call("twins", func() {
 		for _, g := range n.guests {
-			if s := n.shown(g); s.State != servers.Deleted && g.id != "twin1" { // its cell is silent
+			if s := n.shown(g); s.State != instances.Deleted && g.id != "twin1" { // its cell is silent
 				all = append(all, s)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -28,14 +28,14 @@ func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 		return nil, fmt.Errorf("list the compute hosts: %w", err)
 	}
 	state := a.Log.Applied()
-	var plan servers.Plan
+	var plan instances.Plan
 	if len(state.ComputeHosts(a.run.Cluster, a.run.Target)) > 0 { // a request to Nova cannot name an aggregate
 		if plan, err = a.askNova(ctx, state); err != nil {
 			return nil, fmt.Errorf("choose the hosts: %w", err)
 		}
 	}
 	zone := state.Zone(a.run.Cluster, a.run.Target)
-	if !slices.ContainsFunc(hosts, func(h servers.Host) bool { return h.Zone == zone }) {
+	if !slices.ContainsFunc(hosts, func(h instances.Host) bool { return h.Zone == zone }) {
 		zone = "" // only volumes have it
 	}
 	for _, t := range a.run.Drill.Twins() {
@@ -55,11 +55,11 @@ func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 }
 
 // direct gives a twin the host that its original would get, if the sites have hosts of their own.
-func (o *Order) direct(plan servers.Plan, t fsm.Twin) error {
+func (o *Order) direct(plan instances.Plan, t fsm.Twin) error {
 	if len(plan.AssumedLost) == 0 {
 		return nil
 	}
-	i := slices.IndexFunc(plan.Servers, func(v servers.Verdict) bool { return v.ID == t.Server && v.NewHost != "" })
+	i := slices.IndexFunc(plan.Servers, func(v instances.Verdict) bool { return v.ID == t.Server && v.NewHost != "" })
 	if i < 0 {
 		return fmt.Errorf("a failover would give server %.64q no host at the target, so its test instance gets no host either: see lockstep instances list", t.Name)
 	}

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/text/visible"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -47,9 +47,9 @@ type Copy struct {
 
 // Runner runs the steps of drills.
 type Runner struct {
-	Log     servers.Log
+	Log     instances.Log
 	Storage Storage
-	Compute servers.Compute // nil without Nova
+	Compute instances.Compute // nil without Nova
 	Nova    Nova            // likewise
 	Program func(context.Context, fsm.StepTask, []Copy) (steps.Result, error)
 

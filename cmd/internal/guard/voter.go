@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/api/text/visible"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"

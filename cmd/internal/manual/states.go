@@ -31,11 +31,11 @@ func stateTables() []stateTable {
 	return []stateTable{{
 		part:   "site states",
 		titles: []string{"`STATE`", "Meaning"},
-		lists:  []constantList{{"api/client/advice/site.go", "siteInUse"}, {"api/client/outlook.go", "SiteWorking"}},
+		lists:  []constantList{{"api/operator/advice/site.go", "siteInUse"}, {"api/client/outlook.go", "SiteWorking"}},
 	}, {
 		part:   "readiness",
 		titles: []string{"`READY`", "Meaning"},
-		lists:  []constantList{{"api/client/advice/readiness.go", "readyYes"}},
+		lists:  []constantList{{"api/operator/advice/readiness.go", "readyYes"}},
 	}, {
 		part:   "unprotected causes",
 		titles: []string{"Code", "Cause"},

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-storage/lockstep/api/session"
+	"github.com/lockstep-storage/lockstep/api/auth/session"
 	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/session"
+	"github.com/lockstep-storage/lockstep/api/auth/session"
 )
 
 func TestSessionsAndLogoutsOutliveARestart(t *testing.T) {

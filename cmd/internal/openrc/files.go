@@ -13,8 +13,8 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 
-	"github.com/lockstep-storage/lockstep/api/userfile"
-	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 )
 
 // document is a clouds.yaml, a secure.yaml or a clouds-public.yaml.

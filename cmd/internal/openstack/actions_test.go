@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
@@ -14,19 +14,19 @@ func TestOnlyAPinMakesAMoveNameAZoneOrBypassTheScheduler(t *testing.T) {
 	t.Parallel()
 	const pinned = `{"conflictingRequest": {"message": "Host \"b1\" is not in the availability zone \"az1\"."}}`
 	for _, tt := range []struct {
-		action      servers.Action
+		action      instances.Action
 		status      int // of the first request, and of all that read
 		answer, ask string
 	}{
-		{servers.Unshelve, 202, "", `2.91 {"unshelve":{"host":"b1"}}`},
-		{servers.Unshelve, 409, "it is in task_state unshelving", `2.91 {"unshelve":{"host":"b1"}}`},
-		{servers.Unshelve, 409, pinned, `2.91 {"unshelve":{"availability_zone":"az2","host":"b1"}}`},
-		{servers.Unshelve, 406, "", `2.77 {"unshelve":{"availability_zone":"az2"}}`},
-		{servers.Evacuate, 406, "", `2.59 {"evacuate":{"force":true,"host":"b1"}}`},
-		{servers.Evacuate, 200, `{"server": {"pinned_availability_zone": "az1"}}`, `2.59 {"evacuate":{"force":true,"host":"b1"}}`},
-		{servers.Evacuate, 200, `{"server": {"pinned_availability_zone": null}}`, `2.59 {"evacuate":{"host":"b1"}}`},
-		{servers.Evacuate, 200, `{"server": {"pinned_availability_zone": "az1"}, "allocations": {"a": {}, "b": {}}}`, `2.59 {"evacuate":{"host":"b1"}}`},
-		{servers.Migrate, 202, "", `2.59 {"migrate":{"host":"b1"}}`},
+		{instances.Unshelve, 202, "", `2.91 {"unshelve":{"host":"b1"}}`},
+		{instances.Unshelve, 409, "it is in task_state unshelving", `2.91 {"unshelve":{"host":"b1"}}`},
+		{instances.Unshelve, 409, pinned, `2.91 {"unshelve":{"availability_zone":"az2","host":"b1"}}`},
+		{instances.Unshelve, 406, "", `2.77 {"unshelve":{"availability_zone":"az2"}}`},
+		{instances.Evacuate, 406, "", `2.59 {"evacuate":{"force":true,"host":"b1"}}`},
+		{instances.Evacuate, 200, `{"server": {"pinned_availability_zone": "az1"}}`, `2.59 {"evacuate":{"force":true,"host":"b1"}}`},
+		{instances.Evacuate, 200, `{"server": {"pinned_availability_zone": null}}`, `2.59 {"evacuate":{"host":"b1"}}`},
+		{instances.Evacuate, 200, `{"server": {"pinned_availability_zone": "az1"}, "allocations": {"a": {}, "b": {}}}`, `2.59 {"evacuate":{"host":"b1"}}`},
+		{instances.Migrate, 202, "", `2.59 {"migrate":{"host":"b1"}}`},
 	} {
 		last := ""
 		cloud := cloudOf(answers(func(r *http.Request, body string) (int, string) {
@@ -38,7 +38,7 @@ func TestOnlyAPinMakesAMoveNameAZoneOrBypassTheScheduler(t *testing.T) {
 		}))
 		cloud.Placement = somewhere
 		nova := openstack.NewNova(cloud, somewhere)
-		if err := nova.Place(t.Context(), "s", tt.action, servers.Destination{Host: "b1", Zone: "az2", Force: true}); last != tt.ask {
+		if err := nova.Place(t.Context(), "s", tt.action, instances.Destination{Host: "b1", Zone: "az2", Force: true}); last != tt.ask {
 			t.Errorf("after %d %s: asked %s, %v; want %s", tt.status, tt.answer, last, err, tt.ask)
 		}
 	}
@@ -56,7 +56,7 @@ func TestAnEvacuationLeavesAServerStoppedWhereNovaCan(t *testing.T) {
 			}
 			return http.StatusOK, ""
 		}))
-		err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", servers.Evacuate, servers.Destination{Stopped: true})
+		err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", instances.Evacuate, instances.Destination{Stopped: true})
 		if !slices.Equal(asked, want) || (err != nil) != (status == 503) {
 			t.Errorf("after %d: asked %s, %v; want %s", status, asked, err, want)
 		}

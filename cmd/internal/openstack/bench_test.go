@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -80,9 +80,9 @@ func BenchmarkPlanOfServers(b *testing.B) {
 	var plan, bare time.Duration
 	for b.Loop() {
 		began := time.Now()
-		p, err := servers.Look(b.Context(), nova, state, servers.Question{Cluster: "prod@files", Target: "site-b", Forced: true, SiteLost: true})
-		if err != nil || p.Count(servers.Follows) != count || p.Servers[count-1].NewZone != "az2" {
-			b.Fatalf("%d servers follow: %v", p.Count(servers.Follows), err)
+		p, err := instances.Look(b.Context(), nova, state, instances.Question{Cluster: "prod@files", Target: "site-b", Forced: true, SiteLost: true})
+		if err != nil || p.Count(instances.Follows) != count || p.Servers[count-1].NewZone != "az2" {
+			b.Fatalf("%d servers follow: %v", p.Count(instances.Follows), err)
 		}
 		plan, began = plan+time.Since(began), time.Now()
 		wire.repeat(b)

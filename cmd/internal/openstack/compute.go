@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
 )
 
@@ -24,7 +24,7 @@ const (
 	maxListAnswer = 64 << 20
 	// maxPages bounds a list of servers.
 	maxPages = 4000
-	// allCellsTimeout bounds a request for which Nova asks all its cells. It outlasts [servers.CellWait].
+	// allCellsTimeout bounds a request for which Nova asks all its cells. It outlasts [instances.CellWait].
 	allCellsTimeout = 90 * time.Second
 	// The values of Nova's power_state that matter here.
 	powerNoState, powerRunning, powerPaused = 0, 1, 3
@@ -59,9 +59,9 @@ type novaServer struct {
 
 func (s *novaServer) hasPower(state int) bool { return s.Power != nil && *s.Power == state }
 
-func (s *novaServer) server() servers.Server {
+func (s *novaServer) server() instances.Server {
 	f := &s.Flavor
-	out := servers.Server{
+	out := instances.Server{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Zone: s.Zone, Status: s.Status, State: s.State, Task: s.Task,
 		Fault: s.Fault.Message, Metadata: s.Metadata, PoweredOn: s.hasPower(powerRunning), Locked: s.Locked,
 		GuestPaused: s.hasPower(powerPaused), NoGuest: s.hasPower(powerNoState), ConfigDrive: s.ConfigDrive != "", HasPorts: len(s.Addresses) > 0,
@@ -87,7 +87,7 @@ func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, erro
 func (n *Nova) readAllCells(ctx context.Context, path string, into any) (time.Time, error) {
 	askedAt := time.Now()
 	at, err := n.readWithin(ctx, allCellsTimeout, path, into)
-	if Status(err) == http.StatusGatewayTimeout && time.Since(askedAt) >= servers.CellWait {
+	if Status(err) == http.StatusGatewayTimeout && time.Since(askedAt) >= instances.CellWait {
 		return at, fmt.Errorf("%w: if a cell is down, Nova needs over 60 s: raise the timeout of its load balancer to 2 minutes, "+
 			"or put the address of a nova-api into %s", err, n.service.key())
 	}
@@ -110,17 +110,17 @@ func classify(err error) error {
 	notSent := dialFailed || errors.Is(err, errLogin) || outbound.ProxyFailure(err) != nil
 	switch status := Status(err); {
 	case notSent, status == http.StatusConflict, status == http.StatusTooManyRequests, status == http.StatusUnauthorized:
-		return fmt.Errorf("%w: %w", servers.ErrNotNow, err)
+		return fmt.Errorf("%w: %w", instances.ErrNotNow, err)
 	case status == http.StatusForbidden:
-		return fmt.Errorf("%w: %w: check that the account of auth.keystone has the role admin", servers.ErrRefused, err)
+		return fmt.Errorf("%w: %w: check that the account of auth.keystone has the role admin", instances.ErrRefused, err)
 	case Final(err):
-		return fmt.Errorf("%w: %w", servers.ErrRefused, err)
+		return fmt.Errorf("%w: %w", instances.ErrRefused, err)
 	}
 	return err
 }
 
-// Servers implements [servers.Compute].
-func (n *Nova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+// Servers implements [instances.Compute].
+func (n *Nova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	query := url.Values{}
 	if !since.IsZero() {
 		query.Set("changes-since", since.UTC().Format(time.RFC3339))
@@ -128,16 +128,16 @@ func (n *Nova) Servers(ctx context.Context, since time.Time) ([]servers.Server, 
 	return n.listServers(ctx, query)
 }
 
-var _ servers.HostLister = (*Nova)(nil)
+var _ instances.HostLister = (*Nova)(nil)
 
-// ServersOn implements [servers.HostLister].
-func (n *Nova) ServersOn(ctx context.Context, host string) ([]servers.Server, error) {
+// ServersOn implements [instances.HostLister].
+func (n *Nova) ServersOn(ctx context.Context, host string) ([]instances.Server, error) {
 	all, _, err := n.listServers(ctx, url.Values{"host": {host}})
 	return all, err
 }
 
 // listServers reads all pages of a list, and returns Nova's time before the first.
-func (n *Nova) listServers(ctx context.Context, query url.Values) (all []servers.Server, began time.Time, err error) {
+func (n *Nova) listServers(ctx context.Context, query url.Values) (all []instances.Server, began time.Time, err error) {
 	query.Set("all_tenants", "1")
 	query.Set("limit", serversPerPage)
 	for range maxPages {
@@ -157,8 +157,8 @@ func (n *Nova) listServers(ctx context.Context, query url.Values) (all []servers
 			all = append(all, s.server())
 			query.Set("marker", s.ID)
 		}
-		if time.Since(askedAt) >= servers.CellWait {
-			return all, began, servers.ErrCellDown
+		if time.Since(askedAt) >= instances.CellWait {
+			return all, began, instances.ErrCellDown
 		}
 		if len(page.Next) == 0 {
 			return all, began, nil
@@ -167,20 +167,20 @@ func (n *Nova) listServers(ctx context.Context, query url.Values) (all []servers
 	return nil, began, errEndless
 }
 
-// Server implements [servers.Compute].
-func (n *Nova) Server(ctx context.Context, id string) (servers.Server, error) {
+// Server implements [instances.Compute].
+func (n *Nova) Server(ctx context.Context, id string) (instances.Server, error) {
 	var found struct{ Server novaServer }
 	_, err := n.read(ctx, "/servers/"+url.PathEscape(id), &found)
 	switch {
 	case unknownToNova(err):
-		return servers.Server{ID: id, State: servers.Deleted}, nil
+		return instances.Server{ID: id, State: instances.Deleted}, nil
 	case err == nil && found.Server.ID != id:
-		return servers.Server{}, errors.New("the answer of Nova does not name the server: check openstack.nova")
+		return instances.Server{}, errors.New("the answer of Nova does not name the server: check openstack.nova")
 	}
 	return found.Server.server(), err
 }
 
-// Attachments implements [servers.Compute].
+// Attachments implements [instances.Compute].
 func (n *Nova) Attachments(ctx context.Context, server string) (map[string]string, error) {
 	var found struct {
 		VolumeAttachments []struct {
@@ -197,8 +197,8 @@ func (n *Nova) Attachments(ctx context.Context, server string) (map[string]strin
 	return used, classify(err)
 }
 
-// Hosts implements [servers.Compute].
-func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
+// Hosts implements [instances.Compute].
+func (n *Nova) Hosts(ctx context.Context) ([]instances.Host, error) {
 	var found struct {
 		Services []struct {
 			ID, Host, Zone, State, Status string
@@ -207,35 +207,35 @@ func (n *Nova) Hosts(ctx context.Context) ([]servers.Host, error) {
 		}
 	}
 	now, err := n.readAllCells(ctx, "/os-services?binary=nova-compute", &found)
-	var all []servers.Host
+	var all []instances.Host
 	allCellsDown := len(found.Services) > 0
 	for _, s := range found.Services {
 		allCellsDown = allCellsDown && s.Status == "UNKNOWN"
 		updated, _ := time.Parse(novaTime, s.Updated) // null before the first heartbeat
-		all = append(all, servers.Host{
+		all = append(all, instances.Host{
 			ID: s.ID, Name: s.Host, Zone: s.Zone, Up: s.State == "up", Disabled: s.Status != "enabled", ForcedDown: s.ForcedDown,
 			Updated: updated, Silent: now.Sub(updated),
 		})
 	}
 	if allCellsDown {
-		return nil, fmt.Errorf("%w: the state of all compute hosts is unknown: check Nova's cell database", servers.ErrUnavailable)
+		return nil, fmt.Errorf("%w: the state of all compute hosts is unknown: check Nova's cell database", instances.ErrUnavailable)
 	}
 	return all, err
 }
 
-// ForceDown implements [servers.Compute].
-func (n *Nova) ForceDown(ctx context.Context, host servers.Host) error {
+// ForceDown implements [instances.Compute].
+func (n *Nova) ForceDown(ctx context.Context, host instances.Host) error {
 	return n.updateService(ctx, host, map[string]bool{"forced_down": true})
 }
 
-var _ servers.HostMarker = (*Nova)(nil)
+var _ instances.HostMarker = (*Nova)(nil)
 
-// MarkUp implements [servers.HostMarker].
-func (n *Nova) MarkUp(ctx context.Context, host servers.Host) error {
+// MarkUp implements [instances.HostMarker].
+func (n *Nova) MarkUp(ctx context.Context, host instances.Host) error {
 	return n.updateService(ctx, host, map[string]bool{"forced_down": false})
 }
 
-func (n *Nova) updateService(ctx context.Context, host servers.Host, body map[string]bool) error {
+func (n *Nova) updateService(ctx context.Context, host instances.Host, body map[string]bool) error {
 	path := "/os-services/" + url.PathEscape(host.ID)
 	return classify(n.service.ask(ctx, request{method: http.MethodPut, path: path, microversion: computeVersion, json: body}, nil))
 }

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
@@ -25,7 +25,7 @@ func TestServersAreReadFromAllPagesWithTheirLocalDisks(t *testing.T) {
 		return http.StatusOK, pages[r.URL.Query().Get("marker")]
 	})), somewhere)
 	got, _, err := nova.Servers(t.Context(), time.Time{})
-	want := []servers.Server{{ID: "1", Volumes: []string{"v"}}, {ID: "2", LocalDisk: true, Image: "i"}, {ID: "3", LocalDisk: true, Flavor: room.Flavor{EphemeralGB: 1}}}
+	want := []instances.Server{{ID: "1", Volumes: []string{"v"}}, {ID: "2", LocalDisk: true, Image: "i"}, {ID: "3", LocalDisk: true, Flavor: room.Flavor{EphemeralGB: 1}}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
@@ -34,8 +34,8 @@ func TestServersAreReadFromAllPagesWithTheirLocalDisks(t *testing.T) {
 func TestOnlyARefusalProvesThatAnActionHasNoEffect(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[int][2]bool{0: {}, 500: {}, 504: {}, 400: {true, false}, 403: {true, false}, 409: {false, true}} {
-		err := openstack.NewNova(always(status, ""), somewhere).Act(t.Context(), "s", servers.Evacuate)
-		if got := [2]bool{errors.Is(err, servers.ErrRefused), errors.Is(err, servers.ErrNotNow)}; err == nil || got != want {
+		err := openstack.NewNova(always(status, ""), somewhere).Act(t.Context(), "s", instances.Evacuate)
+		if got := [2]bool{errors.Is(err, instances.ErrRefused), errors.Is(err, instances.ErrNotNow)}; err == nil || got != want {
 			t.Errorf("status %d: got %v; want refused, not now = %v", status, err, want)
 		}
 	}
@@ -55,7 +55,7 @@ func TestNovaKnowsThePropertiesOfADeletedImage(t *testing.T) {
 		cloud.Glance = somewhere
 		nova := openstack.NewNova(cloud, somewhere)
 		for _, id := range []string{"first", "second"} {
-			got, err := nova.ImageProperty(t.Context(), &servers.Server{ID: id, Image: "i"}, "hw_tpm_version")
+			got, err := nova.ImageProperty(t.Context(), &instances.Server{ID: id, Image: "i"}, "hw_tpm_version")
 			if got != want || (err == nil) != (want != "") {
 				t.Errorf("Nova answers %d: got %q, %v; want %q", novaStatus, got, err, want)
 			}
@@ -76,7 +76,7 @@ func TestAListThatWaitsForADeadCellEndsAfterOnePage(t *testing.T) {
 			}
 			return http.StatusOK, `{"servers": [{"id": "1"}], "servers_links": [{"rel": "next"}]}`
 		})), somewhere)
-		if got, _, err := nova.Servers(t.Context(), time.Time{}); len(got) != 1 || !errors.Is(err, servers.ErrCellDown) {
+		if got, _, err := nova.Servers(t.Context(), time.Time{}); len(got) != 1 || !errors.Is(err, instances.ErrCellDown) {
 			t.Errorf("got %d servers and %v", len(got), err)
 		}
 		if _, err := nova.Hosts(t.Context()); err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
@@ -28,7 +28,7 @@ func TestTheGenerationOfDisksIsFoundBehindManyActions(t *testing.T) {
 		links := map[bool]string{true: `, "links": [{"rel": "next"}]`}[len(rows) == limit]
 		return http.StatusOK, `{"instanceActions": [` + strings.Join(rows, ",") + "]" + links + "}"
 	}))
-	got, err := servers.ReadDiskGeneration(t.Context(), openstack.NewNova(cloud, somewhere), "s")
+	got, err := instances.ReadDiskGeneration(t.Context(), openstack.NewNova(cloud, somewhere), "s")
 	if err != nil || got.ID != strconv.Itoa(total) {
 		t.Errorf("got %+v and %v", got, err)
 	}
@@ -37,8 +37,8 @@ func TestTheGenerationOfDisksIsFoundBehindManyActions(t *testing.T) {
 func TestAnUnshelveOverAQuotaBlamesNoRole(t *testing.T) {
 	t.Parallel()
 	cloud := always(http.StatusForbidden, `{"forbidden": {"message": "Quota exceeded for resources: ['cores']"}}`)
-	err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", servers.Unshelve, servers.Destination{Host: "h"})
-	if !errors.Is(err, servers.ErrRefused) || !strings.HasSuffix(err.Error(), servers.QuotaRemedy) {
+	err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", instances.Unshelve, instances.Destination{Host: "h"})
+	if !errors.Is(err, instances.ErrRefused) || !strings.HasSuffix(err.Error(), instances.QuotaRemedy) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -46,7 +46,7 @@ func TestAnUnshelveOverAQuotaBlamesNoRole(t *testing.T) {
 func TestOnlyANovaThatChecksQuotasReportsThem(t *testing.T) {
 	t.Parallel()
 	const limits = `{"limits": {"absolute": {"maxTotalCores": 20, "totalCoresUsed": 30, "maxTotalRAMSize": -1, "totalRAMUsed": 5}}}`
-	want := servers.Quota{CPUs: servers.Allowance{Used: 30, Limit: 20}, MemoryMB: servers.Allowance{Used: 5, Limit: -1}}
+	want := instances.Quota{CPUs: instances.Allowance{Used: 30, Limit: 20}, MemoryMB: instances.Allowance{Used: 5, Limit: -1}}
 	if got, err := openstack.NewNova(always(http.StatusOK, limits), somewhere).Quota(t.Context(), "p"); err != nil || got != want {
 		t.Errorf("got %+v and %v", got, err)
 	}

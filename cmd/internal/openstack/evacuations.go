@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // evacuation is a migration record in Nova's JSON.
@@ -34,18 +34,18 @@ func unsuccessful(all []evacuation) []evacuation {
 	return all
 }
 
-// Evacuation implements [servers.Compute].
-func (n *Nova) Evacuation(ctx context.Context, server string) (servers.Evacuation, error) {
+// Evacuation implements [instances.Compute].
+func (n *Nova) Evacuation(ctx context.Context, server string) (instances.Evacuation, error) {
 	all, err := n.evacuations(ctx, server)
 	if len(all) == 0 {
-		return servers.Evacuation{}, err
+		return instances.Evacuation{}, err
 	}
 	newest := all[0]
 	failed := newest.Status == "failed" || newest.Status == "error"
 
 	// The conductor continues any record that is still accepted, so a repetition may advance an older one.
 	building := slices.ContainsFunc(unsuccessful(all), func(e evacuation) bool { return e.Status == "pre-migrating" })
-	return servers.Evacuation{ID: newest.UUID, Host: newest.Destination, Building: building && !failed, Failed: failed}, err
+	return instances.Evacuation{ID: newest.UUID, Host: newest.Destination, Building: building && !failed, Failed: failed}, err
 }
 
 // consumer is the allocations of a server in Placement's JSON. The generation makes a write a compare-and-set.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
@@ -32,8 +32,8 @@ func TestARepeatedEvacuationReleasesOnlyAnAbandonedClaim(t *testing.T) {
 				"consumer_generation": 2, "project_id": "p", "user_id": "u"}`
 		}))
 		cloud.Placement = somewhere
-		to := servers.Destination{Host: "b2", Zone: "az2", Force: true}
-		err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", servers.Evacuate, to)
+		to := instances.Destination{Host: "b2", Zone: "az2", Force: true}
+		err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", instances.Evacuate, to)
 		if err != nil || !slices.Equal(written, want) {
 			t.Errorf("from %s: sent %q, %v; want %q", host, written, err, want)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -98,7 +98,7 @@ func (c *ShelvedImageCopier) CopyImages(ctx context.Context) error {
 	}
 
 	// Count the copies under way, and forget the images that need none.
-	var due []servers.StoredImage
+	var due []instances.StoredImage
 	underWay := 0
 	earlier := c.backoffs
 	c.backoffs = map[string]imageBackoff{}
@@ -114,7 +114,7 @@ func (c *ShelvedImageCopier) CopyImages(ctx context.Context) error {
 		}
 	}
 
-	slices.SortStableFunc(due, func(a, b servers.StoredImage) int { return a.UpdatedAt.Compare(b.UpdatedAt) })
+	slices.SortStableFunc(due, func(a, b instances.StoredImage) int { return a.UpdatedAt.Compare(b.UpdatedAt) })
 	for _, image := range due {
 		if underWay >= maxImageCopies || ctx.Err() != nil {
 			break
@@ -127,7 +127,7 @@ func (c *ShelvedImageCopier) CopyImages(ctx context.Context) error {
 }
 
 // tryCopy reports whether Glance is copying an image now. Whatever happens, the image then leaves its turn to others.
-func (c *ShelvedImageCopier) tryCopy(ctx context.Context, image *servers.StoredImage, stores []string) bool {
+func (c *ShelvedImageCopier) tryCopy(ctx context.Context, image *instances.StoredImage, stores []string) bool {
 	wait := min(max(2*c.backoffs[image.ID].wait, firstImageBackoff), maxImageBackoff)
 	c.backoffs[image.ID] = imageBackoff{wait: wait, until: time.Now().Add(wait)}
 
@@ -144,12 +144,12 @@ func (c *ShelvedImageCopier) tryCopy(ctx context.Context, image *servers.StoredI
 }
 
 // beginCopy asks Glance for a copy if the image's server is shelved, and returns the stores that get one.
-func (c *ShelvedImageCopier) beginCopy(ctx context.Context, image *servers.StoredImage, stores []string) ([]string, error) {
+func (c *ShelvedImageCopier) beginCopy(ctx context.Context, image *instances.StoredImage, stores []string) ([]string, error) {
 	s, err := c.Nova.Server(ctx, image.ShelvedServer)
 	if err != nil {
 		return nil, fmt.Errorf("read the instance: %w", err)
 	}
-	if s.State != servers.Offloaded && s.State != servers.Shelved {
+	if s.State != instances.Offloaded && s.State != instances.Shelved {
 		return nil, nil
 	}
 

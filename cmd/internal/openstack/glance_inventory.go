@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 	shelvedSuffix = "-shelved"
 )
 
-var _ servers.ImageLister = (*Nova)(nil)
+var _ instances.ImageLister = (*Nova)(nil)
 
 // storedImage is an image in Glance's JSON. Its lists of stores are separated by commas.
 type storedImage struct {
@@ -32,8 +32,8 @@ type storedImage struct {
 	UpdatedAt               time.Time `json:"updated_at"`
 }
 
-func (i *storedImage) image() servers.StoredImage {
-	out := servers.StoredImage{
+func (i *storedImage) image() instances.StoredImage {
+	out := instances.StoredImage{
 		ID: i.ID, Name: i.Name, Project: i.Owner, Stores: strings.FieldsFunc(i.Stores, func(r rune) bool { return r == ',' }),
 		Copying: i.Importing != "", CopyFailed: i.Failed != "", UpdatedAt: i.UpdatedAt,
 	}
@@ -43,16 +43,16 @@ func (i *storedImage) image() servers.StoredImage {
 	return out
 }
 
-// ImageInventory implements [servers.ImageLister].
-func (n *Nova) ImageInventory(ctx context.Context) (servers.ImageInventory, error) {
+// ImageInventory implements [instances.ImageLister].
+func (n *Nova) ImageInventory(ctx context.Context) (instances.ImageInventory, error) {
 	return n.listImages(ctx, url.Values{})
 }
 
 // listImages returns the inventory with the images that match a filter.
-func (n *Nova) listImages(ctx context.Context, filter url.Values) (servers.ImageInventory, error) {
+func (n *Nova) listImages(ctx context.Context, filter url.Values) (instances.ImageInventory, error) {
 	inventory, err := n.siteStores(ctx)
 	if err != nil || len(inventory.Stores) == 0 {
-		return servers.ImageInventory{}, err
+		return instances.ImageInventory{}, err
 	}
 
 	filter.Set("status", "active")
@@ -64,7 +64,7 @@ func (n *Nova) listImages(ctx context.Context, filter url.Values) (servers.Image
 			Next   string
 		}
 		if err := n.glance.ask(ctx, request{method: http.MethodGet, path: "/images?" + filter.Encode()}, &page); err != nil {
-			return servers.ImageInventory{}, fmt.Errorf("list images: %w", err)
+			return instances.ImageInventory{}, fmt.Errorf("list images: %w", err)
 		}
 		for _, found := range page.Images {
 			if found.Size > 0 { // the snapshot of a server that boots from a volume has no data
@@ -76,31 +76,31 @@ func (n *Nova) listImages(ctx context.Context, filter url.Values) (servers.Image
 			return inventory, nil
 		}
 	}
-	return servers.ImageInventory{}, fmt.Errorf("the list of images has more than %d pages: check %s", maxPages, n.glance.key())
+	return instances.ImageInventory{}, fmt.Errorf("the list of images has more than %d pages: check %s", maxPages, n.glance.key())
 }
 
 // siteStores returns an inventory without images.
-func (n *Nova) siteStores(ctx context.Context) (servers.ImageInventory, error) {
+func (n *Nova) siteStores(ctx context.Context) (instances.ImageInventory, error) {
 	configured := n.glance.ImageStores
 	if len(configured) == 0 && !n.glance.isKnown(ctx) {
-		return servers.ImageInventory{}, nil
+		return instances.ImageInventory{}, nil
 	}
 	writable, err := (&Glance{n.glance}).writableStores(ctx)
 	if Status(err) == http.StatusNotFound { // enabled_backends is not set, so Glance has one store without a name
 		err = nil
 	}
 	if err != nil {
-		return servers.ImageInventory{}, fmt.Errorf("list Glance's stores: %w", err)
+		return instances.ImageInventory{}, fmt.Errorf("list Glance's stores: %w", err)
 	}
 
 	const sites = 2
 	if len(configured) == 0 && len(writable) == sites {
-		return servers.ImageInventory{Stores: writable, Guessed: true}, nil
+		return instances.ImageInventory{Stores: writable, Guessed: true}, nil
 	}
 	for _, store := range configured {
 		if len(writable) > 0 && !slices.Contains(writable, store) {
-			return servers.ImageInventory{}, fmt.Errorf("%w: check openstack.image_stores", &UnusableStoreError{Store: store, Writable: writable})
+			return instances.ImageInventory{}, fmt.Errorf("%w: check openstack.image_stores", &UnusableStoreError{Store: store, Writable: writable})
 		}
 	}
-	return servers.ImageInventory{Stores: configured}, nil
+	return instances.ImageInventory{Stores: configured}, nil
 }

@@ -9,7 +9,7 @@ import (
 // keystoneCheckTimeout is short, because the recovery of other servers waits for the check.
 const keystoneCheckTimeout = 10 * time.Second
 
-// CheckKeystone implements [servers.ServiceChecker]. The request needs Keystone's database, but no role.
+// CheckKeystone implements [instances.ServiceChecker]. The request needs Keystone's database, but no role.
 func (n *Nova) CheckKeystone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, keystoneCheckTimeout)
 	defer cancel()

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 )
 
 // rowsPerPage keeps a page of groups or hypervisors below askTimeout: Nova asks its cells for each row.
@@ -14,14 +14,14 @@ const rowsPerPage = 200
 
 var errEndless = fmt.Errorf("the list has more than %d pages: check openstack.nova", maxPages)
 
-// Aggregates implements [servers.Placer].
+// Aggregates implements [instances.Placer].
 func (n *Nova) Aggregates(ctx context.Context) ([]room.Aggregate, error) {
 	var found struct{ Aggregates []room.Aggregate }
 	_, err := n.read(ctx, "/os-aggregates", &found)
 	return found.Aggregates, err
 }
 
-// Groups implements [servers.Placer]. Their list has no link to a next page, and Nova may shorten each.
+// Groups implements [instances.Placer]. Their list has no link to a next page, and Nova may shorten each.
 func (n *Nova) Groups(ctx context.Context) (all []room.Group, err error) {
 	for range maxPages {
 		var page struct {

@@ -5,12 +5,12 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
-var _ servers.PropertyRemover = (*Nova)(nil)
+var _ instances.PropertyRemover = (*Nova)(nil)
 
-// RemoveProperty implements [servers.PropertyRemover].
+// RemoveProperty implements [instances.PropertyRemover].
 func (n *Nova) RemoveProperty(ctx context.Context, server, key string) error {
 	path := "/servers/" + url.PathEscape(server) + "/metadata/" + url.PathEscape(key)
 	err := n.service.ask(ctx, request{method: http.MethodDelete, path: path, microversion: computeVersion}, nil)

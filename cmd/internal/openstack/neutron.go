@@ -9,13 +9,13 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // idsPerQuery keeps a query below the 8 KiB that Neutron and most proxies allow for a request line.
 const idsPerQuery = 100
 
-var _ servers.NetworkChecker = (*Nova)(nil)
+var _ instances.NetworkChecker = (*Nova)(nil)
 
 // askNeutron returns [errors.ErrUnsupported] if neither the configuration nor the catalog has a Neutron.
 func (n *Nova) askNeutron(ctx context.Context, r request, into any) error {
@@ -102,8 +102,8 @@ func portFields() []string {
 	}
 }
 
-func (p *neutronPort) port() servers.Port {
-	port := servers.Port{
+func (p *neutronPort) port() instances.Port {
+	port := instances.Port{
 		ID: p.ID, Server: p.Server, Network: p.Network, Host: p.Host, Status: p.Status, Enabled: p.Enabled,
 		Passthrough: slices.Contains([]string{"direct", "direct-physical", "macvtap", "vdpa"}, p.Kind),
 	}
@@ -116,17 +116,17 @@ func (p *neutronPort) port() servers.Port {
 	return port
 }
 
-// Ports implements [servers.NetworkChecker].
-func (n *Nova) Ports(ctx context.Context, serverIDs []string) ([]servers.Port, error) {
+// Ports implements [instances.NetworkChecker].
+func (n *Nova) Ports(ctx context.Context, serverIDs []string) ([]instances.Port, error) {
 	found, err := listByIDs[neutronPort](ctx, n, "ports", "device_id", serverIDs, url.Values{"fields": portFields()})
-	var ports []servers.Port
+	var ports []instances.Port
 	for i := range found {
 		ports = append(ports, found[i].port())
 	}
 	return ports, err
 }
 
-// Segments implements [servers.NetworkChecker].
+// Segments implements [instances.NetworkChecker].
 func (n *Nova) Segments(ctx context.Context, subnets []string) (map[string]string, error) {
 	type subnet struct {
 		ID      string
@@ -142,7 +142,7 @@ func (n *Nova) Segments(ctx context.Context, subnets []string) (map[string]strin
 	return segments, err
 }
 
-// PhysicalNetworks implements [servers.NetworkChecker].
+// PhysicalNetworks implements [instances.NetworkChecker].
 func (n *Nova) PhysicalNetworks(ctx context.Context, networks []string) (map[string]string, error) {
 	type network struct {
 		ID      string

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // neutronAgent is an agent in Neutron's JSON. With OVN, a chassis appears as one.
@@ -26,23 +26,23 @@ type neutronAgent struct {
 }
 
 // kind reports false for an agent that neither connects ports nor runs gateways.
-func (a *neutronAgent) kind() (servers.AgentKind, bool) {
+func (a *neutronAgent) kind() (instances.AgentKind, bool) {
 	switch a.Type {
 	case "Open vSwitch agent", "Linux bridge agent":
-		return servers.SwitchAgent, true
+		return instances.SwitchAgent, true
 	case "OVN Controller agent":
-		return servers.Chassis, true
+		return instances.Chassis, true
 	case "OVN Controller Gateway agent":
-		return servers.GatewayChassis, true
+		return instances.GatewayChassis, true
 	case "L3 agent": // on a compute host, that of a distributed router runs no gateway
-		return servers.L3Agent, a.Settings.Mode != "dvr" && a.Settings.Mode != "dvr_no_external"
+		return instances.L3Agent, a.Settings.Mode != "dvr" && a.Settings.Mode != "dvr_no_external"
 	case "NIC Switch agent":
-		return servers.DeviceAgent, true
+		return instances.DeviceAgent, true
 	case "DHCP agent", "Metadata agent", "Metering agent", "OVN Metadata agent", "OVN Neutron agent",
 		"BGP dynamic routing agent", "VPN Agent":
 		return 0, false
 	}
-	return servers.OtherAgent, true
+	return instances.OtherAgent, true
 }
 
 // physnets returns nil if the agent does not tell.
@@ -75,19 +75,19 @@ func splitList(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// Agents implements [servers.NetworkChecker].
-func (n *Nova) Agents(ctx context.Context) ([]servers.Agent, error) {
+// Agents implements [instances.NetworkChecker].
+func (n *Nova) Agents(ctx context.Context) ([]instances.Agent, error) {
 	var found struct{ Agents []neutronAgent }
 	now := time.Now()
 	err := n.askNeutron(ctx, request{method: http.MethodGet, path: "/agents", date: &now}, &found)
 	if Status(err) == http.StatusNotFound { // some of Neutron's plugins have no agents
 		return nil, nil
 	}
-	var agents []servers.Agent
+	var agents []instances.Agent
 	for i := range found.Agents {
 		a := &found.Agents[i]
 		if kind, matters := a.kind(); matters {
-			agents = append(agents, servers.Agent{
+			agents = append(agents, instances.Agent{
 				ID: a.ID, Host: a.Host, Kind: kind, Alive: a.Alive, Silent: a.silence(now), Zones: splitList(a.Zones), Physnets: a.physnets(),
 			})
 		}

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // neutronRouter is a router in Neutron's JSON.
@@ -19,8 +19,8 @@ type neutronRouter struct {
 	Flavor    string   `json:"flavor_id"` // may name the driver of an appliance
 }
 
-// Gateways implements [servers.NetworkChecker].
-func (n *Nova) Gateways(ctx context.Context, networks []string) ([]servers.Gateway, error) {
+// Gateways implements [instances.NetworkChecker].
+func (n *Nova) Gateways(ctx context.Context, networks []string) ([]instances.Gateway, error) {
 	// Find the routers by their interfaces.
 	owners := []string{"network:ha_router_replicated_interface", "network:router_interface_distributed", "network:router_interface"}
 	interfaces, err := listByIDs[neutronPort](ctx, n, "ports", "network_id", networks,
@@ -62,7 +62,7 @@ func (n *Nova) Gateways(ctx context.Context, networks []string) ([]servers.Gatew
 		return nil, err
 	}
 
-	var gateways []servers.Gateway
+	var gateways []instances.Gateway
 	for i := range ports {
 		port := &ports[i]
 		router := routers[port.Server]
@@ -71,7 +71,7 @@ func (n *Nova) Gateways(ctx context.Context, networks []string) ([]servers.Gatew
 			continue
 		}
 		physnet, known := physnets[port.Network]
-		gateways = append(gateways, servers.Gateway{
+		gateways = append(gateways, instances.Gateway{
 			Port: port.ID, Router: router.ID, Name: router.Name, Subnets: subnets[router.ID], ZoneHints: router.ZoneHints,
 			Host: port.Host, Status: port.Status, Physnet: physnet, Tunnelled: known && physnet == "",
 		})
@@ -79,7 +79,7 @@ func (n *Nova) Gateways(ctx context.Context, networks []string) ([]servers.Gatew
 	return gateways, nil
 }
 
-// RouterHosts implements [servers.NetworkChecker].
+// RouterHosts implements [instances.NetworkChecker].
 func (n *Nova) RouterHosts(ctx context.Context, router string) ([]string, error) {
 	var found struct{ Agents []neutronAgent }
 	err := n.askNeutron(ctx, request{method: http.MethodGet, path: "/routers/" + url.PathEscape(router) + "/l3-agents"}, &found)

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
@@ -34,16 +34,16 @@ func TestAgentsAreReadInTheFormsOfOVNAndOfOpenVSwitch(t *testing.T) {
 
 		cloud.Neutron = somewhere
 		got, err := openstack.NewNova(cloud, somewhere).Agents(t.Context())
-		want := []servers.Agent{
-			{ID: "1", Host: "c1", Kind: servers.Chassis, Physnets: []string{}},
+		want := []instances.Agent{
+			{ID: "1", Host: "c1", Kind: instances.Chassis, Physnets: []string{}},
 			{
-				ID: "2", Host: "n1", Kind: servers.GatewayChassis, Alive: true, Silent: 20 * time.Second,
+				ID: "2", Host: "n1", Kind: instances.GatewayChassis, Alive: true, Silent: 20 * time.Second,
 				Zones: []string{"east", "all"}, Physnets: []string{"outside", "vlans"},
 			},
-			{Host: "c2", Kind: servers.SwitchAgent, Physnets: []string{"vlans"}},
-			{Host: "n2", Kind: servers.L3Agent, Silent: time.Minute},
-			{Host: "c3", Kind: servers.OtherAgent},
-			{Host: "c2", Kind: servers.DeviceAgent, Alive: true},
+			{Host: "c2", Kind: instances.SwitchAgent, Physnets: []string{"vlans"}},
+			{Host: "n2", Kind: instances.L3Agent, Silent: time.Minute},
+			{Host: "c3", Kind: instances.OtherAgent},
+			{Host: "c2", Kind: instances.DeviceAgent, Alive: true},
 		}
 		if err != nil || fmt.Sprint(got) != fmt.Sprint(want) || got[0].Physnets == nil || got[3].Physnets != nil {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
@@ -75,7 +75,7 @@ func TestGatewaysAreFoundThroughTheInterfacesOfTheirRouters(t *testing.T) {
 	cloud.Neutron = somewhere
 	nova := openstack.NewNova(cloud, somewhere)
 	got, err := nova.Gateways(t.Context(), []string{"n"})
-	want := []servers.Gateway{{
+	want := []instances.Gateway{{
 		Port: "g", Router: "r", Name: "shop", Subnets: []string{"front", "back"}, ZoneHints: []string{"east"},
 		Host: "n1", Status: "ACTIVE", Physnet: "outside",
 	}}
@@ -87,7 +87,7 @@ func TestGatewaysAreFoundThroughTheInterfacesOfTheirRouters(t *testing.T) {
 	}
 
 	routers = `{"routers": []}`
-	if got, err := nova.Gateways(t.Context(), []string{"n"}); !errors.Is(err, servers.ErrRefused) {
+	if got, err := nova.Gateways(t.Context(), []string{"n"}); !errors.Is(err, instances.ErrRefused) {
 		t.Errorf("with routers that the account may not see: got %+v, %v", got, err)
 	}
 }
@@ -139,7 +139,7 @@ func TestThePortsOfManyServersFitIntoNeutronsRequestLine(t *testing.T) {
 		ids = append(ids, serverID(n))
 	}
 	got, err := openstack.NewNova(cloud, somewhere).Ports(t.Context(), ids)
-	want := servers.Port{ID: "p", Server: "s", Subnets: []string{"n"}, Host: "c1", Status: "DOWN", Enabled: true, Passthrough: true}
+	want := instances.Port{ID: "p", Server: "s", Subnets: []string{"n"}, Host: "c1", Status: "DOWN", Enabled: true, Passthrough: true}
 	if err != nil || asked != count || !reflect.DeepEqual(got[0], want) {
 		t.Errorf("asked for %d servers, and got %+v, %v", asked, got, err)
 	}

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -34,10 +34,10 @@ func NewNova(cloud Cloud, endpoint string) *Nova {
 	}
 }
 
-// NovaDisks implements [servers.DiskLocator].
-func (n *Nova) NovaDisks() servers.NovaDisks { return n.service.NovaDisks }
+// NovaDisks implements [instances.DiskLocator].
+func (n *Nova) NovaDisks() instances.NovaDisks { return n.service.NovaDisks }
 
-// PriorityProjects implements [servers.ProjectRanker].
+// PriorityProjects implements [instances.ProjectRanker].
 func (n *Nova) PriorityProjects() []string { return n.service.PriorityProjects }
 
 // Attachment returns the id of the attachment by which a server uses a volume, or "" if the Nova of

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 )
 
 const (
@@ -27,7 +27,7 @@ type provider struct {
 	Parent    string `json:"parent_provider_uuid"`
 }
 
-// Capacity implements [servers.Placer]. One request for the smallest server shows all hosts that are not full.
+// Capacity implements [instances.Placer]. One request for the smallest server shows all hosts that are not full.
 func (n *Nova) Capacity(ctx context.Context) (*room.Capacity, error) {
 	ctx, cancel := context.WithTimeout(ctx, capacityTimeout)
 	defer cancel()
@@ -115,7 +115,7 @@ func (n *Nova) evacuated(ctx context.Context) (map[string]bool, error) {
 	return all, classify(err)
 }
 
-// CheckPlacement implements [servers.ServiceChecker]. The request needs Placement's database and its login.
+// CheckPlacement implements [instances.ServiceChecker]. The request needs Placement's database and its login.
 func (n *Nova) CheckPlacement(ctx context.Context) error {
 	return n.askPlacement(ctx, "/resource_providers?name=lockstep-health-check", nil)
 }

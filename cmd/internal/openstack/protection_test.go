@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/protection"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -69,10 +69,10 @@ func (c slowCloud) answer(r *http.Request) (object, int) {
 type inventoriedNova struct {
 	*openstack.Nova
 
-	inventory *servers.Inventory
+	inventory *instances.Inventory
 }
 
-func (n inventoriedNova) Inventory() *servers.Inventory { return n.inventory }
+func (n inventoriedNova) Inventory() *instances.Inventory { return n.inventory }
 
 // warmNode returns a function that makes the report of a node after its first periodic check.
 func warmNode(tb testing.TB, count int, sleep func(time.Duration)) (report, stop func()) {
@@ -83,7 +83,7 @@ func warmNode(tb testing.TB, count int, sleep func(time.Duration)) (report, stop
 	cloud.Placement = somewhere
 	cloud.Neutron = somewhere
 	nova := inventoriedNova{Nova: openstack.NewNova(cloud, somewhere)}
-	nova.inventory = servers.NewInventory(nova.Nova, func() *fsm.State { return shared })
+	nova.inventory = instances.NewInventory(nova.Nova, func() *fsm.State { return shared })
 	ctx, cancel := context.WithCancel(tb.Context())
 	var running sync.WaitGroup
 	running.Go(func() { nova.inventory.Run(ctx) })
@@ -92,9 +92,9 @@ func warmNode(tb testing.TB, count int, sleep func(time.Duration)) (report, stop
 		running.Wait()
 	}
 
-	survey, err := servers.AskAndRenew(ctx, nova)
+	survey, err := instances.AskAndRenew(ctx, nova)
 	if err == nil {
-		_, err = survey.Look(ctx, state, servers.Question{Cluster: "prod@files", Target: "site-b", Forced: true, SiteLost: true})
+		_, err = survey.Look(ctx, state, instances.Question{Cluster: "prod@files", Target: "site-b", Forced: true, SiteLost: true})
 	}
 	if err != nil {
 		tb.Error(err)

@@ -7,16 +7,16 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // withUnshelveQuota is the last microversion of Nova 27, the first release that checks a quota at an unshelve.
 const withUnshelveQuota = "2.95"
 
-var _ servers.QuotaReader = (*Nova)(nil)
+var _ instances.QuotaReader = (*Nova)(nil)
 
-// Quota implements [servers.QuotaReader].
-func (n *Nova) Quota(ctx context.Context, project string) (servers.Quota, error) {
+// Quota implements [instances.QuotaReader].
+func (n *Nova) Quota(ctx context.Context, project string) (instances.Quota, error) {
 	var found struct {
 		Limits struct {
 			Absolute *struct {
@@ -32,15 +32,15 @@ func (n *Nova) Quota(ctx context.Context, project string) (servers.Quota, error)
 	limits := found.Limits.Absolute
 	switch {
 	case Status(err) == http.StatusNotAcceptable:
-		return servers.Quota{}, errors.ErrUnsupported
+		return instances.Quota{}, errors.ErrUnsupported
 	case err != nil:
-		return servers.Quota{}, classify(err)
+		return instances.Quota{}, classify(err)
 	case limits == nil:
-		return servers.Quota{}, errors.New("the answer of Nova has no limits: check openstack.nova")
+		return instances.Quota{}, errors.New("the answer of Nova has no limits: check openstack.nova")
 	}
-	return servers.Quota{
-		CPUs:     servers.Allowance{Used: limits.TotalCoresUsed, Limit: limits.MaxTotalCores},
-		MemoryMB: servers.Allowance{Used: limits.TotalRAMUsed, Limit: limits.MaxTotalRAMSize},
+	return instances.Quota{
+		CPUs:     instances.Allowance{Used: limits.TotalCoresUsed, Limit: limits.MaxTotalCores},
+		MemoryMB: instances.Allowance{Used: limits.TotalRAMUsed, Limit: limits.MaxTotalRAMSize},
 	}, nil
 }
 

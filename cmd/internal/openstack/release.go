@@ -6,15 +6,15 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // withEditableTermination is the first microversion that can change delete_on_termination.
 const withEditableTermination = "2.85"
 
-var _ servers.Deleter = (*Nova)(nil)
+var _ instances.Deleter = (*Nova)(nil)
 
-// DeleteKeepingVolumes implements [servers.Deleter].
+// DeleteKeepingVolumes implements [instances.Deleter].
 func (n *Nova) DeleteKeepingVolumes(ctx context.Context, server string) error {
 	attachments, err := n.Attachments(ctx, server)
 	if err != nil {

@@ -7,18 +7,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // maxMovesRead bounds the search for a move that has reached its destination.
 const maxMovesRead = 12
 
 var (
-	_ servers.Repairer   = (*Nova)(nil)
-	_ servers.PortBinder = (*Nova)(nil)
+	_ instances.Repairer   = (*Nova)(nil)
+	_ instances.PortBinder = (*Nova)(nil)
 )
 
-// GuestRuns implements [servers.Repairer]. Nova has diagnostics only for a running guest.
+// GuestRuns implements [instances.Repairer]. Nova has diagnostics only for a running guest.
 func (n *Nova) GuestRuns(ctx context.Context, server string) (bool, error) {
 	var found struct{ State string }
 	path := "/servers/" + url.PathEscape(server) + "/diagnostics"
@@ -29,34 +29,34 @@ func (n *Nova) GuestRuns(ctx context.Context, server string) (bool, error) {
 	return found.State == "running", classify(err)
 }
 
-// MarkActive implements [servers.Repairer].
+// MarkActive implements [instances.Repairer].
 func (n *Nova) MarkActive(ctx context.Context, server string) error {
-	return n.act(ctx, server, servers.Reset, computeVersion, map[string]any{"state": servers.Active})
+	return n.act(ctx, server, instances.Reset, computeVersion, map[string]any{"state": instances.Active})
 }
 
-// LastMove implements [servers.Repairer].
-func (n *Nova) LastMove(ctx context.Context, server string) (servers.MoveResult, error) {
+// LastMove implements [instances.Repairer].
+func (n *Nova) LastMove(ctx context.Context, server string) (instances.MoveResult, error) {
 	actions, err := n.Actions(ctx, server)
 	if err != nil {
-		return servers.MoveUnrecorded, err
+		return instances.MoveUnrecorded, err
 	}
 	migrations := []string{"migrate", "resize"}
 	otherMoves := []string{"create", "rebuild", "evacuate", "unshelve", "live-migration", "revertResize"}
 	read := 0
 	for _, action := range actions {
 		if slices.Contains(otherMoves, action.Name) {
-			return servers.MoveNotFailed, nil
+			return instances.MoveNotFailed, nil
 		}
 		if !slices.Contains(migrations, action.Name) {
 			continue
 		}
 		read++
 		if read > maxMovesRead {
-			return servers.FailedAtUnknownStage, nil
+			return instances.FailedAtUnknownStage, nil
 		}
 		events, err := n.events(ctx, server, action.Request)
 		if err != nil || len(events) == 0 {
-			return servers.MoveUnrecorded, err
+			return instances.MoveUnrecorded, err
 		}
 
 		// A migration without this event has not left its source.
@@ -64,7 +64,7 @@ func (n *Nova) LastMove(ctx context.Context, server string) (servers.MoveResult,
 			return events[i].moveResult(), nil
 		}
 	}
-	return servers.MoveUnrecorded, nil
+	return instances.MoveUnrecorded, nil
 }
 
 // actionEvent is one service's part of an action.
@@ -87,21 +87,21 @@ func (n *Nova) events(ctx context.Context, server, requestID string) ([]actionEv
 }
 
 // moveResult reads the stage from the traceback, because Nova's API does not show the stored connections.
-func (e *actionEvent) moveResult() servers.MoveResult {
+func (e *actionEvent) moveResult() instances.MoveResult {
 	hasCalled := func(function string) bool { return strings.Contains(e.Traceback, ", in "+function+"\n") }
 	switch {
 	case e.Result == "Success":
-		return servers.MoveNotFailed
+		return instances.MoveNotFailed
 	case hasCalled("finish_migration"), hasCalled("_complete_volume_attachments"):
-		return servers.FailedAfterConnections
+		return instances.FailedAfterConnections
 	case hasCalled("_finish_resize"):
-		return servers.FailedBeforeConnections
+		return instances.FailedBeforeConnections
 	}
-	return servers.FailedAtUnknownStage
+	return instances.FailedAtUnknownStage
 }
 
-// Bindings implements [servers.PortBinder].
-func (n *Nova) Bindings(ctx context.Context, server string) ([]servers.Binding, error) {
+// Bindings implements [instances.PortBinder].
+func (n *Nova) Bindings(ctx context.Context, server string) ([]instances.Binding, error) {
 	var found struct {
 		Ports []struct {
 			neutronPort
@@ -113,20 +113,20 @@ func (n *Nova) Bindings(ctx context.Context, server string) ([]servers.Binding, 
 	if err := n.listInNeutron(ctx, "ports", query, &found); err != nil {
 		return nil, err
 	}
-	var all []servers.Binding
+	var all []instances.Binding
 	for _, p := range found.Ports {
 		inactive, err := n.inactiveBindings(ctx, p.ID)
 		if err != nil {
 			return nil, err
 		}
 		failed := p.Type == "binding_failed" || p.Type == "unbound"
-		all = append(all, servers.Binding{Port: p.ID, Host: p.Host, Failed: failed, Passthrough: p.port().Passthrough})
+		all = append(all, instances.Binding{Port: p.ID, Host: p.Host, Failed: failed, Passthrough: p.port().Passthrough})
 		all = append(all, inactive...)
 	}
 	return all, nil
 }
 
-func (n *Nova) inactiveBindings(ctx context.Context, port string) (inactive []servers.Binding, err error) {
+func (n *Nova) inactiveBindings(ctx context.Context, port string) (inactive []instances.Binding, err error) {
 	var found struct {
 		Bindings []struct{ Host, Status string }
 	}
@@ -136,19 +136,19 @@ func (n *Nova) inactiveBindings(ctx context.Context, port string) (inactive []se
 	}
 	for _, b := range found.Bindings {
 		if b.Status == "INACTIVE" {
-			inactive = append(inactive, servers.Binding{Port: port, Host: b.Host, Inactive: true})
+			inactive = append(inactive, instances.Binding{Port: port, Host: b.Host, Inactive: true})
 		}
 	}
 	return inactive, err
 }
 
-// Bind implements [servers.PortBinder]. Neutron repeats a failed binding at each update of the port.
+// Bind implements [instances.PortBinder]. Neutron repeats a failed binding at each update of the port.
 func (n *Nova) Bind(ctx context.Context, port, host string) error {
 	update := map[string]any{"port": map[string]string{"binding:host_id": host}}
 	return n.askNeutron(ctx, request{method: http.MethodPut, path: "/ports/" + url.PathEscape(port), json: update}, nil)
 }
 
-// DeleteBinding implements [servers.PortBinder].
+// DeleteBinding implements [instances.PortBinder].
 func (n *Nova) DeleteBinding(ctx context.Context, port, host string) error {
 	path := "/ports/" + url.PathEscape(port) + "/bindings/" + url.PathEscape(host)
 	return n.askNeutron(ctx, request{method: http.MethodDelete, path: path}, nil)

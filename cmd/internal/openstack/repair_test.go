@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
@@ -23,16 +23,16 @@ func TestTheStageOfAFailedMigrationIsReadFromItsEvents(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		newest, event string
-		want          servers.MoveResult
+		want          instances.MoveResult
 	}{
-		{"stop", failedIn("_finish_resize", "finish_migration", "get_config"), servers.FailedAfterConnections},
-		{"migrate", failedIn("_finish_resize", "_complete_volume_attachments"), servers.FailedAfterConnections},
-		{"stop", failedIn("_finish_resize", "refresh_conn_infos"), servers.FailedBeforeConnections},
-		{"stop", failedIn(), servers.FailedAtUnknownStage},
-		{"stop", `{"event": "compute_finish_resize", "result": null, "traceback": null}`, servers.FailedAtUnknownStage},
-		{"stop", `{"event": "compute_finish_resize", "result": "Success"}`, servers.MoveNotFailed},
-		{"unshelve", failedIn("_finish_resize"), servers.MoveNotFailed},
-		{"stop", "", servers.MoveUnrecorded},
+		{"stop", failedIn("_finish_resize", "finish_migration", "get_config"), instances.FailedAfterConnections},
+		{"migrate", failedIn("_finish_resize", "_complete_volume_attachments"), instances.FailedAfterConnections},
+		{"stop", failedIn("_finish_resize", "refresh_conn_infos"), instances.FailedBeforeConnections},
+		{"stop", failedIn(), instances.FailedAtUnknownStage},
+		{"stop", `{"event": "compute_finish_resize", "result": null, "traceback": null}`, instances.FailedAtUnknownStage},
+		{"stop", `{"event": "compute_finish_resize", "result": "Success"}`, instances.MoveNotFailed},
+		{"unshelve", failedIn("_finish_resize"), instances.MoveNotFailed},
+		{"stop", "", instances.MoveUnrecorded},
 	} {
 		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
 			switch {
@@ -70,7 +70,7 @@ func TestFailedAndInactiveBindingsAreListed(t *testing.T) {
 	}))
 	cloud.Neutron = somewhere
 	got, err := openstack.NewNova(cloud, somewhere).Bindings(t.Context(), "s")
-	want := []servers.Binding{{Port: "p", Host: "c1", Failed: true, Passthrough: true}, {Port: "p", Host: "c2", Inactive: true}}
+	want := []instances.Binding{{Port: "p", Host: "c1", Failed: true, Passthrough: true}, {Port: "p", Host: "c2", Inactive: true}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}

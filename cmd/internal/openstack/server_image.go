@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 	imageCacheTime = time.Minute
 )
 
-var _ servers.ImageChecker = (*Nova)(nil)
+var _ instances.ImageChecker = (*Nova)(nil)
 
 // imageCache has the answers that were read lately, by image.
 type imageCache struct {
@@ -51,8 +51,8 @@ func (c *imageCache) store(image string, answer imageAnswer) {
 	c.answers[image] = answer
 }
 
-// ImageProperty implements [servers.ImageChecker]. It asks once for each image.
-func (n *Nova) ImageProperty(ctx context.Context, s *servers.Server, key string) (string, error) {
+// ImageProperty implements [instances.ImageChecker]. It asks once for each image.
+func (n *Nova) ImageProperty(ctx context.Context, s *instances.Server, key string) (string, error) {
 	answer, ok := n.images.load(s.Image)
 	if !ok {
 		var isShared bool
@@ -66,7 +66,7 @@ func (n *Nova) ImageProperty(ctx context.Context, s *servers.Server, key string)
 
 // readImage asks Glance. If that fails, for example because the image was deleted, a recent Nova still knows the
 // properties. It reports whether the answer also holds for the other servers of the image.
-func (n *Nova) readImage(ctx context.Context, s *servers.Server) (answer imageAnswer, isShared bool) {
+func (n *Nova) readImage(ctx context.Context, s *instances.Server) (answer imageAnswer, isShared bool) {
 	properties, errGlance := n.imageInGlance(ctx, s.Image)
 	if errGlance == nil {
 		return imageAnswer{properties: properties}, true

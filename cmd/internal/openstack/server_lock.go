@@ -5,15 +5,15 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // lockVersion is the first microversion in which a lock has a reason.
 const lockVersion = "2.73"
 
-var _ servers.Locker = (*Nova)(nil)
+var _ instances.Locker = (*Nova)(nil)
 
-// LockReason implements [servers.Locker].
+// LockReason implements [instances.Locker].
 func (n *Nova) LockReason(ctx context.Context, server string) (string, error) {
 	var found struct {
 		Server struct {
@@ -24,12 +24,12 @@ func (n *Nova) LockReason(ctx context.Context, server string) (string, error) {
 	return found.Server.Reason, classify(err)
 }
 
-// Lock implements [servers.Locker].
+// Lock implements [instances.Locker].
 func (n *Nova) Lock(ctx context.Context, server, reason string) error {
 	return n.act(ctx, server, "lock", lockVersion, map[string]any{"locked_reason": reason})
 }
 
-// Unlock implements [servers.Locker].
+// Unlock implements [instances.Locker].
 func (n *Nova) Unlock(ctx context.Context, server string) error {
 	return n.act(ctx, server, "unlock", lockVersion, nil)
 }

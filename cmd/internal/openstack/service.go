@@ -17,7 +17,7 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 const (
@@ -37,11 +37,11 @@ type Cloud struct {
 
 	// These are for the client of Nova.
 	Glance, Neutron string // their URLs; empty: from the catalog
-	NovaDisks       servers.NovaDisks
+	NovaDisks       instances.NovaDisks
 	Deployment      string   // the name by which this deployment answers at a volume endpoint
-	ImageStores     []string // see [servers.ImageInventory]; empty: unknown
+	ImageStores     []string // see [instances.ImageInventory]; empty: unknown
 
-	PriorityProjects []string // see [servers.ProjectRanker]
+	PriorityProjects []string // see [instances.ProjectRanker]
 
 	// Settings names what to check if a service is not found. It is empty for a node, whose errors name its keys.
 	Settings string

@@ -10,7 +10,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 )
 
-// HasShares implements [servers.ShareChecker].
+// HasShares implements [instances.ShareChecker].
 func (n *Nova) HasShares(ctx context.Context, server string) (bool, error) {
 	session, _, err := n.service.login(ctx)
 	if err != nil {

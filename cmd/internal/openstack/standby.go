@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -21,7 +21,7 @@ const (
 	standbySyncInterval = 15 * time.Second
 )
 
-// SetAggregateProperty implements [servers.AggregateEditor].
+// SetAggregateProperty implements [instances.AggregateEditor].
 func (n *Nova) SetAggregateProperty(ctx context.Context, id int64, key, value string) error {
 	metadata := map[string]any{key: value}
 	if value == "" {
@@ -38,7 +38,7 @@ func (n *Nova) SetAggregateProperty(ctx context.Context, id int64, key, value st
 // StandbyIsolator keeps Nova's scheduler at the active site. It derives that from the state each time, so it
 // also covers failovers without instance recovery, state restores and a change of leader.
 type StandbyIsolator struct {
-	Nova   servers.AggregateEditor
+	Nova   instances.AggregateEditor
 	Leads  func() bool
 	State  func() *fsm.State
 	Logger hclog.Logger
@@ -52,13 +52,13 @@ func (s *StandbyIsolator) Run(ctx context.Context) error {
 		if !s.Leads() {
 			continue
 		}
-		standby := servers.StandbyAggregates(s.State())
+		standby := instances.StandbyAggregates(s.State())
 		due := !maps.Equal(standby, lastStandby) || time.Since(lastAttempt) >= standbySyncInterval
 		if len(standby) == 0 || !due {
 			continue
 		}
 
-		changed, err := servers.IsolateStandbyAggregates(ctx, s.Nova, s.State)
+		changed, err := instances.IsolateStandbyAggregates(ctx, s.Nova, s.State)
 		if len(changed) > 0 {
 			s.Logger.Info("host aggregates updated for the active site", "aggregates", changed)
 		}

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -120,13 +120,13 @@ func (n *Nova) Boot(ctx context.Context, o drills.Order) error {
 // classifyBoot marks a refusal. Unlike classify, it does not blame the account's role for a full quota.
 func classifyBoot(err error) error {
 	if Final(err) {
-		return fmt.Errorf("%w: %w", servers.ErrRefused, err)
+		return fmt.Errorf("%w: %w", instances.ErrRefused, err)
 	}
 	return err
 }
 
 // Twins implements [drills.Nova].
-func (n *Nova) Twins(ctx context.Context, cluster string) (some []servers.Server, err error) {
+func (n *Nova) Twins(ctx context.Context, cluster string) (some []instances.Server, err error) {
 	var page struct{ Servers []novaServer }
 	query := url.Values{"tags": {twinTag(cluster)}, "limit": {"50"}} //mutant:twins-of-all-projects
 	_, err = n.read(ctx, "/servers/detail?"+query.Encode(), &page)

@@ -26,7 +26,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
@@ -105,7 +105,7 @@ func TestOnlyOutsideServicesUseTheProxy(t *testing.T) {
 	if !strings.Contains(fmt.Sprint(err), "the proxy is unreachable") {
 		t.Errorf("without a proxy: got %v, want an error that names the proxy", err)
 	}
-	if err := askNova(t, "https://"+allowed.address, caFile); !errors.Is(err, servers.ErrNotNow) {
+	if err := askNova(t, "https://"+allowed.address, caFile); !errors.Is(err, instances.ErrNotNow) {
 		t.Errorf("without a proxy: got %v, want the proof that Nova did nothing", err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -39,7 +39,7 @@ func (s Steps) scopeOfFence(ctx context.Context, task fsm.StepTask) fenceScope {
 	}
 	ctx, cancel := context.WithTimeout(ctx, listHostsTimeout)
 	defer cancel()
-	if survey, err := servers.AskHosts(ctx, s.Compute); err == nil {
+	if survey, err := instances.AskHosts(ctx, s.Compute); err == nil {
 		scope.Hosts = survey.HostsToFence(state, scope.Clusters, from, run.Target)
 	}
 	return scope

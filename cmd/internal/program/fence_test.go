@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // fenceInput returns what a fence hook reads in a failover from berlin to paris.
-func fenceInput(t *testing.T, nova servers.Compute, computeHosts ...fsm.KeyValue) string {
+func fenceInput(t *testing.T, nova instances.Compute, computeHosts ...fsm.KeyValue) string {
 	t.Helper()
 	state := fsm.NewState()
 	for _, cmd := range []fsm.Command{
@@ -47,14 +47,14 @@ func TestG22_AFenceHookIsToldThePhysicalSite(t *testing.T) {
 
 // twoZones is a Nova that can only list its hosts and aggregates.
 type twoZones struct {
-	servers.Compute
-	servers.Placer
+	instances.Compute
+	instances.Placer
 
 	err error
 }
 
-func (n twoZones) Hosts(context.Context) ([]servers.Host, error) {
-	return []servers.Host{{Name: "b2", Zone: "east"}, {Name: "b1", Zone: "east", Up: true}, {Name: "p1", Zone: "west"}}, n.err
+func (n twoZones) Hosts(context.Context) ([]instances.Host, error) {
+	return []instances.Host{{Name: "b2", Zone: "east"}, {Name: "b1", Zone: "east", Up: true}, {Name: "p1", Zone: "west"}}, n.err
 }
 
 func (twoZones) Aggregates(context.Context) ([]room.Aggregate, error) {

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 )
 
 // headSize is how many bytes of a program Linux reads to find its interpreter.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
@@ -22,7 +22,7 @@ type Steps struct {
 	Deployment, Node string
 	List             []config.Step
 	State            func() *fsm.State
-	Compute          servers.Compute // nil without Nova
+	Compute          instances.Compute // nil without Nova
 }
 
 // Check returns an error for each step whose program this process cannot execute.

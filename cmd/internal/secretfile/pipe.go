@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"syscall"
 
-	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 )
 
 // descriptor matches the names of this process's open files, which no other user can replace.

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
-	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 )
 
 // maxLinks bounds the symbolic links on the way to a file, as Linux does.

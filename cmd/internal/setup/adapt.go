@@ -8,7 +8,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"github.com/lockstep-storage/lockstep/api/yamlfile"
+	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 )
 
 // keys is a section of a configuration.

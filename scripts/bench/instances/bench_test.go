@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -30,7 +30,7 @@ func floorOf(t *testing.T, cloud shape) (floor time.Duration) {
 		for i, g := range s.order {
 			time.Sleep(time.Microsecond) // keeps the order
 			requests.Go(func() {
-				if err := s.Place(s.t.Context(), g.ID, servers.Evacuate, servers.Destination{Host: fmt.Sprint("west", i%cloud.hosts)}); err != nil {
+				if err := s.Place(s.t.Context(), g.ID, instances.Evacuate, instances.Destination{Host: fmt.Sprint("west", i%cloud.hosts)}); err != nil {
 					t.Error(err)
 				}
 			})

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 // portTime is what Neutron needs to list a port.
@@ -17,13 +17,13 @@ const portTime = 10 * time.Millisecond
 type currentNova struct {
 	*nova
 
-	inventory *servers.Inventory
+	inventory *instances.Inventory
 }
 
 // extend gives the mover a Neutron, and the inventory that a node keeps.
 func (s *site) extend() (stop func()) {
 	n := &currentNova{nova: s.nova}
-	n.inventory = servers.NewInventory(n, s.Applied)
+	n.inventory = instances.NewInventory(n, s.Applied)
 	s.mover.Compute = n
 
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -35,9 +35,9 @@ func (s *site) extend() (stop func()) {
 	}
 }
 
-func (n *currentNova) Inventory() *servers.Inventory { return n.inventory }
+func (n *currentNova) Inventory() *instances.Inventory { return n.inventory }
 
-func (n *currentNova) ServersOn(ctx context.Context, host string) ([]servers.Server, error) {
+func (n *currentNova) ServersOn(ctx context.Context, host string) ([]instances.Server, error) {
 	return n.list(func(g *guest) bool { return g.Host == host }), ctx.Err()
 }
 
@@ -46,20 +46,20 @@ func (n *currentNova) CheckPlacement(ctx context.Context) error { return ctx.Err
 
 func (n *currentNova) CheckKeystone(ctx context.Context) error { return n.CheckPlacement(ctx) }
 
-func (n *currentNova) Agents(ctx context.Context) (all []servers.Agent, err error) {
+func (n *currentNova) Agents(ctx context.Context) (all []instances.Agent, err error) {
 	time.Sleep(readTime)
 	for name := range n.hosts {
-		all = append(all, servers.Agent{ID: name, Host: name, Alive: true})
+		all = append(all, instances.Agent{ID: name, Host: name, Alive: true})
 	}
 	return all, ctx.Err()
 }
 
-func (n *currentNova) Ports(ctx context.Context, ids []string) (all []servers.Port, err error) {
+func (n *currentNova) Ports(ctx context.Context, ids []string) (all []instances.Port, err error) {
 	time.Sleep(time.Duration(len(ids)) * portTime)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, id := range ids {
-		all = append(all, servers.Port{ID: id, Server: id, Host: n.guests[id].Host, Status: "ACTIVE", Enabled: true})
+		all = append(all, instances.Port{ID: id, Server: id, Host: n.guests[id].Host, Status: "ACTIVE", Enabled: true})
 	}
 	return all, ctx.Err()
 }
@@ -72,7 +72,7 @@ func (n *currentNova) PhysicalNetworks(context.Context, []string) (map[string]st
 	return map[string]string{}, nil
 }
 
-func (n *currentNova) Gateways(context.Context, []string) ([]servers.Gateway, error) { return nil, nil }
+func (n *currentNova) Gateways(context.Context, []string) ([]instances.Gateway, error) { return nil, nil }
 
 func (n *currentNova) RouterHosts(context.Context, string) ([]string, error) {
 	return nil, fmt.Errorf("the stand-in has no routers: %w", errors.ErrUnsupported)

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
-	"github.com/lockstep-storage/lockstep/api/servers/room"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -47,16 +47,16 @@ type host struct {
 }
 
 type guest struct {
-	servers.Server
+	instances.Server
 
 	attachment string
-	evacuation servers.Evacuation
+	evacuation instances.Evacuation
 	changedAt  time.Time
 	downAt     time.Time // when it was asked to stop
 	upAt       time.Time // when it began to run at the target
 }
 
-// nova implements [servers.Compute] and [servers.Placer]. Each accepted action has a goroutine.
+// nova implements [instances.Compute] and [instances.Placer]. Each accepted action has a goroutine.
 type nova struct {
 	shape
 
@@ -104,15 +104,15 @@ func (n *nova) change(g *guest, edit func()) {
 	defer n.mu.Unlock()
 	edit()
 	g.changedAt = time.Now()
-	g.PoweredOn = g.State == servers.Active
+	g.PoweredOn = g.State == instances.Active
 }
 
-func (n *nova) Servers(ctx context.Context, since time.Time) ([]servers.Server, time.Time, error) {
+func (n *nova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	began := time.Now()
 	return n.list(func(g *guest) bool { return !g.changedAt.Before(since) }), began, ctx.Err()
 }
 
-func (n *nova) list(matches func(*guest) bool) (all []servers.Server) {
+func (n *nova) list(matches func(*guest) bool) (all []instances.Server) {
 	for next := 0; next < len(n.order); {
 		before := len(all)
 		n.mu.Lock()
@@ -127,7 +127,7 @@ func (n *nova) list(matches func(*guest) bool) (all []servers.Server) {
 	return all
 }
 
-func (n *nova) Server(ctx context.Context, id string) (servers.Server, error) {
+func (n *nova) Server(ctx context.Context, id string) (instances.Server, error) {
 	defer n.answer(readTime)()
 	return n.guests[id].Server, ctx.Err()
 }
@@ -137,19 +137,19 @@ func (n *nova) Attachments(ctx context.Context, id string) (map[string]string, e
 	return map[string]string{id: n.guests[id].attachment}, ctx.Err()
 }
 
-func (n *nova) Evacuation(ctx context.Context, id string) (servers.Evacuation, error) {
+func (n *nova) Evacuation(ctx context.Context, id string) (instances.Evacuation, error) {
 	defer n.answer(readTime)()
 	return n.guests[id].evacuation, ctx.Err()
 }
 
-func (n *nova) Hosts(ctx context.Context) (all []servers.Host, err error) {
+func (n *nova) Hosts(ctx context.Context) (all []instances.Host, err error) {
 	defer n.answer(readTime)()
 	for name, h := range n.hosts {
 		last := time.Now().Truncate(heartbeat)
 		if !h.diedAt.IsZero() {
 			last = h.diedAt
 		}
-		all = append(all, servers.Host{
+		all = append(all, instances.Host{
 			ID: name, Name: name, Zone: h.zone, Up: !h.isForcedDown && time.Since(last) < downAfter,
 			ForcedDown: h.isForcedDown, Updated: last, Silent: time.Since(last),
 		})
@@ -157,7 +157,7 @@ func (n *nova) Hosts(ctx context.Context) (all []servers.Host, err error) {
 	return all, ctx.Err()
 }
 
-func (n *nova) ForceDown(ctx context.Context, h servers.Host) error {
+func (n *nova) ForceDown(ctx context.Context, h instances.Host) error {
 	defer n.answer(readTime)()
 	n.hosts[h.Name].isForcedDown = true
 	return ctx.Err()
@@ -186,31 +186,31 @@ func (n *nova) Capacity(ctx context.Context) (*room.Capacity, error) {
 	return c, ctx.Err()
 }
 
-func (n *nova) Act(ctx context.Context, id string, action servers.Action) error {
-	return n.Place(ctx, id, action, servers.Destination{})
+func (n *nova) Act(ctx context.Context, id string, action instances.Action) error {
+	return n.Place(ctx, id, action, instances.Destination{})
 }
 
-func (n *nova) Place(_ context.Context, id string, action servers.Action, to servers.Destination) error {
+func (n *nova) Place(_ context.Context, id string, action instances.Action, to instances.Destination) error {
 	defer n.answer(actionTime)()
 	g := n.guests[id]
-	isMove := action == servers.Evacuate || action == servers.Unshelve
+	isMove := action == instances.Evacuate || action == instances.Unshelve
 	switch {
 	case g.Task != "":
-		return fmt.Errorf("%w: %s during %s", servers.ErrRefused, action, g.Task)
+		return fmt.Errorf("%w: %s during %s", instances.ErrRefused, action, g.Task)
 	case isMove && n.rateLimit > 0 && n.scheduling >= n.rateLimit:
 		n.refused++
-		return fmt.Errorf("%w: too many requests", servers.ErrNotNow)
+		return fmt.Errorf("%w: too many requests", instances.ErrNotNow)
 	case isMove:
 		n.beginMove(g, action, to.Host)
-	case action == servers.Stop:
+	case action == instances.Stop:
 		g.Task = "powering-off"
 		g.downAt = time.Now()
 		n.tasks.Go(func() { n.stop(g) })
-	case action == servers.Shelve:
+	case action == instances.Shelve:
 		g.Task = "shelving"
 		n.tasks.Go(func() { n.shelve(g) })
 	default:
-		return fmt.Errorf("%w: the stand-in lacks %s", servers.ErrRefused, action)
+		return fmt.Errorf("%w: the stand-in lacks %s", instances.ErrRefused, action)
 	}
 	g.changedAt = time.Now()
 	return nil
@@ -219,7 +219,7 @@ func (n *nova) Place(_ context.Context, id string, action servers.Action, to ser
 func (n *nova) stop(g *guest) {
 	time.Sleep(n.taskTime)
 	n.change(g, func() {
-		g.State = servers.Stopped
+		g.State = instances.Stopped
 		g.Task = ""
 	})
 }
@@ -228,18 +228,18 @@ func (n *nova) shelve(g *guest) {
 	n.hosts[g.Host].builds.hold(n.taskTime)
 	n.reserve(g)
 	n.change(g, func() {
-		g.State = servers.Offloaded
+		g.State = instances.Offloaded
 		g.Host = ""
 		g.Task = ""
 	})
 }
 
-func (n *nova) beginMove(g *guest, action servers.Action, to string) {
+func (n *nova) beginMove(g *guest, action instances.Action, to string) {
 	g.Task = "unshelving"
-	if action == servers.Evacuate {
+	if action == instances.Evacuate {
 		n.serial++
 		g.Task = "rebuilding"
-		g.evacuation = servers.Evacuation{ID: fmt.Sprint(n.serial)}
+		g.evacuation = instances.Evacuation{ID: fmt.Sprint(n.serial)}
 	}
 	if n.firstMoveAt.IsZero() {
 		n.firstMoveAt = time.Now()
@@ -266,13 +266,13 @@ func (n *nova) failMove(g *guest, to string) {
 		n.failed++
 		g.Task = ""
 		g.evacuation.Failed = true
-		if g.State != servers.Offloaded {
-			g.State = servers.Broken
+		if g.State != instances.Offloaded {
+			g.State = instances.Broken
 		}
 	})
 }
 
-func (n *nova) move(g *guest, action servers.Action, to string) {
+func (n *nova) move(g *guest, action instances.Action, to string) {
 	n.schedulers.hold(schedulingTime)
 	n.mu.Lock()
 	n.scheduling--
@@ -285,7 +285,7 @@ func (n *nova) move(g *guest, action servers.Action, to string) {
 	defer func() { <-h.builds }()
 	h.claims.hold(claimTime)
 	task := "spawning"
-	if action == servers.Evacuate {
+	if action == instances.Evacuate {
 		task = "rebuild_spawning"
 		n.reserve(g)
 	}
@@ -295,7 +295,7 @@ func (n *nova) move(g *guest, action servers.Action, to string) {
 	time.Sleep(n.taskTime - schedulingTime - claimTime)
 	n.change(g, func() {
 		h.moves--
-		g.State = servers.Active
+		g.State = instances.Active
 		g.Task = ""
 		g.Host = to
 		g.evacuation.Building = false

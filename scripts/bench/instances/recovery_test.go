@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -61,13 +61,13 @@ func TestInstancesBeyondTheLimitOfARunAreForecastAndHoldUpNoOther(t *testing.T) 
 	cloud := cloudOf(10_002, 100)
 	cloud.format = 6
 	inSite(t, cloud, func(s *site) {
-		q := servers.Question{Cluster: cluster, Target: "site-b", Forced: true}
-		plan, err := servers.Look(s.t.Context(), s.mover.Compute, s.Applied(), q)
+		q := instances.Question{Cluster: cluster, Target: "site-b", Forced: true}
+		plan, err := instances.Look(s.t.Context(), s.mover.Compute, s.Applied(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if plan.Count(servers.Blocked) != 2 || !strings.Contains(plan.Refusal().Error(), "finalize the upgrade") {
-			t.Errorf("the forecast blocks %d instances: %v", plan.Count(servers.Blocked), plan.Refusal())
+		if plan.Count(instances.Blocked) != 2 || !strings.Contains(plan.Refusal().Error(), "finalize the upgrade") {
+			t.Errorf("the forecast blocks %d instances: %v", plan.Count(instances.Blocked), plan.Refusal())
 		}
 
 		run := s.failOver(fsm.Forced)

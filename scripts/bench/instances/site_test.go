@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/servers"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -35,8 +35,8 @@ type shape struct {
 	format      uint8 // of the log; 0: the newest
 }
 
-func cloudOf(instances, hosts int) shape {
-	return shape{instances: instances, hosts: hosts, taskTime: 20 * time.Second, schedulers: 64}
+func cloudOf(size, hosts int) shape {
+	return shape{instances: size, hosts: hosts, taskTime: 20 * time.Second, schedulers: 64}
 }
 
 // site is a log with one member, and the Nova whose instances use its volumes.
@@ -44,7 +44,7 @@ type site struct {
 	*nova
 
 	t     *testing.T
-	mover *servers.Mover
+	mover *instances.Mover
 
 	logMu sync.Mutex
 	state *fsm.State
@@ -73,7 +73,7 @@ func inSite(t *testing.T, cloud shape, test func(*site)) {
 			s.addInstance(i)
 		}
 
-		s.mover = &servers.Mover{Compute: s.nova, Log: s}
+		s.mover = &instances.Mover{Compute: s.nova, Log: s}
 		if current, ok := any(s).(interface{ extend() (stop func()) }); ok { // see current_test.go
 			defer current.extend()()
 		}
@@ -85,9 +85,9 @@ func inSite(t *testing.T, cloud shape, test func(*site)) {
 func (s *site) addInstance(i int) {
 	const scatter = 2654435761 // real ids have no order
 	id := fmt.Sprintf("%08x-0000-4000-8000-%012d", uint32(i*scatter), i)
-	g := &guest{Server: servers.Server{
+	g := &guest{Server: instances.Server{
 		ID: id, Name: fmt.Sprint("vm", i), Project: fmt.Sprint("project", i), Host: fmt.Sprint("east", i%s.shape.hosts),
-		State: servers.Active, PoweredOn: true, Volumes: []string{id}, RootDevice: "/dev/vda", HasPorts: true,
+		State: instances.Active, PoweredOn: true, Volumes: []string{id}, RootDevice: "/dev/vda", HasPorts: true,
 	}}
 	g.Flavor.MemoryMB = 4096
 	s.guests[id] = g

@@ -38,13 +38,13 @@
   guarantee: G17
   rule: an instance with replicated disks is not shelved, also within its site
   new: 'd.protected = false'
-  tests: [./api/servers NotShelvedForLack]
+  tests: [./api/instances NotShelvedForLack]
 
 - name: old-connection-counts-as-current
   guarantee: G17
   rule: an attachment is completed only if Nova has stored its connection
   new: 'case (!stored && false) || c.unconnected:'
-  tests: [./api/servers EachStageOfAFailedMove]
+  tests: [./api/instances EachStageOfAFailedMove]
 
 - name: replicated-disks-shelved
   guarantee: G17

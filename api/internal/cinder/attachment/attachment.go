@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -180,7 +180,7 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	if err := refuseTwin(x, a); err != nil {
 		return err
 	}
-	if err := refuseStray(x, servers.CheckReplacement, a); err != nil {
+	if err := refuseStray(x, instances.CheckReplacement, a); err != nil {
 		return err
 	}
 	_, lost := x.State.LostAt(v.ID)

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -26,7 +26,7 @@ func deleteAttachment(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := refuseStray(x, servers.CheckRelease, a); err != nil {
+	if err := refuseStray(x, instances.CheckRelease, a); err != nil {
 		return err
 	}
 	v, _ := x.State.Volume(a.VolumeID)

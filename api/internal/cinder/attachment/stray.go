@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// strayCheck is [servers.CheckRelease] or [servers.CheckReplacement].
-type strayCheck func(context.Context, servers.Compute, *fsm.State, fsm.Attachment) error
+// strayCheck is [instances.CheckRelease] or [instances.CheckReplacement].
+type strayCheck func(context.Context, instances.Compute, *fsm.State, fsm.Attachment) error
 
 // refuseStray refuses a request that a repaired compute host has taken from its queue, after the server has
 // left it. Nova does not repeat a request after 409, and leaves the server as it is.
@@ -23,7 +23,7 @@ func refuseStray(x *kit.Exchange, check strayCheck, a fsm.Attachment) error {
 	}
 	err := check(x.Context(), x.Compute, x.State, a)
 	switch {
-	case errors.Is(err, servers.ErrStrayRequest):
+	case errors.Is(err, instances.ErrStrayRequest):
 		x.Log.Warn("refused a request from a host that the instance has left", "instance", a.Instance, "volume", a.VolumeID)
 		return web.NewFault(http.StatusConflict, "Instance %s uses volume %s, and Nova is neither detaching, moving nor "+
 			"deleting it. The request probably comes from a host that the instance has left. "+

@@ -9,28 +9,28 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // novaOfOne is a Nova with one server.
 type novaOfOne struct {
-	servers.Compute
+	instances.Compute
 
-	server  servers.Server
+	server  instances.Server
 	uses    map[string]string
-	actions []servers.ActionRecord
+	actions []instances.ActionRecord
 	err     error
 }
 
-func (n *novaOfOne) Server(context.Context, string) (servers.Server, error) { return n.server, n.err }
+func (n *novaOfOne) Server(context.Context, string) (instances.Server, error) { return n.server, n.err }
 
 func (n *novaOfOne) Attachments(context.Context, string) (map[string]string, error) {
 	return n.uses, n.err
 }
 
-func (n *novaOfOne) Actions(context.Context, string) ([]servers.ActionRecord, error) {
+func (n *novaOfOne) Actions(context.Context, string) ([]instances.ActionRecord, error) {
 	return n.actions, n.err
 }
 
@@ -63,31 +63,31 @@ func attachmentOf(u *inUse) fsm.Attachment {
 
 func TestAHostThatAnInstanceHasLeftFreesNoVolume(t *testing.T) {
 	t.Parallel()
-	active := servers.Server{State: servers.Active}
+	active := instances.Server{State: instances.Active}
 	for name, tt := range map[string]struct {
-		server                            servers.Server
-		actions                           []servers.ActionRecord
+		server                            instances.Server
+		actions                           []instances.ActionRecord
 		mode                              fsm.Mode
 		detaches, replaces, unused, fails bool
 		want                              int
 	}{
 		"an idle instance":             {server: active, want: 409},
-		"a stopped instance":           {server: servers.Server{State: servers.Stopped}, want: 409},
-		"during a reboot":              {server: servers.Server{State: servers.Active, Task: "rebooting"}, want: 409},
-		"late in the evacuation":       {server: servers.Server{State: servers.Active, Task: "rebuild_spawning"}, want: 409},
+		"a stopped instance":           {server: instances.Server{State: instances.Stopped}, want: 409},
+		"during a reboot":              {server: instances.Server{State: instances.Active, Task: "rebooting"}, want: 409},
+		"late in the evacuation":       {server: instances.Server{State: instances.Active, Task: "rebuild_spawning"}, want: 409},
 		"a replacement without a task": {server: active, replaces: true, want: 409},
-		"a replacement during a start": {server: servers.Server{State: servers.Stopped, Task: "powering-on"}, replaces: true, want: 409},
-		"after a failed deletion":      {server: active, actions: []servers.ActionRecord{{Name: "evacuate"}, {Name: "delete"}}, want: 409},
+		"a replacement during a start": {server: instances.Server{State: instances.Stopped, Task: "powering-on"}, replaces: true, want: 409},
+		"after a failed deletion":      {server: active, actions: []instances.ActionRecord{{Name: "evacuate"}, {Name: "delete"}}, want: 409},
 		"Nova is down":                 {fails: true, want: 503},
 
 		"a detach":                   {server: active, detaches: true, want: 200},
-		"a deletion":                 {server: servers.Server{State: servers.Active, Task: "deleting"}, want: 200},
-		"a deletion during a reboot": {server: active, actions: []servers.ActionRecord{{Name: "delete"}, {Name: "reboot"}}, want: 200},
-		"a deleted instance":         {server: servers.Server{State: servers.Deleted}, want: 200},
-		"a failed build":             {server: servers.Server{State: "building"}, want: 200},
-		"a move":                     {server: servers.Server{State: servers.Active, Task: "shelving"}, replaces: true, want: 200},
+		"a deletion":                 {server: instances.Server{State: instances.Active, Task: "deleting"}, want: 200},
+		"a deletion during a reboot": {server: active, actions: []instances.ActionRecord{{Name: "delete"}, {Name: "reboot"}}, want: 200},
+		"a deleted instance":         {server: instances.Server{State: instances.Deleted}, want: 200},
+		"a failed build":             {server: instances.Server{State: "building"}, want: 200},
+		"a move":                     {server: instances.Server{State: instances.Active, Task: "shelving"}, replaces: true, want: 200},
 		"a move while Nova is down":  {fails: true, replaces: true, want: 200},
-		"a refresh by nova-manage":   {server: servers.Server{State: servers.Stopped, Locked: true}, replaces: true, want: 200},
+		"a refresh by nova-manage":   {server: instances.Server{State: instances.Stopped, Locked: true}, replaces: true, want: 200},
 		"a leftover":                 {server: active, unused: true, want: 200},
 		"no host may have been lost": {fails: true, mode: fsm.Planned, want: 200},
 	} {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -48,7 +48,7 @@ type Config struct {
 	NovaAttachment func(ctx context.Context, token, server, volume string) (string, error)
 
 	// Compute is Nova, with the node's own account. It may be nil.
-	Compute servers.Compute
+	Compute instances.Compute
 
 	// DefaultZone is the availability zone of a new volume or group for which nothing else
 	// names one. Empty means any.

@@ -3,8 +3,8 @@ package volume
 import (
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -28,7 +28,7 @@ func volumeOrCopy(x *kit.Exchange, id string) (fsm.Volume, error) {
 		v.ImageMetadata = slices.Concat(v.ImageMetadata, c.Twin.Image)
 	}
 	if len(x.State.ComputeHosts(c.Run.Cluster, c.Run.Target)) > 0 { // the target's aggregates may be isolated
-		admission := fsm.Property{Key: servers.StandbyTrait, Value: servers.StandbyTraitValue}
+		admission := fsm.Property{Key: instances.StandbyTrait, Value: instances.StandbyTraitValue}
 		v.ImageMetadata = append(slices.Clone(v.ImageMetadata), admission)
 	}
 	if c.Twin.ID != "" {

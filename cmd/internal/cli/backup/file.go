@@ -3,7 +3,7 @@ package backup
 import (
 	"fmt"
 
-	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"

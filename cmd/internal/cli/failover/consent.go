@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/departure"
+	"github.com/lockstep-storage/lockstep/api/operator/departure"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 

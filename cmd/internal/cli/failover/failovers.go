@@ -13,8 +13,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/postmortem"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/backup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/storage"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
-	"github.com/lockstep-storage/lockstep/api/client/postmortem"
-	"github.com/lockstep-storage/lockstep/api/userfile"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/postmortem"
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )

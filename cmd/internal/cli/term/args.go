@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/spelling"
+	"github.com/lockstep-storage/lockstep/api/text/spelling"
 )
 
 // Arguments checks positional arguments by name. A name in brackets is optional. An empty

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/client/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
 // Probe bounds the search for why a request got no answer.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/api/text/visible"
 )
 
 // Screen is a stream that a person may read. It makes control and direction characters

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-storage/lockstep/api/visible"
+	"github.com/lockstep-storage/lockstep/api/text/visible"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 

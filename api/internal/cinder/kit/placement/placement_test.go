@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
-	"github.com/lockstep-storage/lockstep/api/servers"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -185,10 +185,10 @@ func TestFiguresOfTheOldSiteDoNotCountAfterAFailover(t *testing.T) {
 	c.goes(obj{"size": 50}, nil, "aa")
 }
 
-type nova struct{ servers.Compute }
+type nova struct{ instances.Compute }
 
-func (nova) Server(context.Context, string) (servers.Server, error) {
-	return servers.Server{Host: "solo", Project: apitest.Project}, nil
+func (nova) Server(context.Context, string) (instances.Server, error) {
+	return instances.Server{Host: "solo", Project: apitest.Project}, nil
 }
 
 func TestHints(t *testing.T) {

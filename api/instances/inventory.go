@@ -1,0 +1,371 @@
+package instances
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// ErrInventoryCold means that the caller's time has ended before the first pass of an [Inventory].
+var ErrInventoryCold = errors.New("this node is still reading its first list of all instances")
+
+// ErrInventoryDistrusted means that an [Inventory] may have changes that Nova has lost, and no pass has corrected it.
+var ErrInventoryDistrusted = errors.New("this node must read all instances again, because Nova may run on an older copy of its database")
+
+// InventoryKeeper is a [Compute] with an inventory. For any other, each reader lists all servers.
+type InventoryKeeper interface {
+	// Inventory returns one whose [Inventory.Run] is, or will be, running.
+	Inventory() *Inventory
+}
+
+// Inventory is a node's copy of Nova's list of servers. It is only a cache: whatever changes a server or its
+// disks reads that server by its id first. See inventory_update.go for how it stays current.
+type Inventory struct {
+	nova  Compute
+	state func() *fsm.State
+
+	wakeUpdate, wakePass chan struct{}
+
+	mu      sync.Mutex
+	changed chan struct{} // closed when an update or a pass has ended
+	entries map[string]*inventoryEntry
+	tickets ticket
+
+	cursor     time.Time // by Nova's clock: the entries have all changes up to then
+	updatedAt  time.Time // likewise, by this node's clock
+	newest     string    // the id of the server that Nova has changed last
+	lateCursor time.Time // like cursor, for the changes that a slow clock has stamped
+	update     attempt
+	pass       attempt
+
+	passedAt     time.Time     // when the last pass has ended; zero while the inventory is cold
+	passTook     time.Duration // of that pass
+	distrustedAt ticket        // zero unless Nova may have lost changes that the entries have
+	distrusts    uint64        // how often that was suspected
+	passWanted   ticket        // a reader waits for a pass that begins after this one
+	failingSince time.Time     // zero while updates succeed
+
+	attached map[string]string    // by server: its volumes according to the log, at the last update
+	doubts   map[string]time.Time // by server: until when Nova may still be changing its volumes
+
+	answers      *answers
+	answersScope string // see [answersScopeOf]
+}
+
+// ticket orders the requests of an inventory. A clock could give two the same time.
+type ticket uint64
+
+// attempt is the last update or pass that has ended.
+type attempt struct {
+	began ticket
+	err   error
+}
+
+type inventoryEntry struct {
+	server  Server
+	askedAt ticket // when the request began that has read it
+}
+
+// isListed reports whether Nova's list of all servers would have the entry.
+func (e *inventoryEntry) isListed() bool {
+	return e.server.State != Deleted && e.server.State != SoftDeleted
+}
+
+// NewInventory returns an empty inventory. State returns the latest state of the log.
+func NewInventory(nova Compute, state func() *fsm.State) *Inventory {
+	return &Inventory{
+		nova: nova, state: state,
+		wakeUpdate: make(chan struct{}, 1), wakePass: make(chan struct{}, 1), changed: make(chan struct{}),
+		entries: map[string]*inventoryEntry{}, doubts: map[string]time.Time{},
+	}
+}
+
+// InventoryOf returns the inventory of a Nova, or nil. Nova may be nil.
+func InventoryOf(nova Compute) *Inventory {
+	if keeper, ok := nova.(InventoryKeeper); ok {
+		return keeper.Inventory()
+	}
+	return nil
+}
+
+// InventoryStatus says how current an inventory is. The times are zero until its first pass has ended.
+type InventoryStatus struct {
+	Servers   int
+	UpdatedAt time.Time // it has the changes that Nova listed then
+	PassedAt  time.Time // when it last read all servers
+
+	Distrusted bool // see [ErrInventoryDistrusted]
+}
+
+// Status asks Nova nothing.
+func (inv *Inventory) Status() InventoryStatus {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	status := InventoryStatus{UpdatedAt: inv.updatedAt, PassedAt: inv.passedAt, Distrusted: inv.distrustedAt != 0}
+	for _, e := range inv.entries {
+		if e.isListed() {
+			status.Servers++
+		}
+	}
+	return status
+}
+
+// ListServers returns all servers, with the changes that Nova has listed after the call began. Properties names
+// the keys of metadata whose values the caller needs, besides Lockstep's own. It returns a part of the servers
+// together with [ErrCellDown].
+func ListServers(ctx context.Context, nova Compute, properties ...string) ([]Server, error) {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		all, _, err := nova.Servers(ctx, time.Time{})
+		return all, err
+	}
+	err := inv.awaitUpdate(ctx)
+	if err != nil && !errors.Is(err, ErrCellDown) {
+		return nil, err
+	}
+	if err := inv.readWithheld(ctx, properties); err != nil {
+		return nil, err
+	}
+	all, _ := inv.snapshot()
+	return all, err
+}
+
+// listServersAfresh is [ListServers] for a caller that needs proof of which volumes no server has.
+func listServersAfresh(ctx context.Context, nova Compute) ([]Server, error) {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return ListServers(ctx, nova)
+	}
+	inv.mu.Lock()
+	asked := inv.nextTicket()
+	inv.passWanted = asked
+	inv.mu.Unlock()
+	wake(inv.wakePass)
+	if err := inv.await(ctx, func() (bool, error) { return inv.pass.began > asked, inv.pass.err }); err != nil {
+		return nil, err
+	}
+
+	// An entry that the pass has not replaced belongs to a cell that does not answer.
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	var all []Server
+	for _, e := range inv.entries {
+		if e.isListed() && e.askedAt < asked {
+			return nil, ErrCellDown
+		}
+		if e.isListed() {
+			all = append(all, e.server)
+		}
+	}
+	return all, nil
+}
+
+// awaitUpdate returns once the inventory has been updated, which a cold one cannot be before its first pass.
+func (inv *Inventory) awaitUpdate(ctx context.Context) error {
+	asked := inv.takeTicket()
+	wake(inv.wakeUpdate)
+	if inv.isCold() {
+		wake(inv.wakePass)
+	}
+	return inv.await(ctx, func() (bool, error) {
+		if inv.passedAt.IsZero() {
+			return inv.pass.began > asked, inv.pass.err
+		}
+		return inv.update.began > asked, inv.update.err
+	})
+}
+
+// awaitTrust waits for the pass that a distrusted inventory needs.
+func (inv *Inventory) awaitTrust(ctx context.Context) error {
+	asked := inv.takeTicket()
+	err := inv.await(ctx, func() (bool, error) {
+		if inv.distrustedAt == 0 {
+			return true, nil
+		}
+		return inv.pass.began > asked && inv.pass.err != nil, inv.pass.err
+	})
+	if errors.Is(err, ErrCellDown) { // a caller would settle for the entries
+		return fmt.Errorf("%w: %s", ErrInventoryDistrusted, err.Error())
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrInventoryDistrusted, err)
+	}
+	return nil
+}
+
+// await returns the error of a condition once that holds. It checks the condition under the lock.
+func (inv *Inventory) await(ctx context.Context, condition func() (bool, error)) error {
+	for {
+		inv.mu.Lock()
+		holds, err := condition()
+		changed := inv.changed
+		inv.mu.Unlock()
+		if holds {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			if inv.isCold() {
+				return fmt.Errorf("%w: %w", ErrInventoryCold, ctx.Err())
+			}
+			return ctx.Err()
+		}
+	}
+}
+
+func wake(loop chan<- struct{}) {
+	select {
+	case loop <- struct{}{}:
+	default: // it will wake anyway
+	}
+}
+
+func (inv *Inventory) isCold() bool {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return inv.passedAt.IsZero()
+}
+
+// isTrusted reports whether the inventory is complete, and nothing suggests that Nova's database is older.
+func (inv *Inventory) isTrusted() bool {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return !inv.passedAt.IsZero() && inv.distrustedAt == 0
+}
+
+// snapshot returns copies of the listed servers, ordered by id, and Nova's time of the last update.
+func (inv *Inventory) snapshot() ([]Server, time.Time) {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	listed := make([]*Server, 0, len(inv.entries))
+	for _, e := range inv.entries {
+		if e.isListed() {
+			listed = append(listed, &e.server)
+		}
+	}
+	slices.SortFunc(listed, func(a, b *Server) int { return strings.Compare(a.ID, b.ID) })
+	all := make([]Server, len(listed))
+	for i, s := range listed {
+		all[i] = *s
+	}
+	return all, inv.cursor
+}
+
+func (inv *Inventory) takeTicket() ticket {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return inv.nextTicket()
+}
+
+// nextTicket needs the lock, like store and announce.
+func (inv *Inventory) nextTicket() ticket {
+	inv.tickets++
+	return inv.tickets
+}
+
+// store keeps a reading, unless a request that began later has read the server. If the discarded reading was
+// the newer one after all, the next list of changes has it.
+func (inv *Inventory) store(s Server, askedAt ticket) {
+	old := inv.entries[s.ID]
+	if old != nil {
+		if old.askedAt > askedAt {
+			return
+		}
+		s.Revision = old.server.Revision
+	}
+	inv.entries[s.ID] = &inventoryEntry{server: s, askedAt: askedAt}
+	if newest := inv.entries[inv.newest]; newest == nil || s.UpdatedAt > newest.server.UpdatedAt {
+		inv.newest = s.ID
+	}
+}
+
+func (inv *Inventory) storeAll(listed []Server, askedAt ticket) {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	for _, s := range listed {
+		inv.store(s, askedAt)
+	}
+}
+
+func (inv *Inventory) announce() {
+	close(inv.changed)
+	inv.changed = make(chan struct{})
+}
+
+// readServer reads one server by its id, and keeps it in the inventory if Nova has one.
+func readServer(ctx context.Context, nova Compute, id string) (Server, error) {
+	if inv := InventoryOf(nova); inv != nil {
+		return inv.readServer(ctx, id)
+	}
+	return nova.Server(ctx, id)
+}
+
+func (inv *Inventory) readServer(ctx context.Context, id string) (Server, error) {
+	asked := inv.takeTicket()
+	s, err := inv.nova.Server(ctx, id)
+	if err == nil && s.State != "" { // without a state, its cell is down
+		inv.mu.Lock()
+		defer inv.mu.Unlock()
+		inv.store(s, asked)
+	}
+	return s, err
+}
+
+// readServers reads several servers by their ids, and returns the first error.
+func (inv *Inventory) readServers(ctx context.Context, ids []string) (first error) {
+	var once sync.Once
+	forEachParallel(ids, func(id string) {
+		if _, err := inv.readServer(ctx, id); err != nil {
+			once.Do(func() { first = fmt.Errorf("read server %s: %w", id, err) })
+		}
+	})
+	return first
+}
+
+// verify reads a server again that the inventory has just shown. If Nova then shows an earlier moment of it,
+// Nova may run on an older copy of its database, of which its lists of changes tell nothing.
+func (inv *Inventory) verify(ctx context.Context, shown *Server) (Server, error) {
+	now, err := inv.readServer(ctx, shown.ID)
+	if err == nil && now.State != "" && now.precedes(shown) {
+		inv.distrust()
+	}
+	return now, err
+}
+
+// precedes reports whether a reading is probably older than one that was made before it.
+func (s *Server) precedes(earlier *Server) bool {
+	switch {
+	case earlier.State == Deleted:
+		return s.State != Deleted
+	case s.State == Deleted:
+		return earlier.Task != "deleting" && earlier.State != SoftDeleted
+	}
+	return s.UpdatedAt < earlier.UpdatedAt
+}
+
+// distrust keeps runs and reports from using the inventory until a further pass has ended.
+func (inv *Inventory) distrust() {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	inv.distrustedAt = inv.nextTicket()
+	inv.distrusts++
+	wake(inv.wakePass)
+}
+
+// Distrusts returns a number that changes whenever what was read from Nova's inventory must be discarded.
+func Distrusts(nova Compute) uint64 {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return 0
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return inv.distrusts
+}

@@ -1,0 +1,117 @@
+package instances
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+const (
+	// inventoryVersion changes with the meaning of the file, and with the fields of [Server].
+	inventoryVersion = 1
+	// maxInventoryFile bounds the file, in bytes. A server takes about 700.
+	maxInventoryFile = 256 << 20
+	// ownPropertyPrefix begins the keys of the properties that Lockstep defines.
+	ownPropertyPrefix = "lockstep:"
+	// withheldValue stands for the value of any other property, which may be a tenant's secret.
+	withheldValue = "\x00"
+)
+
+// inventoryFile is what outlasts a restart. No release needs to read that of another.
+type inventoryFile struct {
+	Version                     int
+	Cursor, UpdatedAt, PassedAt time.Time
+	PassTook                    time.Duration
+	Distrusted                  bool
+	Attached                    map[string]string
+	Servers                     []Server
+}
+
+// Encode returns the inventory for [Inventory.Load], or nil while it is cold. It omits what may be secret.
+func (inv *Inventory) Encode() ([]byte, error) {
+	file := inv.toFile()
+	if file.PassedAt.IsZero() {
+		return nil, nil
+	}
+	selecting := SelectingProperties(inv.state())
+	for i := range file.Servers {
+		s := &file.Servers[i]
+		s.Fault = ""
+		s.Revision = 0
+		s.Metadata = maps.Clone(s.Metadata)
+		for key := range s.Metadata {
+			if !strings.HasPrefix(key, ownPropertyPrefix) && !slices.Contains(selecting, key) {
+				s.Metadata[key] = withheldValue
+			}
+		}
+	}
+	content, err := json.Marshal(file)
+	if len(content) > maxInventoryFile {
+		return nil, fmt.Errorf("the inventory exceeds %d MiB", maxInventoryFile>>20)
+	}
+	return content, err
+}
+
+func (inv *Inventory) toFile() inventoryFile {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	file := inventoryFile{
+		Version: inventoryVersion, Cursor: inv.cursor, UpdatedAt: inv.updatedAt, PassedAt: inv.passedAt, PassTook: inv.passTook,
+		Distrusted: inv.distrustedAt != 0, Attached: maps.Clone(inv.attached),
+	}
+	for id := range inv.doubts {
+		file.Attached[id] = "unknown" // it differs from any list of volumes
+	}
+	for _, e := range inv.entries {
+		file.Servers = append(file.Servers, e.server)
+	}
+	return file
+}
+
+// Load fills an inventory before it runs. After an error, the inventory is unchanged.
+func (inv *Inventory) Load(r io.Reader) error {
+	var file inventoryFile
+	if err := json.NewDecoder(io.LimitReader(r, maxInventoryFile)).Decode(&file); err != nil {
+		return fmt.Errorf("damaged: %w", err)
+	}
+	switch {
+	case file.Version != inventoryVersion:
+		return fmt.Errorf("written by another release, in version %d", file.Version)
+	case file.Cursor.IsZero() || file.PassedAt.IsZero() || file.PassedAt.After(time.Now()):
+		return errors.New("its times are impossible")
+	}
+
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	for _, s := range file.Servers {
+		inv.store(s, 0)
+	}
+	inv.cursor = file.Cursor
+	inv.lateCursor = file.Cursor.Add(-lateInterval)
+	inv.updatedAt = file.UpdatedAt
+	inv.passedAt = file.PassedAt
+	inv.passTook = file.PassTook
+	inv.attached = file.Attached
+	if file.Distrusted {
+		inv.distrustedAt = inv.nextTicket()
+	}
+	return nil
+}
+
+// SelectingProperties returns the keys of the properties by which clusters select servers for replication.
+func SelectingProperties(state *fsm.State) (keys []string) {
+	for cl := range state.Clusters() {
+		if cl.Disks != nil && cl.Disks.Property != "" {
+			key, _, _ := strings.Cut(cl.Disks.Property, "=")
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}

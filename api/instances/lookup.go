@@ -1,0 +1,53 @@
+package instances
+
+import "context"
+
+// RecentServers returns all servers for a screen, and settles for a recent update of the inventory. Together with
+// an error, it returns what the inventory last had.
+func RecentServers(ctx context.Context, nova Compute) ([]Server, error) {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return ListServers(ctx, nova)
+	}
+	err := inv.awaitRecentUpdate(ctx)
+	if err == nil && !inv.isTrusted() {
+		err = ErrInventoryDistrusted
+	}
+	all, _ := inv.snapshot()
+	return all, err
+}
+
+// RememberedServers returns what the inventory has, and asks Nova nothing. Nova may be nil.
+func RememberedServers(nova Compute) []Server {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return nil
+	}
+	all, _ := inv.snapshot()
+	return all
+}
+
+// RememberedServer is [RememberedServers] for one server.
+func RememberedServer(nova Compute, id string) (Server, bool) {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return Server{}, false
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	if e := inv.entries[id]; e != nil && e.isListed() {
+		return e.server, true
+	}
+	return Server{}, false
+}
+
+// IsSmall reports whether a report may ask everything again, as far as the inventory tells. Nova may be nil.
+func IsSmall(nova Compute) bool {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return true
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	return len(inv.entries) <= smallCloud
+}

@@ -1,0 +1,79 @@
+package instances
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+)
+
+// ServiceChecker is a [Placer] that can tell cheaply whether the services work on which Nova depends.
+type ServiceChecker interface {
+	// CheckPlacement returns an error unless Placement answers.
+	CheckPlacement(ctx context.Context) error
+	// CheckKeystone returns an error unless Keystone answers.
+	CheckKeystone(ctx context.Context) error
+}
+
+// serviceHealth is the last check of a service, which the servers of a round share.
+type serviceHealth struct {
+	mu                  sync.Mutex
+	err                 error
+	checkedAt, failedAt time.Time
+	slowAt              time.Time // of the last slow answer
+	answers             quickest
+}
+
+// check returns when the service last failed, and an error if it still does. A refusal shows that it works.
+func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) error) (failedAt time.Time, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if time.Since(h.checkedAt) >= time.Second {
+		began := time.Now()
+		h.err = probe(ctx)
+		h.checkedAt = time.Now()
+		if h.answers.isSlow(time.Since(began), slowResponse) {
+			h.slowAt = began
+		}
+		if h.err == nil {
+			h.answers.add(time.Since(began))
+		}
+	}
+	if h.err == nil || errors.Is(h.err, ErrRefused) {
+		return h.failedAt, nil
+	}
+	h.failedAt = h.checkedAt
+	return h.failedAt, h.err
+}
+
+// checkPlacement precedes an evacuation. Nova accepts one without Placement, and then drops it.
+func (w *stepWorker) checkPlacement(ctx context.Context) (failedAt time.Time, err error) {
+	checker, ok := w.Compute.(ServiceChecker)
+	surveyed := w.capacityErr == nil // otherwise only this node may be unable to reach it, see placementTimeout
+	if !ok || !surveyed {
+		return time.Time{}, nil
+	}
+	return w.placement.check(ctx, checker.CheckPlacement)
+}
+
+// checkServices precedes a reset. Keystone needs its own check: Nova's conductor may be waiting for a
+// token, while the APIs still accept this node's token from their caches.
+func (w *stepWorker) checkServices(ctx context.Context) (failedAt time.Time, err error) {
+	checker, ok := w.Compute.(ServiceChecker)
+	if !ok {
+		return time.Time{}, nil
+	}
+	placementFailedAt, err := w.checkPlacement(ctx)
+	if err != nil {
+		return placementFailedAt, err
+	}
+	keystoneFailedAt, err := w.keystone.check(ctx, checker.CheckKeystone)
+	return later(placementFailedAt, keystoneFailedAt), err
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
