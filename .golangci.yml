@@ -159,7 +159,7 @@ linters:
             - github.com/lockstep-storage/lockstep/api/text/userfile
         runs: # the simulation runs them, too
           list-mode: lax
-          files: ["**/api/instances/**", "**/cmd/internal/steps/**", "!$test"]
+          files: ["**/api/instances/**", "**/cmd/internal/node/steps/**", "!$test"]
           allow:
             - github.com/lockstep-storage/lockstep/api/instances
             - github.com/lockstep-storage/lockstep/api/text/visible

@@ -228,7 +228,7 @@ PROTO    := driverhost/process/driverpb/driver.proto
 .PHONY: generate
 generate: ## Generated code, and the references of commands, configuration, metrics and states
 	$(PROTOGEN) $(PROTO) driverhost/python/lockstep_driver
-	go run ./cmd/internal/manual -references
+	go run ./cmd/internal/cli/manual -references
 
 .PHONY: demo
 demo: build ## Three nodes, real files, kill -9, failover and failback, in a minute
@@ -492,7 +492,7 @@ endif
 .PHONY: clients
 clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes
 	$(INSTALL) $(NEEDS_clients)
-	go test -count=1 -run=OpenstackSends ./cmd/internal/openrc -openstack="$$(command -v openstack)"
+	go test -count=1 -run=OpenstackSends ./cmd/internal/cli/openrc -openstack="$$(command -v openstack)"
 	$(TESTCLIENTS) $(CLIENTS)
 
 .PHONY: twin
@@ -511,7 +511,7 @@ policy: ## Compare the decisions on random policy files with those of Cinder and
 .PHONY: images
 images: ## Stage sound and hostile images with the real qemu-img
 	$(INSTALL) $(NEEDS_images)
-	go test -count=1 -tags=qemu ./cmd/internal/staging
+	go test -count=1 -tags=qemu ./cmd/internal/node/staging
 
 .PHONY: tempest
 tempest: build ## OpenStack's own tests of the volume API, in a small cloud, before and after a failover
@@ -528,7 +528,7 @@ horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
 	$(INSTALL) $(NEEDS_horizon)
 	scripts/cloud/run horizon
 
-TESTBACK := go test -count=1 -tags=move -timeout=20m ./cmd/internal/move/back
+TESTBACK := go test -count=1 -tags=move -timeout=20m ./cmd/internal/cinder/move/back
 
 .PHONY: placement
 placement: ## Hold functions and whole decisions to Cinder's real scheduler; PLACEMENT='-rounds=1000 -seed=2'
@@ -582,7 +582,7 @@ OUTAGE_SEEDS ?= 1 2 3 4 5 6 7 8 9 10
 .PHONY: decide
 decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, between network namespaces, and under a real Nova on Ceph
 	$(INSTALL) $(NEEDS_decide)
-	go test -count=1 -timeout=0 ./cmd/internal/auto ./cmd/internal/guard/host -histories=10000
+	go test -count=1 -timeout=0 ./cmd/internal/node/auto ./cmd/internal/guard/host -histories=10000
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
 	go test -count=1 -tags=decide -timeout=1h ./scripts/decide -bin=$(CURDIR)/bin/lockstep
 	bin/ceph-lab scripts/cloud/run decide

@@ -4,9 +4,9 @@ package agenttest
 
 import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
-	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
-	"github.com/lockstep-storage/lockstep/cmd/internal/schedules"
-	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/schedules"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 

@@ -19,7 +19,7 @@ CHECK_TIMEOUT = 30  # seconds
 def places() -> list[pathlib.Path]:
     """Return where the package has the driver, and where a build has it: beside the agent's program.
 
-    cmd/internal/agent/wrapper.go looks in the same places.
+    cmd/internal/node/agent/wrapper.go looks in the same places.
     """
     found = [pathlib.Path(__file__).resolve().parent.parent / PROGRAM]
     with contextlib.suppress(OSError):

@@ -77,7 +77,7 @@ def with_secrets(options):
     return {**own, **{key: value for key, value in (("replication_device", devices), ("sections", sections)) if value}}
 
 
-# The options of which every line counts, as in cmd/internal/cinderconf/options.go.
+# The options of which every line counts, as in cmd/internal/cinder/cinderconf/options.go.
 SEVERAL = ("replication_device", "netapp_replication_aggregate_map", "excluded_domain_ip", "vmware_cluster_name", "vmware_storage_profile",
            "u4p_failover_target")
 
@@ -115,7 +115,7 @@ def folded(name: str, value: str) -> str:
     return "\n ".join([first, *(("" if line[:1].strip() else edge) + line + (edge if line[-1:].isspace() else "") for line in rest)])
 
 
-# The names of options in which $ is a character, as in cmd/internal/cinderconf/secret.go.
+# The names of options in which $ is a character, as in cmd/internal/cinder/cinderconf/secret.go.
 # Another name here would change what a released configuration means.
 SECRET = re.compile(r"(?i)pass|pwd|secret|token|private|credential|(^|_)key$")
 

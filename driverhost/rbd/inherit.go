@@ -21,7 +21,7 @@ type flawError string
 
 func (f flawError) Error() string { return string(f) }
 
-// cmd/internal/assess/cephreader/rbdflaws.py finds the same flaws.
+// cmd/internal/cinder/assess/cephreader/rbdflaws.py finds the same flaws.
 const (
 	errAbsent          flawError = "does not exist: check the pool and volume_name_template, or delete the volume in Cinder"
 	errStale           flawError = "is a read-only copy, and may be stale: correct Cinder's active site, or run rbd mirror image promote"

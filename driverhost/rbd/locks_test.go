@@ -30,7 +30,7 @@ func TestAClientThatHasJustLeftIsNotSilent(t *testing.T) {
 	d.must(view.Close())
 
 	// lockstep assess makes the same check in Python.
-	d.runPython("cmd/internal/assess/cephreader/rbdflaws_test.py")
+	d.runPython("cmd/internal/cinder/assess/cephreader/rbdflaws_test.py")
 }
 
 // runPython runs a test in Python against the two clusters. Its path begins at the root of the source.

@@ -23,7 +23,7 @@ func TestNamesInTheCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := map[string]bool{}
-	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/lease", "raftnode/internal/roster", "driverhost", "driverhost/file", "driverhost/process", "cmd/internal/steps", "api/instances"} {
+	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/lease", "raftnode/internal/roster", "driverhost", "driverhost/file", "driverhost/process", "cmd/internal/node/steps", "api/instances"} {
 		maps.Copy(known, declared(t, dir))
 	}
 	names := regexp.MustCompile("`((?:fsm|raftnode|lease|roster|driverhost|file|process|steps|servers)\\.[\\w.]+)`")

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
-	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/loopback"
 )
 
 func TestACephPoolKeepsACatalog(t *testing.T) {

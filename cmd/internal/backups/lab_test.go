@@ -17,7 +17,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
-	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/loopback"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/audit"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 )
 
 // dumpWithBackups returns the path of a running Cinder's dump, without its last bytes. Its texts would

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/loopback"
 )
 
 // movingCloud is a node that waits for an import, behind a proxy.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
-	"github.com/lockstep-storage/lockstep/cmd/internal/testmain"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/testmain"
 )
 
 // TestMain lets the test binary run as an agent, or as the driver that an agent starts.

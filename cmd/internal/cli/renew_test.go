@@ -15,9 +15,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/loopback"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/agent"
+	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/loopback"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 )
 

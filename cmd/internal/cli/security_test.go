@@ -17,8 +17,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 )
 
 func runs(t *testing.T, args ...string) (code int, stdout, stderr string) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 )
 
 // A configuration is valid only if the agent can start with the files that it names. Each

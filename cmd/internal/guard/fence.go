@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
-	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
-	"github.com/lockstep-storage/lockstep/cmd/internal/steps"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm"
 )

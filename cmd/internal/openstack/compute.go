@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/instances/room"
-	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
+	"github.com/lockstep-storage/lockstep/cmd/internal/network/outbound"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
+	"github.com/lockstep-storage/lockstep/cmd/internal/network/outbound"
 )
 
 // NewTransport returns the transport for a [Cloud]. It trusts the CAs in a file, or else the system's.

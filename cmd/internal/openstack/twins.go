@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/instances"
-	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

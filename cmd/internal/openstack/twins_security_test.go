@@ -14,7 +14,7 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/drills"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 

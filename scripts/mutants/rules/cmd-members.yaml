@@ -2,4 +2,4 @@
   guarantee: trust
   rule: other nodes change no log level and connect no server for a demoted node
   new: 'if method == "" {'
-  tests: [./cmd/internal/agent DemotedNodeAsks]
+  tests: [./cmd/internal/node/agent DemotedNodeAsks]

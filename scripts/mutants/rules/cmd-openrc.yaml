@@ -2,4 +2,4 @@
   guarantee: trust
   rule: the type of a login decides which secret the command sends
   new: 'case named != "" && s.value("password") == "":'
-  tests: [./cmd/internal/openrc OpenstackSends]
+  tests: [./cmd/internal/cli/openrc OpenstackSends]

@@ -2,4 +2,4 @@
   guarantee: security
   rule: a renewal shows the administrator's token only to the holder of the node's key
   new: 'if len(state.PeerCertificates) == 0 {'
-  tests: [./cmd/internal/tlsfiles TestARenewalReachesOnlyTheHolderOfTheKey]
+  tests: [./cmd/internal/files/tlsfiles TestARenewalReachesOnlyTheHolderOfTheKey]

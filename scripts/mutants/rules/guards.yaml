@@ -194,7 +194,7 @@
   guarantee: G24
   rule: a guard trusts only the deployment's CA
   new: 'return nil'
-  tests: [./cmd/internal/tlsfiles G24]
+  tests: [./cmd/internal/files/tlsfiles G24]
 
 - name: any-token-is-a-guard
   guarantee: G24

@@ -12,7 +12,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/outbound"
+	"github.com/lockstep-storage/lockstep/cmd/internal/network/outbound"
 )
 
 // NewTransport returns the transport for an object store. It trusts the CAs in a file, or else the

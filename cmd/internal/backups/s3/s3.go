@@ -21,7 +21,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 )
 
 // Config configures a store in S3.

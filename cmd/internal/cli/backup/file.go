@@ -5,7 +5,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/text/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/seal"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/seal"
-	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/seal"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/raftnode"

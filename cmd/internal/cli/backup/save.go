@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/snapshotfile"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
 
 // minTokenLength keeps a token from being guessed from its hash.

@@ -19,11 +19,11 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/api/text/userfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/doctor"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/agent"
 )
 
 func doctorCommand(a *term.App) *cobra.Command {

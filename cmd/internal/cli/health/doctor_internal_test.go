@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/doctor"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/doctor"
 )
 
 func TestDoctorFindsAHeldCluster(t *testing.T) {

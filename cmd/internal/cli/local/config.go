@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
-	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/writable"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/writable"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/agent"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/cinderconf"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/cinderconf"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/setup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 

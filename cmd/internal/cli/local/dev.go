@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/dev"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/dev"
 )
 
 func devCommand(a *term.App) *cobra.Command {

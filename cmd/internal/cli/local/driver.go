@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/agent"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/program"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/agent"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/program"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/driverhost/process"

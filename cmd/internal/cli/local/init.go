@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/setup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
 )
 
 func initCommand(a *term.App) *cobra.Command {

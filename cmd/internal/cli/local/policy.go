@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/text/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 )
 
 func policyCommand(a *term.App) *cobra.Command {

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/api/operator/postmortem"
 	"github.com/lockstep-storage/lockstep/api/text/userfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/audit"
 )
 
 // match says whether a record of an export is the one in a node's audit files.

@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/setup"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/setup"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 )
 
 type renewFlags struct {

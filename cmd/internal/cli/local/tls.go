@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 )
 
 func tlsCommand(a *term.App) *cobra.Command {

@@ -15,8 +15,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/text/userfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
 )
 
 func tokenCommand(a *term.App) *cobra.Command {

@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
-	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/assess"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/openrc"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
-	"github.com/lockstep-storage/lockstep/cmd/internal/openrc"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
-	"github.com/lockstep-storage/lockstep/cmd/internal/program"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )

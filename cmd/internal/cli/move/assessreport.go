@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/assess"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/assess"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/back"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/back"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
 )
 
 type exportFlags struct {

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/back"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/back"
 )
 
 // exportReport is the result of an export, or its plan.

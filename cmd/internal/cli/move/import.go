@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/dump"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/dump"
 )
 
 // importFlags are the flags of each command that sends a dump.

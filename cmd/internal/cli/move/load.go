@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/convert"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/plan"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/convert"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 

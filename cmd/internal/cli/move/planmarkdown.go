@@ -3,8 +3,8 @@ package move
 import (
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/plan"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 

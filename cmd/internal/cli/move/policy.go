@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/move/plan"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/plan"
 )
 
 // findWithoutPolicy notes the nodes at which the restrictions of Cinder's policy files would vanish.

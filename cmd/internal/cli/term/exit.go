@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/audit"
-	"github.com/lockstep-storage/lockstep/cmd/internal/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/snapshotfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/audit"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/openrc"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/openrc"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 )
 
 // tokenVariable is the environment variable that holds the caller's token. No flag takes

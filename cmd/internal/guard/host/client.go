@@ -17,9 +17,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
-	"github.com/lockstep-storage/lockstep/cmd/internal/hostnames"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/network/hostnames"
 )
 
 const (

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
-	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/qemu"
-	"github.com/lockstep-storage/lockstep/cmd/internal/secretfile"
 )
 
 // Config is the configuration file of a guard. The mode is not here, because the voters must know it.

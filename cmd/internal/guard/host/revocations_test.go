@@ -13,9 +13,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/host"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
 // reportingNode is a server with the certificate of a node.

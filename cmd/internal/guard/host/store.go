@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/atomicfile"
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/host"
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard/lease"
-	"github.com/lockstep-storage/lockstep/cmd/internal/tlsfiles"
 )
 
 // timerWatchdog ends the process instead of resetting the host. Its file outlives the process: the file

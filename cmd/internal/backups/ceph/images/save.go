@@ -14,7 +14,7 @@ import (
 
 	"github.com/ceph/go-ceph/rbd"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/blocks"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 

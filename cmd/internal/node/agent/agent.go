@@ -1,0 +1,285 @@
+// Package agent runs a node. It starts raftnode, driverhost and api, and stops them in
+// reverse order.
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/scheduler"
+	"github.com/lockstep-storage/lockstep/cmd/internal/config"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/audit"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/auto"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/members"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/notify"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/program"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/schedules"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/seal"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/tracing"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/webhook"
+	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
+)
+
+// Run runs the node that cfg describes until ctx ends or a part of the node fails. The
+// release is the version of the build.
+func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers, logger hclog.Logger) error {
+	secure, err := openSecurity(cfg, logger)
+	if err != nil {
+		return err
+	}
+	known, err := openUsers(cfg, logger.Named("files"))
+	if err != nil {
+		return err
+	}
+	bounded, err := openConnections(logger)
+	if err != nil {
+		return err
+	}
+	at, err := openNetwork(ctx, cfg, secure, logger)
+	if err != nil {
+		return err
+	}
+	listener, err := at.own.ListenAPI(ctx)
+	if err != nil {
+		return fmt.Errorf("api: listen on %s: %w", cfg.API.Listen, err)
+	}
+	defer func() { _ = listener.Close() }() // the server closes it, too, if it was started
+
+	logger.Info("starting", "version", release, "node", cfg.Node, "deployment", cfg.Deployment, "data_dir", cfg.DataDir,
+		"api", listener.Addr(), "raft", at.own.Raft, "gossip", at.own.Gossip)
+	alarm := newLostEntriesAlarm(cfg, release, logger)
+	process, err := openNode(ctx, cfg, release, at, secure, bounded, alarm, logger)
+	if err != nil {
+		return err
+	}
+	known.cloud.keepKeys(process.Applied, logger)
+	known.cloud.keepInventory(cfg.DataDir, process.Applied, logger)
+	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
+	kept.lostEntries = alarm
+	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: at.peers}, logger), kept, logger)
+	if err != nil {
+		return errors.Join(err, process.Close())
+	}
+	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
+	kept.snapshots.isCaughtUp = node.caughtUp.Load
+	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
+	node.guards = newGuardVoter(cfg.Node, process, logger)
+	node.sessions = node.members.OpenSessions(cfg.DataDir)
+	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
+	if err != nil {
+		return errors.Join(err, process.Close())
+	}
+	parts := firstParts(cfg, node, logger)
+	parts.add("inventory", known.cloud.runInventory(cfg, logger))
+	parts.add("names", at.remember(cfg, process))
+	kept.addTo(parts, secure) // so they end after the API
+	parts.add("api", func(ctx context.Context) error {
+		return server.Serve(ctx, secure.listener(bounded.listener(listener, process, cfg.API.Proxies())))
+	})
+	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
+	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
+	addLastParts(parts, cfg, node, held, known, logger)
+	return runParts(ctx, parts, process)
+}
+
+func runParts(ctx context.Context, parts *lifecycle, process *raftnode.Process) error {
+	if err := parts.run(ctx); !errors.Is(err, errAbandoned) {
+		return err
+	}
+	return process.Failure() // the process must exit without waiting for anything else
+}
+
+// firstParts returns the parts that outlive all others.
+func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycle {
+	parts := &lifecycle{logger: logger, abandon: node.Failed()}
+	parts.add("systemd", newSystemd(node.ready, logger).run) // ends last: the watchdog also guards the stop
+	parts.add("heap", paceCollector)
+	parts.add("raft", node.Run)
+	parts.add("catching up", node.awaitCatchUp)
+	parts.add("directories", checkDirectories(cfg, logger))
+	parts.add("upkeep", node.upkeep.Run)
+	parts.add("sessions", node.sessions.Run)
+	parts.add("lag history", func(ctx context.Context) error { return node.members.KeepLags(ctx, cfg.DataDir) })
+	parts.add("lag samples", node.members.SampleLags)
+	return parts
+}
+
+// addLastParts adds the parts that end before all others.
+func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held leases, known *users, logger hclog.Logger) {
+	if keeper := known.cloud.keys; keeper != nil {
+		node.members.CheckKeys = keeper.Check
+		parts.add("barbican", keeper.Run)
+		parts.add("spare keys", func(ctx context.Context) error { return keeper.KeepSpares(ctx, node.Process) })
+		parts.add("purged keys", func(ctx context.Context) error { return keeper.DeletePurgedKeys(ctx, node.Process) })
+	}
+	if nova := known.cloud.nova; nova != nil {
+		isolator := &openstack.StandbyIsolator{
+			Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("nova"),
+		}
+		parts.add("aggregates", isolator.Run)
+		copier := &openstack.ShelvedImageCopier{Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("glance")}
+		parts.add("shelved images", copier.Run)
+		parts.add("restored volumes", confirmUses(node.Process, known.cloud.compute(), logger.Named("nova")))
+	}
+	if monitor := known.cloud.catalog; monitor != nil {
+		parts.add("catalog", monitor.Run)
+	}
+	parts.add("keystone", known.monitorKeystone)
+	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
+	parts.add("drivers", func(ctx context.Context) error {
+		node.hosts.Run(ctx)
+		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
+		return nil
+	})
+	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
+	parts.add("disks", trackDisks(cfg, node, known.cloud.compute(), logger.Named("disks")))
+	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
+	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
+	parts.add("auto", policies.Run)
+	parts.add("guards", node.guards.Run)
+	scheduleRunner := &schedules.Runner{Log: node.Process, Now: time.Now, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
+	parts.add("schedules", scheduleRunner.Run)
+	parts.add("leadership", func(ctx context.Context) error {
+		<-ctx.Done()
+		node.Leave(ctx) //mutant:stopped-leader-leads-on
+		return nil
+	})
+}
+
+func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, alarm *lostEntriesAlarm, logger hclog.Logger) (*raftnode.Process, error) {
+	process, err := raftnode.Open(ctx, raftnode.Place{
+		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
+		Raft: at.own.Raft, RaftAddr: cfg.Raft.Advertise,
+		Gossip: at.own.Gossip, GossipAdv: at.own.GossipAdvertise,
+		API: cfg.API.Endpoint().Address(), Seeds: cfg.Gossip.Join, Names: at.names,
+		Certificates: secure.forRaft(), GossipKeys: secure.gossipKeys, Limits: bounded.forRaft(),
+		GossipRefused: bounded.refusal(portGossip),
+	}, raftnode.Config{
+		ID: cfg.Node, Deployment: cfg.Deployment, Release: release,
+		Timing: cfg.Raft.Timing, Lease: cfg.Lease.Timing(), Limits: cfg.Failover.Limits(),
+		Site: cfg.Site, VoterLimit: cfg.Voters, ReplaceAfter: cfg.ReplaceVoter, RemoveAfter: cfg.RemoveNode, FinalizeAfter: cfg.FinalizeAfter, Expect: cfg.BootstrapExpect,
+		Asker: at.peers, Logger: logger, ShownKey: secure.shownKey(), OnLostEntries: alarm.raise,
+	})
+	if err != nil {
+		return nil, err
+	}
+	if secure.certificates != nil {
+		secure.certificates.RefuseRevoked(process.IsRevoked)
+	}
+	if err := secure.firstKey.Store(cfg.DataDir); err != nil { // only now is the directory known to be this node's
+		return nil, errors.Join(fmt.Errorf("store %s: %w", seal.FirstFile, err), process.Close())
+	}
+	return process, nil
+}
+
+// newHosts prepares the drivers of all backends. It opens none of them, because a driver
+// runs only while its service holds a lease.
+func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, around driverhost.Config, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+	stores, err := openStores(cfg.Deployment, cfg.VolumeBackups)
+	if err != nil {
+		return nil, err
+	}
+	var services []driverhost.Service
+	for _, backend := range cfg.Backends {
+		driver, err := drivers(cfg, backend)
+		if err != nil {
+			return nil, fmt.Errorf("backend %s: %w", backend.Name, err)
+		}
+		host := backend.Host(cfg.Node)
+		services = append(services, driverhost.Service{
+			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
+			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
+			DriverEnded: driverEnded(cfg, backend.Name),
+			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
+			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
+			ContactFile: driverFile(cfg, backend.Name, ".contact"), ImageCache: fsm.ImageCache{Images: backend.ImageCache.Images, GiB: int64(backend.ImageCache.Size)},
+			Probe: program.ReplicationProbe(backend.ReplicationProbe, backend.Name),
+		})
+	}
+	return driverhost.New(driverhost.Config{
+		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
+		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, SourcePeers: around.SourcePeers,
+		Key: around.Key, CheckSpareKey: around.CheckSpareKey,
+	})
+}
+
+// records is what the node keeps and tells about itself beside its log.
+type records struct {
+	decisions *audit.Log
+	snapshots *snapshots
+	calls     *prometheus.HistogramVec // to drivers
+	webhooks  *webhook.Webhooks
+	traces    *tracing.Tracing
+	keys      *seal.Ring
+	servers   *serverCheck
+	compute   *computeHostMonitor
+	notices   *notify.Sender
+
+	lostEntries *lostEntriesAlarm
+}
+
+func (r records) addTo(parts *lifecycle, secure *security) {
+	parts.add("audit", r.decisions.Run)
+	parts.add("snapshots", func(ctx context.Context) error { return r.snapshots.Run(ctx, secure.keepSpare) })
+	parts.add("traces", r.traces.Run)
+	parts.add("keys", r.keys.Run)
+	parts.add("servers", r.servers.Run)
+	parts.add("compute hosts", r.compute.Run)
+	parts.add("notifications", r.notices.Run)
+}
+
+func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, around cloud, logger hclog.Logger) records {
+	return records{
+		decisions: newAudit(cfg, process, logger),
+		snapshots: newSnapshots(cfg, release, process.Applied, logger),
+		calls:     newDriverCalls(),
+		webhooks:  webhook.New(cfg, process, logger),
+		traces:    tracing.New(cfg, release, process, logger),
+		keys:      seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
+		servers:   &serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
+		compute:   &computeHostMonitor{nova: around.compute(), logger: logger.Named("nova")},
+		notices:   notify.New(cfg, process, logger.Named("notifications")),
+	}
+}
+
+func newServer(cfg config.Config, release string, node *apiNode, secure *security, known *users, bounded *connections, kept records, logger hclog.Logger) (*api.Server, error) {
+	hosts, ask := node.hosts, node.members
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
+	)
+	registry.MustRegister(kept.lostEntries.metric(), inventoryCollector{known.cloud.inventory})
+	registry.MustRegister(kept.webhooks.Metrics()...)
+	registry.MustRegister(kept.notices.Metrics()...)
+	glance, barbican, attachment := known.cloud.forAPI()
+	return api.New(api.Config{
+		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare, CheckBackup: ask.CheckBackup,
+		Local: func(cluster string) string {
+			host, _ := hosts.Serves(cluster)
+			return host
+		},
+		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Lags: ask.Lags, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
+		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
+		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
+		AnswerGuard:   node.guards.Answer,
+		GuardIsDown:   node.guards.IsDown,
+		Sessions:      node.sessions,
+		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
+		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
+		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
+		PeerTimeout: ask.Timeout, Disks: ask.Disks, HourlyLags: ask.HourlyLags, LastServerPlan: kept.servers.lastPlan,
+		LastUnselectedServers: kept.servers.lastUnselected,
+		PreviewImport:         ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
+	})
+}

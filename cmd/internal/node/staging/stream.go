@@ -1,0 +1,126 @@
+package staging
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
+	"github.com/lockstep-storage/lockstep/driverhost"
+)
+
+var _ driverhost.ImageStreamer = (*Images)(nil)
+
+// Streams implements [driverhost.ImageStreamer].
+func (*Images) Streams(image driverhost.Image) bool {
+	format, _ := formatOf(image)
+	return format == raw
+}
+
+// Fetch implements [driverhost.ImageStreamer].
+func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to driverhost.Disk, progress driverhost.Progress) error {
+	var end int64
+	store := func(part driverhost.Extent, buffer *blocks.Buffer) error {
+		end = part.End()
+		if part.Offset == 0 {
+			if err := inspectHead(buffer.At(part), raw); err != nil {
+				return err
+			}
+		}
+		progress.Reached(part.Offset, max(image.Size, end))
+		return buffer.Store(ctx, to)
+	}
+	if err := s.eachPart(ctx, image, size, store); err != nil {
+		return err
+	}
+	old, err := to.Extents(ctx, driverhost.Extent{Offset: end, Length: size - end})
+	for i := 0; i < len(old) && err == nil; i++ {
+		err = to.Zero(ctx, old[i])
+	}
+	return err
+}
+
+// eachPart passes the disk in an image to use. One that is not raw is staged first.
+func (s *Images) eachPart(ctx context.Context, image driverhost.Image, size int64, use func(driverhost.Extent, *blocks.Buffer) error) error {
+	switch {
+	case !s.Streams(image):
+		return s.Download(ctx, image, size, func(path string) error { return eachPartOf(path, use) })
+	case image.Size > size:
+		return tooLarge(image.Size, size)
+	}
+	return s.fetch(ctx, image, use)
+}
+
+func eachPartOf(path string, use func(driverhost.Extent, *blocks.Buffer) error) error {
+	return withFile(path, func(f *io.SectionReader) error {
+		var buffer blocks.Buffer
+		for part := range (driverhost.Extent{Length: f.Size()}).Split(driverhost.MaxBlocks) {
+			if _, err := io.ReadFull(f, buffer.Move(part)); err != nil {
+				return unusable(err)
+			}
+			if err := use(part, &buffer); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Send implements [driverhost.ImageStreamer].
+func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, from driverhost.Disk, progress driverhost.Progress) error {
+	if done, err := s.uploaded(ctx, image, size); done || err != nil {
+		return err
+	}
+	store, err := s.uploadStore(ctx, image)
+	if err != nil {
+		return err
+	}
+	r := &readAhead{size: size, load: func(part driverhost.Extent, into *blocks.Buffer) error {
+		used, err := from.Extents(ctx, part)
+		if err != nil {
+			return err
+		}
+		progress.Reached(part.Offset, size)
+		return into.Load(ctx, from, part, blocks.NewSet(part, part.Length, used...))
+	}}
+	err = s.glance.Upload(ctx, image.ID, store, io.NewSectionReader(r, 0, size))
+	if failure := r.close(); failure != nil || err == nil { // Glance is not to blame
+		return failure
+	}
+	return judged(err)
+}
+
+// readAhead serves the small reads of an upload from large ones of a disk.
+type readAhead struct {
+	size int64
+	load func(part driverhost.Extent, into *blocks.Buffer) error
+
+	mu      sync.Mutex // a transport may read on after its request has ended
+	buffer  blocks.Buffer
+	has     driverhost.Extent
+	failure error
+}
+
+// ReadAt implements [io.ReaderAt] for ranges within the size.
+func (r *readAhead) ReadAt(into []byte, offset int64) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	part := driverhost.Extent{Offset: offset, Length: int64(len(into))}
+	if r.failure == nil && (offset < r.has.Offset || part.End() > r.has.End()) {
+		r.has = driverhost.Extent{Offset: offset, Length: max(part.Length, min(driverhost.MaxBlocks, r.size-offset))}
+		r.buffer.Move(r.has)
+		r.failure = r.load(r.has, &r.buffer)
+	}
+	if r.failure != nil {
+		return 0, r.failure
+	}
+	return copy(into, r.buffer.At(part)), nil
+}
+
+// close ends the use of the disk, and returns how that has failed.
+func (r *readAhead) close() (failure error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	failure, r.failure = r.failure, io.ErrClosedPipe
+	return failure
+}
