@@ -68,7 +68,7 @@ class StretchedZone:
         released = t.volume(volume_type=t.replicated)
         rebuilt = t.server(disk(kept), name="worker-1")
         deleted = t.server(disk(released, delete_on_termination=True), name="worker-2")
-        type_from_manual(self.lab, "servers.md", "openstack server set --property lockstep:local_disk", AS_TENANT)
+        type_from_manual(self.lab, "instances.md", "openstack server set --property lockstep:local_disk", AS_TENANT)
         until("the replicas", lambda: all(self.backend.replicated(v["id"]) for v in t.user.get("cinder", "/volumes")["volumes"]))
         self.console.ready(TARGET)
 

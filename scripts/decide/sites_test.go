@@ -115,7 +115,7 @@ func (s sites) startNodes(settings func(n *lab.Node, site string) string) {
 
 // installFence takes the program from the manual, and starts the BMC of one host.
 func (s sites) installFence() {
-	page, err := os.ReadFile("../../docs/steps.md")
+	page, err := os.ReadFile("../../docs/hooks.md")
 	s.must(err)
 	_, program, _ := strings.Cut(string(page), "```sh\n")
 	program, _, _ = strings.Cut(program, "```")
