@@ -19,7 +19,7 @@ import (
 func layerOf(file string) (height int, shared bool) {
 	prefix, _, _ := strings.Cut(file, "_")
 	return slices.Index([]string{"log", "member", "volume", "failover", "run", "repair", "import", "state"}, prefix),
-		slices.Contains([]string{"doc.go", "state.go", "joints.go", "deprecated.go", "old"}, prefix)
+		slices.Contains([]string{"doc.go", "state.go", "joints.go", "old"}, prefix)
 }
 
 func TestLayersUseOnlyLowerOnes(t *testing.T) {

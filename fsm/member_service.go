@@ -57,11 +57,6 @@ type Report struct {
 // clusters that is its own host.
 func (v *Service) ClusterName() string { return clusterNameOf(v.Cluster, v.Host) }
 
-// Group returns the same name as [Service.ClusterName].
-//
-// Deprecated: Use [Service.ClusterName]. A [Group] is a group of volumes.
-func (v *Service) Group() string { return v.ClusterName() }
-
 func clusterNameOf(cluster, host string) string {
 	if cluster == "" {
 		return host
