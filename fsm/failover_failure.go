@@ -32,6 +32,8 @@ func (s *State) abortFailover(f *Failover, reason *Refusal, m Meta) {
 	next.Phase = Aborted
 	next.FinishedAt = m.At
 	next.Error = reason
+
+	// The gates open as soon as the failover has ended. The site and the epoch stay.
 	cl.ReplicationStatus = f.PreviousStatus
 	s.putCluster(cl, m)
 	s.putFailover(next, m)
@@ -76,6 +78,7 @@ type FailoverRefused struct {
 func (c FailoverRefused) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
 
 func (c FailoverRefused) apply(s *State, m Meta) error {
+	// Check the claim, the refusal and the staged results before the first change.
 	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
@@ -100,6 +103,7 @@ func (c FailoverRefused) apply(s *State, m Meta) error {
 		s.commitStaged(next)
 	}
 
+	// A refusal ends the whole failover. No other member gets an attempt.
 	next.Error = driverError(c.Error)
 	next.endAttempt(AttemptRefused, next.Error, m)
 	s.failFailover(next, cl, c.Refusal, m)
@@ -134,6 +138,8 @@ func (c AttemptEnded) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
+	// The phase stays. The leader decides what follows, see planAssign.
 	next := new(*f)
 	next.Ended = true
 	next.Error = driverError(c.Error)
@@ -141,9 +147,13 @@ func (c AttemptEnded) apply(s *State, m Meta) error {
 	if !c.LeaseLost { // otherwise the leader must still see whether the call had used up its time
 		next.StepAt = m.At
 	}
+
+	// A member that could not begin has used its turn.
 	if c.NotBegun && !c.LeaseLost {
 		next.NotBegun = append(slices.Clip(f.NotBegun), f.Executor)
 	}
+
+	// Any call that began may have promoted something, which rules out an abort (G9).
 	if c.NotBegun {
 		next.endAttempt(AttemptNotBegun, next.Error, m)
 	} else { //mutant:nothing-begun-counts-as-unknown
@@ -165,6 +175,7 @@ type GiveUp struct {
 }
 
 func (c GiveUp) apply(s *State, m Meta) error {
+	// The leader planned from an earlier state. Check that its decision still holds.
 	f, err := s.currentFailover(c.Failover, c.Attempt, Draining, Promoting)
 	if err != nil {
 		return err
@@ -173,6 +184,7 @@ func (c GiveUp) apply(s *State, m Meta) error {
 		return overtaken()
 	}
 
+	// Close the last attempt. If it was claimed and not reported, its outcome is unknown.
 	next, cl := s.editFailover(f)
 	next.endUnreportedAttempt(s.driverProblem(f.Executor), m)
 	next.Unknown = f.mayHavePromoted()

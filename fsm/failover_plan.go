@@ -8,7 +8,7 @@ import (
 )
 
 // This is the second of the five files of a failover: the leader's decisions. failover_promotion.go continues.
-// The guarantees G1 to G26 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G27 are defined in docs/design.md, under "Guarantees".
 
 // planFailover returns the command that advances an unfinished failover, or nil if the leader must wait.
 func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
@@ -22,6 +22,7 @@ func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 
 	switch f.Phase {
 	case Draining:
+		// The promotion may begin once no member can have a driver call in flight.
 		if !f.awaitsDrain(o) {
 			return s.planAssign(cl, f, o)
 		}
@@ -31,6 +32,7 @@ func (s *State) planFailover(cl *Cluster, f *Failover, o Observation) Command {
 			return s.planAssign(cl, f, o)
 		}
 	case Switching:
+		// The switch is committed. Only the reports of the members are missing.
 		return s.planFinish(cl, f, o)
 	case Done, Failed, Aborted:
 	}
@@ -90,6 +92,7 @@ func (f *Failover) awaitsMember(o Observation) bool {
 // planAssign assigns a failover to its next executor, or gives the failover up. Attempts rotate
 // among the members, because one member may reach storage that another cannot.
 func (s *State) planAssign(cl *Cluster, f *Failover, o Observation) Command {
+	// The previous failover's results must reach the volumes first, because a cluster has only one stage.
 	if s.hasUnsettledResults(cl.Name) {
 		return nil
 	}
@@ -145,13 +148,14 @@ func (s *State) planFinish(cl *Cluster, f *Failover, o Observation) Command {
 	var unresponsive []string
 	for svc := range s.Members(cl.Name) {
 		if svc.Reported.Epoch == cl.Epoch || o.LeaseExpired[svc.Host] {
-			continue
+			continue // it has reported, or is unreachable and switches when it returns
 		}
 		if !timedOut && svc.Broken() == nil {
-			return nil
+			return nil // it may still report
 		}
 		unresponsive = append(unresponsive, svc.Host)
 	}
+
 	return FinishFailover{Failover: f.ID, Attempt: f.Attempt, Term: o.Term, Silent: unresponsive}
 }
 
@@ -176,6 +180,8 @@ func (s *State) Awaits(host string, o Observation) (phase Phase, left time.Durat
 	if !ok {
 		return "", 0
 	}
+
+	// Each phase waits for other members, and has its own timeout.
 	waits := false
 	switch f.Phase {
 	case Draining:
@@ -190,6 +196,7 @@ func (s *State) Awaits(host string, o Observation) (phase Phase, left time.Durat
 		left = o.Limits.Switch - o.stepAge(f)
 	case Done, Failed, Aborted:
 	}
+
 	if !waits {
 		return "", 0
 	}

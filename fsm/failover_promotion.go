@@ -6,7 +6,7 @@ import (
 )
 
 // This is the third of the five files of a failover: drain, assignment and claim. failover_switch.go continues.
-// The guarantees G1 to G26 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G27 are defined in docs/design.md, under "Guarantees".
 
 // MemberDrained reports that a member's gate is closed and that no driver call is
 // running.
@@ -26,6 +26,8 @@ func (c MemberDrained) apply(s *State, m Meta) error {
 	if !f.awaitsDrainOf(c.Host) {
 		return refuse(ErrStale, DrainNotOwed, c.Host, c.Failover)
 	}
+
+	// The phase stays. The leader assigns an executor once it waits for no other member.
 	next := new(*f)
 	next.setMember(c.Host, MemberStateDrained, nil, m)
 	next.confirmRequestInTime(m)
@@ -87,6 +89,8 @@ func (c Assign) apply(s *State, m Meta) error {
 	next := new(*f)
 	next.endUnreportedAttempt(s.driverProblem(f.Executor), m)
 	next.Unknown = f.mayHavePromoted() //mutant:replaced-attempt-forgotten
+
+	// An attempt that was never claimed, or that only lost its lease, does not count as failed (G5).
 	if f.Phase == Promoting {
 		if f.ClaimIndex == 0 && !f.Ended {
 			next.Unclaimed++ //mutant:unclaimed-attempts-use-up-the-tries
@@ -95,6 +99,7 @@ func (c Assign) apply(s *State, m Meta) error {
 		}
 	}
 
+	// Begin the new attempt. The executor learns of it from [State.Todo].
 	next.Phase = Promoting
 	next.PromotingAt = cmp.Or(f.PromotingAt, m.At)
 	next.beginAttempt(c.Executor, m)
@@ -117,6 +122,7 @@ type Claim struct {
 func (c Claim) service() string { return c.Host }
 
 func (c Claim) apply(s *State, m Meta) error {
+	// Only the executor of the current attempt may claim it. The leader may have replaced this member.
 	f, err := s.currentFailover(c.Failover, c.Attempt, Promoting)
 	if err != nil {
 		return err
@@ -148,6 +154,8 @@ func (c Claim) apply(s *State, m Meta) error {
 		// Otherwise a member that comes and goes would never be replaced (G5).
 		next.Unknown = true
 	}
+
+	// The index of this entry becomes part of the fencing token. The results of an earlier claim are void.
 	next.ClaimIndex = m.Index
 	next.editAttempt(func(a *Attempt) {
 		a.ClaimedAt = cmp.Or(a.ClaimedAt, m.At)

@@ -7,7 +7,7 @@ import (
 )
 
 // This is the first of the five files of a failover: the request. failover_plan.go continues.
-// The guarantees G1 to G26 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G27 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
 
 // RequestFailover requests the switch of a cluster, or of a service outside clusters, to
 // another site. Repeating it with the same id is harmless. The state rejects any other
@@ -94,6 +94,7 @@ func (c RequestFailover) isRetryOf(f *Failover) bool {
 
 // admit returns why the failover cannot begin now, or nil.
 func (c RequestFailover) admit(s *State, cl *Cluster) error {
+	// A cluster has one failover at a time (G1). Once that one has switched, the next may replace it.
 	if previous, ok := s.unfinished(c.Cluster); ok {
 		if previous.Phase != Switching { //mutant:second-failover-accepted
 			return failingOver(previous)
@@ -102,9 +103,13 @@ func (c RequestFailover) admit(s *State, cl *Cluster) error {
 			return failingOver(previous)
 		}
 	}
+
+	// Storage that has seen a newer fencing token than the log would reject the promotion.
 	if err := s.refuseAhead(cl.Name); err != nil { //mutant:ahead-fails-over
 		return err
 	}
+
+	// These checks only read the state. The first one that fails gives the refusal.
 	return cmp.Or(c.checkCompletes(s, cl), c.checkArguments(s, cl), c.checkGroup(s, cl), c.checkSuspects(s), c.checkMoment(), c.checkStranded(s, cl))
 }
 
@@ -136,6 +141,8 @@ func (c RequestFailover) begin(s *State, cl *Cluster, m Meta) {
 	f := c.newRecord(s, cl, m)
 	s.beginFailover(f, cl, m)
 	s.putFailover(f, m)
+
+	// The history is ordered by log index, and keeps only the newest failovers.
 	s.failoverOrder.Set(m.Index, f.ID)
 	s.trimFailovers()
 }
@@ -181,6 +188,7 @@ func (s *State) finishPreviousFailover(cl *Cluster, successor string, m Meta) {
 	if !ok {
 		return
 	}
+
 	var hosts []string
 	for svc := range s.Members(cl.Name) {
 		hosts = append(hosts, svc.Host)
@@ -268,6 +276,8 @@ func (c RequestFailover) checkSuspects(s *State) error {
 	if c.Mode != Planned || abilities.Ancestry { //mutant:suspect-promoted-by-plan
 		return nil
 	}
+
+	// One faulty replica is enough. Either a verification has found a difference, or a drill has failed.
 	for f := range s.Suspects(c.Cluster, c.Group, c.targetSite(s)) {
 		if f.Differs {
 			return refuseField(ErrConflict, ReplicaDiffers, "backend_id", f.Site, c.Cluster, f.VolumeID)

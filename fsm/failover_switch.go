@@ -6,7 +6,7 @@ import (
 )
 
 // This is the fourth of the five files of a failover: the switch and the end. failover_todo.go continues.
-// The guarantees G1 to G26 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
+// The guarantees G1 to G27 and the defects D1 to D8 are defined in docs/design.md, under "Guarantees".
 
 // FailoverCompleted commits the switch in one change: status, active backend of the
 // cluster or group, epoch and every staged result (G2, G6). Results is the number of
@@ -29,6 +29,7 @@ type FailoverCompleted struct {
 func (c FailoverCompleted) attempt() (failover string, attempt uint64) { return c.Failover, c.Attempt }
 
 func (c FailoverCompleted) apply(s *State, m Meta) error {
+	// Only the open claim may switch, and only with all its results staged. Nothing below can fail.
 	f, err := s.claimedFailover(c.Failover, c.Attempt, c.ClaimIndex)
 	if err != nil {
 		return err
@@ -42,14 +43,19 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 		s.clearSuspects(s.Suspects(f.Cluster, f.Group, f.Target))
 	}
 
+	// These steps need the volumes at their former sites, so they precede the new epoch.
 	s.switchPoints(f)
 	doubtful := s.doubtfulVolumes(f.Cluster, f.Target)
+
+	// Enter the last phase, in which the members tell their drivers the new site.
 	next, cl := s.editFailover(f)
 	next.Phase = Switching
 	next.StepAt = m.At
 	next.SwitchedAt = m.At
 	next.Error = nil
 	next.Recovery = c.Recovery
+
+	// Record what the switch may cost: damaged replicas, attached clients and changed snapshots.
 	s.recordDamageRisk(next)
 	next.AttachedClients = s.countWriters(f)
 	next.noteChangedSnapshots(s.promoteChangedSnapshots(f.Cluster, f.Group, f.Target, m))
@@ -70,9 +76,12 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 		s.recordOldSites(next, cl, c.OldSite, m)
 	}
 
+	// The switch itself: the target becomes the active site.
 	s.switchTo(next, cl, m)
 	s.surveyOwnersAgain(cl, f.From, m)
 	s.putCluster(cl, m)
+
+	// Block the volumes whose data may be wrong at the new site (G26), and close unverified snapshots.
 	next.noteBlocked(s.blockMovedVolumes(doubtful, f.Mode, m))
 	s.closeUncomparedSnapshots(f, uncompared, m)
 	s.putFailover(next, m)
@@ -98,6 +107,7 @@ func (f *Failover) advanceEpoch(cl *Cluster) {
 // switchTo makes the target of f the active site of its group or cluster. It edits cl, which must
 // be a copy and must already have the new epoch.
 func (s *State) switchTo(f *Failover, cl *Cluster, m Meta) {
+	// A completion promotes pending volumes at the site that is already active.
 	if f.Completes {
 		cl.ReplicationStatus = f.PreviousStatus
 		return
@@ -152,6 +162,8 @@ func (c MemberSwitched) apply(s *State, m Meta) error {
 	if !ok {
 		return serviceNotFound(c.Host)
 	}
+
+	// A report on an earlier epoch is stale. The member then finds a new task in [State.Todo].
 	cl, ok := s.clusters.Get(old.ClusterName())
 	if !ok || cl.Epoch != c.Epoch || cl.ActiveBackendID != c.ActiveBackendID {
 		return refuse(ErrStale, EpochNotCommitted, c.Epoch)
@@ -188,6 +200,7 @@ func (c MemberSwitched) newReport(previous Report, m Meta) Report {
 			Protocol:    intern(c.Protocol),
 		}
 	}
+
 	report.Epoch = c.Epoch
 	report.ActiveBackendID = intern(c.ActiveBackendID)
 	report.At = m.At
@@ -203,10 +216,12 @@ func (c MemberSwitched) recordInFailover(s *State, cl *Cluster, m Meta) {
 	if !ok || f.Epoch != cl.Epoch || f.Phase == Failed {
 		return
 	}
+
 	state := MemberStateSwitched
 	if c.Error != "" {
 		state = MemberStateError
 	}
+
 	next := new(*f)
 	if !s.has(closesMemberList) {
 		// An older log format also adds new members to an ended failover, which setMember would refuse.
@@ -250,12 +265,15 @@ func (s *State) finishFailover(f *Failover, hosts []string, problem *Refusal, m 
 		if svc.IsStandby() {
 			continue // it has no driver to tell
 		}
+
+		// That the member has no driver explains more than that it did not report.
 		reason := problem
 		if s.has(namesBrokenDriver) {
 			reason = cmp.Or(svc.Broken(), problem)
 		}
 		next.setMember(host, MemberStateError, reason, m)
 	}
+
 	next.Phase = Done
 	next.FinishedAt = m.At
 	s.putFailover(next, m)

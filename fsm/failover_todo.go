@@ -47,14 +47,18 @@ func (s *State) Todo(host string, told uint64) (Task, bool) {
 	if !ok || s.Resting() {
 		return Task{}, false
 	}
+
+	// Before the switch, the failover alone decides what the member owes.
 	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching { //mutant:told-before-drain
 		return f.taskBeforeSwitch(cl, host)
 	}
 
+	// Otherwise the driver must first learn the committed site, and then follow a freeze or a thaw.
 	t := Task{Host: host, Cluster: cl.Name, Target: cl.ActiveBackendID, Epoch: cl.Epoch}
 	t.Claim = s.Fence(cl.Claim) //mutant:told-without-the-recovery
 	_, ahead := s.Ahead(cl.Name)
 	switchReported := svc.Reported.Epoch == cl.Epoch && svc.Reported.Error == ""
+
 	switch {
 	case cl.Held, ahead: // the active site is not certain //mutant:ahead-told
 		return Task{}, false
