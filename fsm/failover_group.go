@@ -32,7 +32,7 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	if cl.Held && cl.HeldGroup != g.ID {
 		return s.serves(cl)
 	}
-	if c.completes(s, cl) {
+	if c.isCompletion(s, cl) {
 		return nil // it disturbs no volume that is in use
 	}
 	replication := []string{"enabled", "failed-over"}

@@ -131,7 +131,7 @@ func (c RequestFailover) newRecord(s *State, cl *Cluster, m Meta) *Failover {
 		RequestedIn:    m.Index,
 		AskedTerm:      s.requestTerm(m),
 		StepAt:         m.At,
-		Completes:      c.completes(s, cl),
+		Completes:      c.isCompletion(s, cl),
 		Moment:         c.Moment,
 	}
 }

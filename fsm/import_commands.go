@@ -192,7 +192,7 @@ func (s *State) raiseEpochIfStorageAhead(cluster string, m Meta) {
 	if !ok || s.move.Phase != MoveChecking || s.uncheckedCluster() == "" {
 		return
 	}
-	if _, ahead := s.storageAhead(cl); ahead {
+	if s.hasUnknownToken(cl) {
 		s.raiseEpochAboveStorage(new(*cl), m)
 	}
 }

@@ -214,7 +214,7 @@ func (s *State) bind(svc *Service, r SiteReport, m Meta) {
 	}
 	s.unbind(key)
 	site.Discard = site.Discard && site.Seen.Aside.Mark == r.Aside.Mark //mutant:consent-covers-later-data
-	if site.Seen.InUse && !r.InUse && r.above(site.Seen) {
+	if site.Seen.InUse && !r.InUse && r.hasGreaterToken(site.Seen) {
 		s.siteClosed(site, m)
 	}
 	site.Seen, site.Reporter, site.SeenAt, site.Index = r, svc.Host, m.At, m.Index
@@ -339,7 +339,7 @@ func (s *State) SitesShown(c ReportSites) bool {
 			return false
 		}
 		cl, ok := s.clusters.Get(svc.ClusterName())
-		if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen) || cl.Unadopted) { //mutant:adoption-shows-old-counts
+		if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.isUnknownToken(cl, r) || s.isUnknownToken(cl, site.Seen) || cl.Unadopted) { //mutant:adoption-shows-old-counts
 			return false
 		}
 	}

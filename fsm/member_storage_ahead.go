@@ -6,108 +6,52 @@ import (
 	"strings"
 )
 
-// maxClaims is how many claims a cluster remembers. It accepts older claims as its own.
-const maxClaims = 64
+// A fencing token is an epoch and the log index of a claim. Each site stores the greatest token that it
+// has seen, and members report that token. If this log has not issued it, the storage is "ahead" of
+// the log: the log was restored from an old copy, or another deployment has used the storage. The
+// cluster then refuses all work until an operator adopts the storage, see [AdoptCluster].
 
-// noteClaim records a claim for the next epoch. From now on a storage may have seen its
-// token, even if the attempt fails. Claims holds the log indexes since the epoch began,
-// oldest first. It is a string because Cluster must stay comparable.
-func (c *Cluster) noteClaim(index uint64) {
-	all := append(c.claims(), strconv.FormatUint(index, 10))
-	c.Claims = strings.Join(all[max(0, len(all)-maxClaims):], " ")
-}
-
-func (c *Cluster) claims() []string { return strings.Fields(c.Claims) }
-
-// ahead reports whether a site has seen a fencing token that this log has not issued, in
-// the present incarnation or an earlier one.
-func (s *State) ahead(c *Cluster, r SiteReport) bool {
-	if !c.ahead(r.Epoch, r.Claim) {
-		return false
-	}
-	for recovery := range values(s.recoveries) {
-		claim := r.Claim - recovery.Incarnation                                                                           // wraps around if the token is from before it
-		if r.Claim >= recovery.Incarnation && (claim == c.Claim || claim >= recovery.Index) && !c.ahead(r.Epoch, claim) { //mutant:earlier-incarnation-is-foreign
-			return false
-		}
-	}
-	return true
-}
-
-// ahead reports whether the cluster has made no such claim for the epoch. A claim for the
-// next epoch is one of its own: its failover may still commit it, or may have failed.
-func (c *Cluster) ahead(epoch, claim uint64) bool {
-	switch {
-	case epoch < c.Epoch:
-		return false
-	case epoch == c.Epoch && (epoch == firstEpoch || c.adopted()): //mutant:unseen-site-taken-for-an-old-one
-		return claim != c.Claim //mutant:another-log-not-noticed
-	case epoch == c.Epoch:
-		return claim > c.Claim
-	case epoch > c.Epoch+1:
-		return true
-	}
-	all := c.claims()
-	if len(all) == maxClaims {
-		if oldest, err := strconv.ParseUint(all[0], 10, 64); err == nil && claim < oldest {
-			return false
-		}
-	}
-	return !slices.Contains(all, strconv.FormatUint(claim, 10))
-}
-
-// adopted reports whether an adoption led to the cluster's epoch. No attempt of this log has
-// claimed it then. Another log may have, at a site that was out of reach.
-func (c *Cluster) adopted() bool {
-	return c.AdoptedAt != 0 && c.AdoptedAt == c.SwitchedAt && c.SiteEpoch == c.Epoch
-}
-
-// Ahead returns the site of a cluster with the greatest fencing token, if this log has
-// not issued that token. The log is then older than the storage, or belongs to another
-// deployment.
+// Ahead reports whether the storage of a cluster is ahead of the log. If so, it returns the site with
+// the greatest fencing token that this log has not issued.
 //
-// The storage is also ahead if a backup from before the last switch was restored. The log
-// then knows the site in use, but the records of the volumes are from before.
-func (s *State) Ahead(cluster string) (most Site, ahead bool) {
+// The storage is also ahead if a state backup from before the last switch was restored. The log
+// then knows the active site, which Ahead returns, but the records of the volumes are outdated.
+func (s *State) Ahead(cluster string) (site Site, ahead bool) {
 	cl, ok := s.clusters.Get(cluster)
-	if !ok || s.move.Phase == MoveImporting { // see takeStorage
+	if !ok {
 		return Site{}, false
 	}
-	if most, ahead = s.storageAhead(cl); !ahead && cl.Unadopted {
-		most, _ = s.Site(cluster, cl.ActiveBackendID)
-		return most, true
+	if s.move.Phase == MoveImporting {
+		return Site{}, false // the import takes over the storage's token, see takeStorage
 	}
-	return most, ahead
-}
 
-// storageAhead is like Ahead, but knows only what the storage says.
-func (s *State) storageAhead(cl *Cluster) (most Site, ahead bool) {
-	for site := range s.Sites(cl.Name) {
-		if s.ahead(cl, site.Seen) && (!ahead || site.Seen.above(most.Seen)) {
-			most, ahead = site, true
-		}
+	if site, ok := s.siteWithUnknownToken(cl); ok {
+		return site, true
 	}
-	return most, ahead
+	if cl.Unadopted {
+		site, _ = s.Site(cluster, cl.ActiveBackendID) // empty if no member has reported the site
+		return site, true
+	}
+	return Site{}, false
 }
 
-func (r SiteReport) above(o SiteReport) bool {
-	return r.Epoch > o.Epoch || r.Epoch == o.Epoch && r.Claim > o.Claim
-}
-
-// AheadReason says that a cluster's storage is ahead of the log. It returns nil for other
-// clusters.
+// AheadReason says why a cluster's storage is ahead of the log. It returns nil if it is not.
 func (s *State) AheadReason(cluster string) *Refusal {
 	site, ahead := s.Ahead(cluster)
 	if !ahead {
 		return nil
 	}
-	cl, _ := s.clusters.Get(cluster)
+	cl, _ := s.clusters.Get(cluster) // Ahead has found it
+
+	// Without an unknown token, the cause is a restored state backup.
 	if s.AwaitsSiteName(cluster) {
 		return refuseField(ErrAhead, ActiveSiteUnknown, "cluster", cluster, cl.ActiveBackendID)
 	}
-	if _, says := s.storageAhead(cl); !says {
+	if !s.hasUnknownToken(cl) {
 		return refuseField(ErrAhead, BackupOutdated, "cluster", cluster, cl.ActiveBackendID)
 	}
+
+	// A later epoch means that the log is too old. The same epoch means that another log has issued the token.
 	reason := StorageAhead
 	if site.Seen.Epoch == cl.Epoch {
 		reason = StorageOfAnotherLog
@@ -123,40 +67,151 @@ func (s *State) refuseAhead(cluster string) error {
 	return nil
 }
 
-// InUse returns the site that the storage of a cluster reports as active. If several
-// sites are, it returns the one that was opened last. If only a backup is outdated, the log
-// knows better than a report, which may be from before the switch.
-func (s *State) InUse(cluster string) (last Site, ok bool) {
-	if cl, known := s.clusters.Get(cluster); known && cl.Unadopted {
-		if _, says := s.storageAhead(cl); !says {
-			last, _ = s.Site(cluster, cl.ActiveBackendID)
-			last.BackendID = cl.ActiveBackendID // also if no driver has told its identity
-			return last, true
-		}
-	}
-	for site := range s.Sites(cluster) {
-		if site.Seen.InUse && (!ok || s.openedLater(site.Seen, last.Seen)) {
-			last, ok = site, true
-		}
-	}
-	return last, ok
-}
-
-// openedLater reports whether a site was opened after another. If the driver does not say since
-// when they are open, the greater token tells.
-func (s *State) openedLater(site, other SiteReport) bool {
-	since := SiteReport{Epoch: site.SinceEpoch, Claim: site.SinceClaim}
-	before := SiteReport{Epoch: other.SinceEpoch, Claim: other.SinceClaim}
-	return since.above(before) || since == before && s.has(adoptsByToken) && site.above(other) //mutant:first-open-site-adopted
-}
-
 // AwaitsSiteName reports whether [AdoptCluster] must name the active site, because neither the log nor
 // the storage knows it.
 func (s *State) AwaitsSiteName(cluster string) bool {
 	cl, ok := s.clusters.Get(cluster)
-	if !ok || !cl.SiteUnknown {
+	return ok && cl.SiteUnknown && !s.hasUnknownToken(cl)
+}
+
+// InUse returns the site that the storage of a cluster reports as active. If several
+// sites are active, it returns the one that was opened last.
+func (s *State) InUse(cluster string) (active Site, found bool) {
+	// If only a restored backup is outdated, trust the log: a report may be from before the last switch.
+	if cl, ok := s.clusters.Get(cluster); ok && cl.Unadopted && !s.hasUnknownToken(cl) {
+		active, _ = s.Site(cluster, cl.ActiveBackendID)
+		active.BackendID = cl.ActiveBackendID // even if no member has reported the site
+		return active, true
+	}
+
+	for site := range s.Sites(cluster) {
+		if !site.Seen.InUse {
+			continue
+		}
+		if !found || s.openedLater(site.Seen, active.Seen) {
+			active = site
+			found = true
+		}
+	}
+	return active, found
+}
+
+// openedLater reports whether a site was opened after another.
+func (s *State) openedLater(site, other SiteReport) bool {
+	siteOpened := SiteReport{Epoch: site.SinceEpoch, Claim: site.SinceClaim}
+	otherOpened := SiteReport{Epoch: other.SinceEpoch, Claim: other.SinceClaim}
+	if siteOpened != otherOpened {
+		return siteOpened.hasGreaterToken(otherOpened)
+	}
+
+	// The driver does not report which token opened a site, so the greatest token of each decides.
+	return s.has(adoptsByToken) && site.hasGreaterToken(other) //mutant:first-open-site-adopted
+}
+
+// hasGreaterToken compares the fencing tokens of two reports: first by epoch, then by claim.
+func (r SiteReport) hasGreaterToken(other SiteReport) bool {
+	if r.Epoch != other.Epoch {
+		return r.Epoch > other.Epoch
+	}
+	return r.Claim > other.Claim
+}
+
+// hasUnknownToken reports whether any site of a cluster has seen a token that this log has not issued.
+func (s *State) hasUnknownToken(cl *Cluster) bool {
+	_, found := s.siteWithUnknownToken(cl)
+	return found
+}
+
+// siteWithUnknownToken returns the site with the greatest token that this log has not issued.
+func (s *State) siteWithUnknownToken(cl *Cluster) (greatest Site, found bool) {
+	for site := range s.Sites(cl.Name) {
+		if !s.isUnknownToken(cl, site.Seen) {
+			continue
+		}
+		if !found || site.Seen.hasGreaterToken(greatest.Seen) {
+			greatest = site
+			found = true
+		}
+	}
+	return greatest, found
+}
+
+// isUnknownToken reports whether a site has seen a fencing token that this log has not issued, in
+// the present incarnation or an earlier one.
+func (s *State) isUnknownToken(cl *Cluster, report SiteReport) bool {
+	if !cl.isUnknownClaim(report.Epoch, report.Claim) {
 		return false
 	}
-	_, storageKnows := s.storageAhead(cl)
-	return !storageKnows
+
+	// After a recovery, a token has the sum of the claim and the incarnation, see [State.Fence].
+	// Subtract each incarnation in turn, to see whether that one has issued the token.
+	for recovery := range values(s.recoveries) {
+		if report.Claim < recovery.Incarnation {
+			continue // the token is older than this incarnation
+		}
+		claim := report.Claim - recovery.Incarnation
+
+		// An incarnation uses the committed claim, and the claims that it has made itself.
+		usable := claim == cl.Claim || claim >= recovery.Index
+		if usable && !cl.isUnknownClaim(report.Epoch, claim) { //mutant:earlier-incarnation-is-foreign
+			return false
+		}
+	}
+	return true
+}
+
+// isUnknownClaim reports whether the cluster's own history cannot explain a claim for an epoch.
+func (c *Cluster) isUnknownClaim(epoch, claim uint64) bool {
+	switch {
+	case epoch < c.Epoch:
+		// The site has only missed later failovers.
+		return false
+	case epoch == c.Epoch && (epoch == firstEpoch || c.epochIsAdopted()): //mutant:unseen-site-taken-for-an-old-one
+		// No attempt of this log has led to the epoch, so the epoch has exactly one claim.
+		return claim != c.Claim //mutant:another-log-not-noticed
+	case epoch == c.Epoch:
+		// A lower claim belongs to an attempt that failed before the successful one.
+		return claim > c.Claim
+	case epoch == c.Epoch+1:
+		// A failover that is unfinished or has failed may have left its token.
+		return !c.hasClaimedNextEpoch(claim)
+	default:
+		return true
+	}
+}
+
+// epochIsAdopted reports whether an adoption led to the cluster's epoch. No attempt of this log has
+// claimed it then. Another log may have, at a site that was unreachable.
+func (c *Cluster) epochIsAdopted() bool {
+	return c.AdoptedAt != 0 && c.AdoptedAt == c.SwitchedAt && c.SiteEpoch == c.Epoch
+}
+
+// maxClaims is how many claims for the next epoch a cluster remembers.
+const maxClaims = 64
+
+// noteClaim records a claim for the next epoch. From now on the storage may have seen its
+// token, even if the attempt fails. Claims holds the log indexes since the epoch began,
+// oldest first. It is a string because Cluster must stay comparable.
+func (c *Cluster) noteClaim(index uint64) {
+	claims := strings.Fields(c.Claims)
+	claims = append(claims, strconv.FormatUint(index, 10))
+	if len(claims) > maxClaims {
+		claims = claims[len(claims)-maxClaims:]
+	}
+	c.Claims = strings.Join(claims, " ")
+}
+
+// hasClaimedNextEpoch reports whether noteClaim has recorded a claim, or may have forgotten it.
+func (c *Cluster) hasClaimedNextEpoch(claim uint64) bool {
+	claims := strings.Fields(c.Claims)
+	if slices.Contains(claims, strconv.FormatUint(claim, 10)) {
+		return true
+	}
+
+	// A full list has dropped its oldest claims, so any claim before the list counts as the cluster's own.
+	if len(claims) != maxClaims {
+		return false
+	}
+	oldest, err := strconv.ParseUint(claims[0], 10, 64)
+	return err == nil && claim < oldest
 }

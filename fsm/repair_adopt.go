@@ -51,7 +51,7 @@ func (c AdoptCluster) apply(s *State, m Meta) error {
 
 	// A restore also asks for an adoption, although the storage may know no more than the log. A held
 	// cluster then stays held, because the log knows that no site is certain (G9).
-	_, storageKnowsMore := s.storageAhead(old)
+	storageKnowsMore := s.hasUnknownToken(old)
 	storageKnowsMore = storageKnowsMore || (isNamed && active.BackendID != old.ActiveBackendID)
 	if storageKnowsMore || !cl.Held || !s.has(recordsSites) { //mutant:adoption-opens-a-held-cluster
 		s.adoptSite(cl, active.BackendID, newest.Seen.Epoch, m)
@@ -102,7 +102,7 @@ func (c *Cluster) beginEpoch(epoch uint64, m Meta) {
 func (s *State) retractAdoption(cluster, demoted string, m Meta) {
 	cl, _ := s.Cluster(cluster)
 	_, failoverUnfinished := s.unfinished(cluster)
-	wasAdopted := cl.adopted() && cl.ActiveBackendID == demoted
+	wasAdopted := cl.epochIsAdopted() && cl.ActiveBackendID == demoted
 	noFailoverSince := cl.Claims == "" && !failoverUnfinished
 	if s.has(retractsAdoption) && wasAdopted && noFailoverSince { //mutant:closed-site-stays-adopted
 		s.adoptSite(&cl, "", cl.Epoch, m)

@@ -223,7 +223,7 @@ func (s *State) restoreClusters(from *State, m Meta) {
 				cl.FreezeOwner = s.memberOr(cl.Name, cl.FreezeOwner)
 			}
 		}
-		_, ahead := s.storageAhead(cl)
+		ahead := s.hasUnknownToken(cl)
 		cl.Unadopted = SwitchedSince(from, s, cl.Name) //mutant:restore-of-an-outdated-backup-in-silence
 		cl.Unadopted = cl.Unadopted || cl.SiteUnknown
 		if from.origin != s.origin && from.storesData(cl.Name) {

@@ -64,7 +64,7 @@ func (c RequestFailover) isNoOp(s *State, cl *Cluster) bool {
 
 // keepsSite reports whether the request leaves an earlier switch in force, with its hooks, its fence and its run.
 func (c RequestFailover) keepsSite(s *State, cl *Cluster) bool {
-	return c.isNoOp(s, cl) || c.completes(s, cl)
+	return c.isNoOp(s, cl) || c.isCompletion(s, cl)
 }
 
 // supersedesOpenRun reports whether the request supersedes any open run.
@@ -188,7 +188,7 @@ func (c RequestFailover) newRun(s *State, cl *Cluster, steps []Step) *Run {
 		Options:     c.runOptions(s, cl),
 		Contact:     c.Contact,
 		Steps:       steps,
-		Completes:   c.completes(s, cl),
+		Completes:   c.isCompletion(s, cl),
 		Attached:    c.Attached && s.has(asksAboutWriters),
 	}
 }

@@ -695,7 +695,7 @@
 - name: earlier-incarnation-is-foreign
   guarantee: G10
   rule: a recovered deployment knows the tokens that it issued before
-  new: 'if r.Claim >= recovery.Incarnation && (claim == c.Claim || claim >= recovery.Index) && !c.ahead(r.Epoch, r.Claim) {'
+  new: 'if usable && !cl.isUnknownClaim(report.Epoch, report.Claim) {'
   tests: [./fsm RecoveryFences]
 
 - name: history-changes-after-the-end
@@ -940,7 +940,7 @@
 - name: adoption-shows-old-counts
   guarantee: survive
   rule: an adoption after a restore shows the volumes that the storage has now
-  new: 'if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.ahead(cl, r) || s.ahead(cl, site.Seen)) {'
+  new: 'if ok && bound && site.Identity == r.Identity && site.Seen != r && (s.isUnknownToken(cl, r) || s.isUnknownToken(cl, site.Seen)) {'
   tests: [./fsm CurrentCounts]
 
 - name: any-decision-before-its-reports
@@ -1426,7 +1426,7 @@
 - name: first-open-site-adopted
   guarantee: G17
   rule: an adoption takes the open site with the greater token
-  new: 'return since.above(before)'
+  new: 'return false'
   tests: ['./fsm AdoptionTakesTheOpenSite']
 
 - name: closed-site-stays-adopted
