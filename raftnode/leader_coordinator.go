@@ -50,6 +50,7 @@ func (lead *leadership) run(ctx context.Context) {
 	if !lead.awaitBarrier(ctx) {
 		return
 	}
+
 	var wg sync.WaitGroup
 	wg.Go(func() { lead.watchMembers(ctx) })
 	wg.Go(func() { lead.watchSpace(ctx) })
@@ -68,7 +69,9 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 	n := lead.node
 	previous := lead.previous
 	lead.previous = nil // or each leadership would keep all earlier ones in memory
+
 	for ctx.Err() == nil {
+		// Commit the barrier. Try again until this node leads, and a majority takes its entries.
 		term := n.raft.CurrentTerm()
 		// A single voter needs no vote from others, and could lead before they have told it that
 		// a recovery has left it behind.
@@ -137,7 +140,11 @@ func (lead *leadership) coordinate(ctx context.Context) {
 // A command that fails for one cluster does not hold up the others.
 func (lead *leadership) commitPlan(ctx context.Context) (changed <-chan struct{}) {
 	plan, changed := lead.plan()
+	// A member that cannot work may still renew its lease. Its work cannot move until that lease has
+	// expired, so the renewals must stop.
 	lead.withholdLeases(plan)
+
+	// Commit the decisions. A failure is only logged, because the next pass plans again.
 	var failed atomic.Bool
 	for part := range slices.Chunk(plan, decisionsAtOnce) {
 		var deciding sync.WaitGroup
@@ -153,6 +160,7 @@ func (lead *leadership) commitPlan(ctx context.Context) (changed <-chan struct{}
 		}
 		deciding.Wait()
 	}
+
 	if failed.Load() {
 		return nil
 	}
@@ -169,6 +177,9 @@ func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
 		changed = lead.node.replica.ViewClusters(func(s *fsm.State) { plan = s.Plan(lead.observe(s)) })
 		return plan, changed
 	}
+
+	// PlanAfter applies the reports, so it needs a copy of the state. The channel is taken before the copy,
+	// so that no change after the copy is missed.
 	changed = lead.node.replica.ViewClusters(func(*fsm.State) {})
 	s := lead.node.Clone()
 	return s.PlanAfter(reports, lead.observe(s)), changed
@@ -185,6 +196,7 @@ const decisionsAtOnce = 64
 // This also holds for a member that reports that it cannot work. It may recover before
 // the leader learns of it, and a process from an earlier run may still be working.
 func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
+	// Find the member from which the command takes something. Other commands need no lease check.
 	var from string
 	switch c := cmd.(type) {
 	case fsm.MoveOperations:
@@ -197,6 +209,9 @@ func (lead *leadership) decide(ctx context.Context, cmd fsm.Command) error {
 	if from == "" {
 		return lead.node.propose(ctx, cmd)
 	}
+
+	// The member may have got a lease since the plan was made. Block checks that again, and stops further
+	// grants in the same step.
 	var span time.Duration
 	lead.node.View(func(s *fsm.State) {
 		svc, _ := s.Service(from)
@@ -241,10 +256,15 @@ func (lead *leadership) observe(s *fsm.State) fsm.Observation {
 	o.LeaseExpired = map[string]bool{}
 	o.Late = lead.node.replica.Late()
 	o.Date = fsm.TimeOf(time.Now())
+
+	// A service is live while it holds a lease of this leader, and gone once all its calls must have ended.
+	// In between, it is neither.
 	for svc := range s.Services() {
 		o.Live[svc.Host] = lead.leases.Live(svc.Host, now)
 		o.LeaseExpired[svc.Host] = lead.leases.Gone(svc.Host, leaseSpanOf(s, svc.Node), now)
 	}
+
+	// Live has a key for every registered service, whether or not that service is live.
 	lead.leases.Forget(o.Live, now)
 	return o
 }

@@ -23,11 +23,13 @@ type observedStep struct {
 func (lead *leadership) observeSteps(s *fsm.State, now time.Duration, clusters ...string) fsm.Observation {
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
+
 	o := fsm.Observation{
 		Now:       fsm.Time(now.Microseconds()),
 		Limits:    lead.node.cfg.Limits,
 		FirstSeen: map[string]fsm.Time{},
 	}
+
 	for _, cluster := range clusters {
 		f, ok := s.Unfinished(cluster)
 		if !ok {
@@ -66,6 +68,7 @@ func (lead *leadership) observeAllSteps(s *fsm.State, now time.Duration) fsm.Obs
 		clusters = append(clusters, cl.Name)
 	}
 	o := lead.observeSteps(s, now, clusters...)
+
 	lead.mu.Lock()
 	defer lead.mu.Unlock()
 	maps.DeleteFunc(lead.steps, func(id string, _ observedStep) bool {

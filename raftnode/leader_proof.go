@@ -50,6 +50,7 @@ func (n *Node) askVoters(ctx context.Context, request termRequest, onTally func(
 	votes := countTerms(responses, request.Term, len(voters))
 	onTally(votes)
 	n.stragglers.adopt(pending)
+
 	if votes.confirmed <= len(voters)/2 { //mutant:majority-of-one
 		return votes, fmt.Errorf("%d of %d voters confirm term %d: %w",
 			votes.confirmed, len(voters), request.Term, fsm.ErrNotLeader)
@@ -124,6 +125,7 @@ func countTerms(responses <-chan termResponse, term uint64, voters int) termTall
 			denied++
 			continue
 		}
+
 		tally.confirmed++
 		ages := lease.ConfirmationAges{All: response.EarlierTermAge}
 		if response.Leases != nil {

@@ -34,6 +34,7 @@ func (lead *leadership) givenUpIn(s *fsm.State, svc *fsm.Service, o fsm.Observat
 	if _, seen := o.FirstSeen[f.ID]; phase == "" || !seen {
 		return 0
 	}
+
 	stepLeft = max(stepLeft, 0)
 	leaseLeft := max(lead.leases.GoneAt(svc.Host, leaseSpanOf(s, svc.Node))-now, 0)
 	switch {
@@ -62,18 +63,23 @@ func (n *Node) grantLease(ctx context.Context, q leaseRequest) (uint64, error) {
 	}
 	now := n.cfg.Clock()
 	seen := time.Now()
-	// The order matters: the leader reserves the grant before it reads the commit index. A
-	// plan that did not see the grant is therefore committed at or before that index.
+
+	// The order matters: the leader reserves the grant before it reads the commit index. If a plan has not
+	// seen the grant and is committed by then, the member applies it before the lease takes effect.
+	// docs/design/leases.md has the whole argument.
 	if err := n.admitLease(q, lead, now); err != nil {
 		lead.leases.RecordRefusal(q.Host)
 		return 0, err
 	}
+
 	// While the request waits, each proof of the term names the service to the voters.
 	defer n.requests.Add(q.Host)() //mutant:proof-names-no-service
 	index, err := n.provenIndex(ctx, lead)
 	if err != nil {
 		return 0, err
 	}
+
+	// A majority has confirmed the term after the request arrived, so every later leader waits for this lease.
 	lead.leases.Grant(q.Host, lease.Granted{Until: now + q.Duration, Asked: seen}, index)
 	return index, nil
 }
@@ -84,10 +90,12 @@ func (n *Node) handleLeaseReturn(from string, r leaseReturn) error {
 	if err != nil {
 		return err
 	}
+
 	// After a change of term, a later process of the node may hold a lease from another leader.
 	if r.Term != lead.term() { //mutant:return-of-another-term
 		return fsm.ErrNotLeader
 	}
+
 	svc, ok := n.Applied().Service(r.Host)
 	if !ok {
 		return nil
@@ -95,6 +103,7 @@ func (n *Node) handleLeaseReturn(from string, r leaseReturn) error {
 	if err := requireSelf(from, svc.Node); err != nil { //mutant:lease-returned-by-another-node
 		return err
 	}
+
 	lead.leases.Release(r.Host, r.Holder)
 	return nil
 }
@@ -104,6 +113,9 @@ func (n *Node) admitLease(q leaseRequest, lead *leadership, now time.Duration) e
 	if err := n.checkLeaseRequest(q, lead); err != nil {
 		return err
 	}
+
+	// A member whose replication is stuck could not use another lease. Without one it becomes gone, however
+	// often it asks.
 	if index := lead.leases.UnappliedIndex(q.Host, q.Applied); index > 0 { //mutant:lease-while-replication-stands-still
 		return &fsm.Refusal{
 			Code:  fsm.ErrBehind,
@@ -114,6 +126,8 @@ func (n *Node) admitLease(q leaseRequest, lead *leadership, now time.Duration) e
 				q.Node, q.Applied, index),
 		}
 	}
+
+	// From here on the leader waits for this lease, even if the grant fails or its answer is lost.
 	if !lead.leases.Reserve(q.Host, q.Holder, q.span(), now) {
 		return refuseLease(q.Host, "the service was lost, and what follows from that is being committed: "+
 			"it is deleted, or what it owes goes to another member")
@@ -127,6 +141,7 @@ func (n *Node) checkLeaseRequest(q leaseRequest, lead *leadership) error {
 	if err := q.check(); err != nil {
 		return err
 	}
+
 	var known, overdue bool
 	var misplaced *fsm.Refusal
 	var registered time.Duration // the span of the leases that the node has registered
@@ -137,6 +152,7 @@ func (n *Node) checkLeaseRequest(q leaseRequest, lead *leadership) error {
 		overdue = s.Overdue(q.Host, lead.observeSteps(s, n.cfg.Clock(), svc.ClusterName()))
 		registered = leaseSpanOf(s, q.Node)
 	})
+
 	switch {
 	case !known:
 		return &fsm.Refusal{

@@ -80,10 +80,12 @@ func (l *Lease) Run(ctx context.Context) { l.holder.Run(ctx) }
 func (l *Lease) GiveBack(ctx context.Context) error {
 	l.holder.End()
 	n := l.node
+
 	// A node that stops does not wait for a majority to return.
 	if _, hasLeader := n.leaderID(); !hasLeader && !n.hasQuorumWithoutSelf() {
 		return fsm.ErrNoLeader
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.Election)
 	defer cancel()
 	return n.retry(ctx, func() error {

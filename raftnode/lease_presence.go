@@ -61,6 +61,7 @@ func (n *Node) handlePresence(ctx context.Context, by readRequester) (presenceRe
 	if err != nil {
 		return presenceResponse{}, err
 	}
+
 	if err := lead.awaitFirstRenewals(ctx); err != nil {
 		return presenceResponse{}, err
 	}
@@ -68,6 +69,9 @@ func (n *Node) handlePresence(ctx context.Context, by readRequester) (presenceRe
 	if err != nil {
 		return presenceResponse{}, err
 	}
+
+	// This leader knows only its own grants. For a service that has not asked it yet, the last poll still
+	// has the time of an earlier leader's grant.
 	seen := map[string]Presence{}
 	before := n.lastPresence()
 	now := n.cfg.Clock()
@@ -92,9 +96,11 @@ func (lead *leadership) awaitFirstRenewals(ctx context.Context) error {
 	if left == 0 {
 		return nil
 	}
+
 	late := time.NewTimer(left)
 	defer late.Stop()
 	for {
+		// Look for a service without a grant. The channel signals the next grant to any service.
 		var granted <-chan struct{}
 		lead.node.View(func(s *fsm.State) {
 			for svc := range s.Services() {
@@ -106,6 +112,7 @@ func (lead *leadership) awaitFirstRenewals(ctx context.Context) error {
 		if granted == nil {
 			return nil
 		}
+
 		select {
 		case <-granted:
 		case <-late.C:
@@ -131,6 +138,7 @@ func (n *Node) pollLeader(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
+
 		lags := detector.check(n.replica.Index(), answer.Index, err)
 		n.mu.Lock()
 		if err == nil {
@@ -139,6 +147,7 @@ func (n *Node) pollLeader(ctx context.Context) {
 		was := n.lagError
 		n.lagError = lags
 		n.mu.Unlock()
+
 		switch {
 		case lags != nil && was == nil:
 			n.logger.Warn("node fell behind", "error", lags)
@@ -168,6 +177,7 @@ func (d *lagDetector) check(applied, committed uint64, err error) error {
 		}
 		return nil
 	}
+
 	expected := d.lastCommitted
 	d.failures = 0
 	d.lastCommitted = committed

@@ -31,6 +31,7 @@ func (l *Lease) ask(ctx context.Context) (uint64, error) {
 	if len(l.node.allLeases()) == 1 {
 		return l.askAlone(ctx)
 	}
+
 	l.asking.Store(true)
 	defer l.asking.Store(false)
 	outcomes, err := l.node.renewals.get(ctx, struct{}{})
@@ -40,6 +41,7 @@ func (l *Lease) ask(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	outcome, answered := outcomes[l.host]
 	switch {
 	case !answered: //mutant:lease-without-an-answer
@@ -61,6 +63,7 @@ func (n *Node) askLeases(ctx context.Context, _ struct{}) (outcomes map[string]l
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Lease.Duration/2)
 	defer cancel()
 	asking := slices.DeleteFunc(slices.Clone(n.allLeases()), func(l *Lease) bool { return !l.asking.Load() })
+
 	outcomes = map[string]leaseOutcome{}
 	for part := range slices.Chunk(asking, maxRenewals) {
 		answers, err := askForLeases[[]leaseOutcome](ctx, n, methodLeaseAll, func() any {
@@ -91,11 +94,14 @@ func askForLeases[A any](ctx context.Context, n *Node, method string, newRequest
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	answers := make(chan result[A], 2)
 	ask := func() {
 		response, err := askLeader[A](ctx, n, method, newRequest())
 		answers <- result[A]{response, err}
 	}
+
+	// Send the request, and repeat it if no answer arrives within a renewal interval.
 	asking.Go(ask)
 	select {
 	case a := <-answers:
@@ -103,6 +109,8 @@ func askForLeases[A any](ctx context.Context, n *Node, method string, newRequest
 	case <-time.After(n.cfg.Lease.rules().RenewInterval()):
 		asking.Go(ask) //mutant:late-lease-question-not-repeated
 	}
+
+	// Two requests are under way. The first failure is not final while the other one may succeed.
 	a := <-answers
 	if a.err != nil {
 		a = <-answers
@@ -116,6 +124,7 @@ func (n *Node) handleLeaseBatch(ctx context.Context, from string, requests []lea
 	if len(requests) > maxRenewals {
 		return nil, fmt.Errorf("%d leases in a question, at most %d: %w", len(requests), maxRenewals, fsm.ErrInvalid)
 	}
+
 	outcomes := make([]leaseOutcome, len(requests))
 	var granting sync.WaitGroup
 	for i, q := range requests {

@@ -49,6 +49,7 @@ func (c *Confirmations) Confirm(
 ) (term uint64, earlierTermAge time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	term, now := readTerm()
 	if term != c.term {
 		c.term = term
@@ -63,6 +64,7 @@ func (c *Confirmations) Confirm(
 		c.unscoped = now //mutant:earlier-leader-confirmed-for-no-service
 		return term, earlierTermAge
 	}
+
 	for _, host := range scope.Hosts {
 		c.hosts[host] = now //mutant:confirmation-not-recorded
 	}

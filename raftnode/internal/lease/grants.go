@@ -64,6 +64,7 @@ func (t *Grants) TakeOver(last *Grants) {
 	defer last.mu.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.inherited = last.inherited
 	for host, g := range last.grants {
 		g.Granted = Granted{}
@@ -87,6 +88,9 @@ func (t *Grants) Reserve(host string, holder uint64, span, now time.Duration) bo
 	if t.blocked[host] > 0 || t.withheld[host] { //mutant:leases-of-the-unable-go-on
 		return false
 	}
+
+	// A new holder is another process of the service. Keep the expiry of its predecessor apart, so that one
+	// holder's Release does not end the wait for the other.
 	g := t.grants[host]
 	if holder != g.holder {
 		g.holder = holder
@@ -132,6 +136,7 @@ func (t *Grants) Release(host string, holder uint64) {
 	if holder == 0 || (asked && g.holder != holder) { //mutant:late-return-ends-the-next-lease
 		return
 	}
+
 	g.holder = holder
 	g.Until = 0
 	g.expiry = 0
@@ -186,6 +191,7 @@ func (t *Grants) goneAt(host string, span time.Duration) time.Duration {
 	if g.returned {
 		return own
 	}
+
 	earlier := t.inherited.last(host) + t.timing.graceFor(span) //mutant:new-leader-does-not-wait,longer-leases-of-before
 	return max(earlier, own, t.since+t.timing.newLeaderGrace()) //mutant:no-time-to-ask-a-new-leader
 }

@@ -91,6 +91,7 @@ func (l *Holder) Run(ctx context.Context) {
 	every := l.cfg.Timing.RenewInterval()
 	for ctx.Err() == nil {
 		leader, cancel := l.cfg.UnderLeader(ctx)
+
 		// The lease's own timer may be late, because timers stand still while the machine sleeps.
 		l.expire() //mutant:lease-outlives-a-sleep
 
@@ -101,9 +102,11 @@ func (l *Holder) Run(ctx context.Context) {
 		if ctx.Err() == nil {
 			l.recordOutcome(err)
 		}
+		// After a failure, ask again well before the next regular renewal.
 		if err != nil {
 			next = l.cfg.Clock() + every/4
 		}
+
 		select {
 		case <-time.After(l.timeUntil(next)):
 		case <-leader.Done(): // a new leader does not know about this lease yet
@@ -121,6 +124,7 @@ func (l *Holder) recordOutcome(err error) {
 		}
 		err = nil
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil && (l.refused == nil || l.refused.Error() != err.Error()) {
@@ -148,11 +152,16 @@ func (l *Holder) timeUntil(at time.Duration) time.Duration { return max(at-l.cfg
 func (l *Holder) extend(until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	// A lease whose deadline has passed ends first. The new grant then begins another lease, and does not
+	// revive the old one.
 	now := l.cfg.Clock()
 	l.expireIfDue(now)                                  //mutant:lease-revived-after-a-sleep
 	if until <= now || until <= l.deadline || l.ended { //mutant:lease-after-its-return
 		return
 	}
+
+	// Only a new lease needs a context and a timer. For a held one, the timer finds the later deadline when it fires.
 	l.deadline = until
 	if l.held == nil {
 		l.held, l.end = context.WithCancelCause(context.Background()) //nolint:forbidigo // ends with the lease
