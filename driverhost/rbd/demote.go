@@ -36,6 +36,9 @@ func (d *Driver) checkReplicas(ctx context.Context, req driverhost.DemoteRequest
 	if err != nil {
 		return h, err
 	}
+
+	// Check that replication works for every image. Up to the demotion, a failure changes the role of no
+	// image, so the cluster stays as it was.
 	if err := h.refuseReplacedDisks(ctx); err != nil {
 		return h, notBegun(err)
 	}
@@ -45,6 +48,9 @@ func (d *Driver) checkReplicas(ctx context.Context, req driverhost.DemoteRequest
 	if err := h.awaitReplicas(ctx); err != nil {
 		return h, err
 	}
+
+	// Every replica has the mark, or is primary already. Refuse a primary that may lack writes, and make
+	// the replicas equal to their sources.
 	if err := h.refuseDiverged(ctx); err != nil {
 		return h, notBegun(err)
 	}
@@ -57,6 +63,7 @@ func (d *Driver) checkReplicas(ctx context.Context, req driverhost.DemoteRequest
 // demote raises the token at the old site, and demotes its images.
 func (h switchover) demote(ctx context.Context) error {
 	return h.from.withPool(ctx, func(p *pool) error {
+		// Record the token before any demotion, so that this site refuses calls of the old epoch.
 		err := p.admitToken(ctx, h.req.Token, func(r *siteRecord) {
 			if h.req.Group == "" {
 				r.Open = false
@@ -103,6 +110,8 @@ func (d *Driver) newSwitchover(ctx context.Context, req driverhost.DemoteRequest
 	if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
 		return h, notBegun(err)
 	}
+
+	// The images of a group that is active at another site are not demoted here.
 	elsewhere := d.imagesOfGroups(req.Volumes, req.Groups, func(m driverhost.GroupMove) bool { return m.From != req.From })
 	h = switchover{d: d, req: req, images: allBut(elsewhere).filter(d.imagesOf(req.Volumes))}
 
@@ -124,6 +133,7 @@ func (d *Driver) withoutDeleted(ctx context.Context, volumes []driverhost.Volume
 	if d.isNovaPool {
 		return d.withoutDeletedDisks(ctx, volumes)
 	}
+
 	deleted := map[string]bool{}
 	for _, v := range volumes {
 		if !v.Deleting {
@@ -158,6 +168,9 @@ func (h switchover) awaitReplicas(ctx context.Context) error {
 		h.d.endWait(h.req.ID)
 		return nil
 	}
+
+	// Some marks are missing. The agent calls again as long as data arrive. After that, look for a cause
+	// that tells the operator more.
 	if h.d.keepWaiting(ctx, h.req.ID, h.target, missing, dataStall) {
 		return driverhost.RetryAfter(time.Second, h.notReplicatingError(err))
 	}
@@ -196,6 +209,7 @@ func (h switchover) sendMarks(ctx context.Context, images []string) error {
 func (h switchover) awaitMarks(ctx context.Context, images []string, stall time.Duration) (missing []string, err error) {
 	missing = images
 	thisAttempt := attempt{failover: h.req.ID, token: h.req.Token}
+
 	err = h.target.withPool(ctx, func(p *pool) error {
 		checkMark := func(name string) (again bool, err error) {
 			err = p.viewImage(name, func(i *rbd.Image) error { return checkMarkArrived(i, h.req.ID) })
@@ -221,11 +235,14 @@ func (h switchover) refuseDiverged(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	primaryAtTarget := filterImages(h.images, func(name string) bool { return targetImages[name].primary })
 	if len(primaryAtTarget) == 0 {
 		return nil
 	}
 
+	// Ask the old site about each of them. If it has the image as a primary too, or has had it open and now
+	// reports a split brain, it may have writes that the target lacks.
 	from := h.from.readView(ctx)
 	for _, name := range primaryAtTarget {
 		image := from.images[name]
@@ -313,6 +330,7 @@ func checkMarkArrived(image *rbd.Image, failover string) error {
 func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failover string) error {
 	servers := d.newServerCutoff(ctx, p, images)
 	err := p.forEachPrimary(ctx, images, func(i *rbd.Image) error {
+		// The promotion at the target waits for this failover's mark, so no image is demoted without it.
 		mark, _ := i.GetMetadata(markKey)
 		if failover != "" && mark != failover {
 			if err := i.SetMetadata(markKey, failover); err != nil {
@@ -328,6 +346,8 @@ func (d *Driver) demoteAll(ctx context.Context, p *pool, images []string, failov
 	if err != nil {
 		return err
 	}
+
+	// librbd may have blocklisted a lock owner for only an hour. Record such entries, so that Tend renews them.
 	if err := p.recordExpiringEntries(); err != nil {
 		return err
 	}
@@ -341,12 +361,14 @@ func (d *Driver) demoteImage(ctx context.Context, servers serverCutoff, image *r
 	if err != nil {
 		return err
 	}
+
 	if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
 		return fmt.Errorf("take the lock: %w", err)
 	}
 	if err := servers.beforeDemotion(ctx, image, mode); err != nil {
 		return err
 	}
+
 	if err := d.noteLastChanges(servers.p, image, mode, failover); err != nil {
 		return err
 	}

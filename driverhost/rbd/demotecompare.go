@@ -122,10 +122,12 @@ func (h switchover) repairReplicas(ctx context.Context) error {
 	if h.from == h.target {
 		return nil
 	}
+
 	suspect := map[string]bool{}
 	for _, v := range h.req.Volumes {
 		suspect[h.d.imageOf(v)] = v.Suspect
 	}
+
 	return h.from.withPool(ctx, func(from *pool) error {
 		images, err := from.listMirrored()
 		if err != nil {
@@ -167,10 +169,12 @@ func (h switchover) repairReplica(ctx context.Context, name string, suspect bool
 		if note.changedSnapshots, err = h.d.repairAll(ctx, c, allObjects); err != nil {
 			return note, err
 		}
+
 		// The second comparison reads only objects with new versions, which damage on a disk does not give.
 		if c.incomplete && c.full && c.mode == Journal {
 			return note, fmt.Errorf("%w: stop its server, and fail over again", errStillChanging)
 		}
+
 		if !c.incomplete {
 			note.equalAt = c.firstPoint
 			note.equalAtTags = tags
@@ -211,11 +215,16 @@ func (d *Driver) noteLastChanges(p *pool, image *rbd.Image, mode Mirroring, fail
 	if err != nil {
 		return err
 	}
+
+	// Only a planned failover has compared this image before. Without that comparison, the demoted image
+	// may be the only intact copy.
 	note := d.notes.get(failover, image.GetName())
 	planned := note.source == p.identity
 	if !planned {
 		return source.noteUnverifiedDemotion()
 	}
+
+	// Find what has changed since that comparison. If nothing has, the promotion needs no other.
 	if mode == Journal {
 		note.uncompared = source.changedSinceTags(note.equalAtTags)
 	} else {
@@ -236,6 +245,7 @@ func (c imageCopy) changedSince(snapshot uint64) lastChanges {
 	if err != nil || first < 0 {
 		return lastChanges{}
 	}
+
 	var maps []cls.ObjectMap
 	head := cls.Snapshot{ID: cls.Head, Namespace: cls.NamespaceMirror}
 	for _, s := range slices.Concat(before[first:], []cls.Snapshot{head}) {
@@ -286,6 +296,7 @@ func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image)
 	if err != nil || mode == "" || o.returnsToItsSite(name) {
 		return err
 	}
+
 	copied, err := o.p.hasCopiedDemotion(image, mode)
 	if err != nil || !copied {
 		return err
@@ -302,14 +313,18 @@ func (o *poolPromotion) repairLastChanges(ctx context.Context, image *rbd.Image)
 		o.d.notes.set(o.req.ID, name, note)
 	}
 
+	// The first comparison may still hold. With journal mirroring, a forced failover compares nothing.
 	if note.verified() || (mode == Journal && !o.req.Planned) {
 		return nil
 	}
+
 	if !o.req.Planned {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, o.comparisonDeadline())
 		defer cancel()
 	}
+
+	// A planned failover promotes only a replica that equals its source. A forced one promotes it in any case.
 	note.changedSnapshots, err = o.d.repairDemoted(ctx, o.d.sites[o.req.Target], name, note.uncompared.selection())
 	switch {
 	case err == nil:
@@ -327,6 +342,7 @@ func (d *Driver) repairDemoted(ctx context.Context, to *site, name string, selec
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, err
 	}
+
 	from := d.otherSite(to.id)
 	changedSnapshots, err = compareImage(ctx, from, to, name, func(c *comparison) ([]string, error) {
 		c.source.demoted = true

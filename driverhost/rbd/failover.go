@@ -58,9 +58,12 @@ type poolPromotion struct {
 // promoted already, and only verifies that they accept writes. A completion is a forced failover of
 // the volumes that an earlier one has left pending.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+	// A connection keeps the Ceph capabilities with which it began. An operator may have added the one
+	// whose absence left the volumes pending.
 	if target, isKnown := d.sites[req.Target]; isKnown && req.Completes {
 		target.refreshRights(ctx)
 	}
+
 	var res driverhost.FailoverResult
 	err := d.withPromotion(ctx, req, func(o *poolPromotion) (err error) {
 		res, err = o.run(ctx)
@@ -78,6 +81,7 @@ func (d *Driver) withPromotion(ctx context.Context, req driverhost.FailoverReque
 	if _, err := target.connect(ctx); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrTargetUnreachable, err)
 	}
+
 	if req.Planned {
 		if req.Volumes, err = d.withoutDeleted(ctx, req.Volumes); err != nil {
 			return err
@@ -127,6 +131,8 @@ func (o *poolPromotion) raiseToken(ctx context.Context) error {
 		return err
 	}
 
+	// The OSD compares and stores the token in one step. The record that it replaces shows whether an
+	// earlier attempt has reached this site.
 	token := o.req.Token
 	takesOver := false // another executor has begun this failover
 	err := o.p.admitToken(ctx, token, func(r *siteRecord) {
@@ -139,6 +145,9 @@ func (o *poolPromotion) raiseToken(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// In Nova's pool, claim the disks for this backend. An earlier executor may still be at work, and must
+	// be cut off before this one changes an image.
 	if err := o.p.claim(o.knownImages()); err != nil || !takesOver {
 		return err
 	}
@@ -150,6 +159,8 @@ func (o *poolPromotion) checkTarget(ctx context.Context) error {
 	if err := o.p.checkIdentity(o.req.Identity); err != nil {
 		return fmt.Errorf("%w: %w", driverhost.ErrInvalidReplicationTarget, err)
 	}
+
+	// A forced failover can skip an unreadable image, but not an object that all images need.
 	if !o.req.Planned {
 		if err := o.p.unreadable.probe(ctx, wholePool); err != nil {
 			return fmt.Errorf("%w: site %s: %w", driverhost.ErrTargetUnreachable, o.req.Target, poolUnreadable(err))
@@ -163,6 +174,7 @@ func (o *poolPromotion) checkTarget(ctx context.Context) error {
 	if o.req.Token.Less(stored.Token) {
 		return nil // admitToken refuses the call, and that reason matters more than those below
 	}
+
 	if err := o.refuseFullTarget(ctx, stored); err != nil {
 		return err
 	}
@@ -179,12 +191,14 @@ func (o *poolPromotion) checkForcedPreconditions(ctx context.Context, admitted d
 	if err != nil {
 		return err
 	}
+
 	// The target may lack all volumes of a group, because a tenant may have just created them. So may
 	// it lack all of Nova's disks.
 	wholeBackend := o.req.Group == "" && !o.req.Completes && !o.d.isNovaPool
 	if wholeBackend && len(o.req.Volumes) > 0 && len(images) == 0 {
 		return fmt.Errorf("%w: site %s lacks all volumes", driverhost.ErrUnableToFailOver, o.req.Target)
 	}
+
 	begun := admitted.Epoch == o.req.Token.Epoch
 	if begun {
 		return nil
@@ -222,6 +236,9 @@ func (o *poolPromotion) runPlanned(ctx context.Context) error {
 	pending, errs := o.d.marksArrived.runStep(thisAttempt, images, func(left []string) []error {
 		return inParallel(left, withProgress(ctx, func(name string) error { return o.p.viewImage(name, o.checkLastWritesArrived) }))
 	})
+
+	// All replicas have the mark, so promote them. runStep skips the images that an earlier call of this
+	// attempt has finished.
 	if errors.Join(errs...) == nil {
 		if err := o.markSiteOpen(ctx); err != nil {
 			return err
@@ -249,6 +266,9 @@ func (o *poolPromotion) runPlanned(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
+
+	// The old site must serve again. The refusal guarantees that nothing is promoted, so it may follow only
+	// a complete undo.
 	if undoErr := o.undoPlanned(ctx, images); undoErr != nil {
 		return fmt.Errorf("outcome unknown: %w", errors.Join(err, undoErr))
 	}

@@ -131,6 +131,7 @@ func (d *Driver) fenceWithTimeout(ctx context.Context, s *site, c fenceRequest) 
 	if err := checkReachable(ctx, s); err != nil && !s.isSlow() {
 		return driverhost.OldSiteUnreachable, err
 	}
+
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, fenceStall)
 	defer cancel()
 	_, err := runCancellable(ctx, func() (struct{}, error) { return struct{}{}, d.fence(ctx, s, c) })

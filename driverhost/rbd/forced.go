@@ -163,9 +163,12 @@ func (o *poolPromotion) blocklistAtTarget(ctx context.Context, images []string) 
 	if err == nil || isUnreadable(err) {
 		return make([]error, len(images)), nil
 	}
+
 	if isUnanswered(err) || isBlocklisted(err) || driverhost.Allowed(ctx) != nil {
 		return nil, err
 	}
+
+	// Ceph has refused the request for some image. Repeat it for each, so that only that image fails.
 	return inParallelN(parallelCommits, images, func(name string) error { return o.d.blocklistClients(ctx, o.p, []string{name}, atTarget) }), nil
 }
 
@@ -184,6 +187,8 @@ func (o *poolPromotion) verifyPrimaries(ctx context.Context, images []string) ([
 	if err != nil {
 		return nil, err
 	}
+
+	// Each image needs force unless it is primary. For a primary, promoteAll only verifies that it accepts writes.
 	errs := slices.Repeat([]error{errNeedsForce}, len(images))
 	primary := imageSet(func(name string) bool { return roles[name].primary }).filter(images)
 	for i, err := range o.promoteAll(ctx, primary, 0, o.unforcedPromotion(ctx)) {
@@ -211,6 +216,7 @@ func (o *poolPromotion) fenceOldSite(ctx context.Context) (state driverhost.OldS
 	if from == nil {
 		return "", false, nil
 	}
+
 	begin := time.Now()
 	state, err = o.d.fenceWithTimeout(ctx, from, what)
 	log := o.d.log.With("site", from.id, "took", time.Since(begin).Round(time.Millisecond).String())
@@ -219,6 +225,7 @@ func (o *poolPromotion) fenceOldSite(ctx context.Context) (state driverhost.OldS
 	} else {
 		log.Info("old site closed before the promotion")
 	}
+
 	if errors.Is(err, driverhost.ErrFenced) {
 		return state, false, err
 	}

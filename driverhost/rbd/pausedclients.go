@@ -31,6 +31,7 @@ func (d *Driver) cutOffPausedServers(ctx context.Context, p *pool, names []strin
 	if err != nil {
 		return err
 	}
+
 	names = filterImages(names, func(name string) bool { return images[name].ID != "" })
 	return errors.Join(inParallelN(parallelCommits, names, withProgress(ctx, func(name string) error {
 		paused, err := p.awaitSilentServers(ctx, images[name])
@@ -50,6 +51,8 @@ func (p *pool) awaitSilentServers(ctx context.Context, image mirroredImage) (pau
 	if err != nil || len(silent) == 0 {
 		return nil, err
 	}
+
+	// Ask again until each silent server has answered, or Ceph has dropped its watch.
 	err = retry(ctx, deadClientTimeout, func() (again bool, err error) {
 		answered, late, err := p.notifyClients(image.ID, cls.Ping())
 		if err != nil {
@@ -106,6 +109,7 @@ func (p *pool) silentServers(image mirroredImage) (map[uint64]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	daemons, err := p.daemonsWatching(cls.MirroringObject)
 	maps.DeleteFunc(silent, func(id uint64, _ string) bool { return daemons[id] })
 	return silent, err
@@ -203,6 +207,7 @@ func (d *Driver) renewBlocklist(ctx context.Context, p *pool, recorded map[strin
 			finished = append(finished, address)
 		}
 	}
+
 	if len(ended) > 0 {
 		if err := d.blocklistAll(ctx, p, ended, atOldSite); err != nil {
 			return err

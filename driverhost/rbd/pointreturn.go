@@ -37,6 +37,7 @@ func (d *Driver) ReturnToPoint(ctx context.Context, req driverhost.PointRequest)
 	if !strings.HasPrefix(req.KeepAs, driverhost.KeptPrefix) || req.KeepAs == req.ID {
 		return fmt.Errorf("the present data cannot be kept as the point %q: %w", req.KeepAs, fs.ErrInvalid)
 	}
+
 	snapshot := pointSnapshot(req.ID)
 	kept := pointSnapshot(req.KeepAs)
 	err := d.withPointImages(ctx, req.Token, req.Site, req.Volumes, func(images []pointImage) error {
@@ -98,13 +99,19 @@ func (i pointImage) returnTo(ctx context.Context, snapshot, kept string) error {
 		if err := image.LockAcquire(rbd.LockModeExclusive); err != nil {
 			return fmt.Errorf("lock the image: %w", err)
 		}
+
+		// Keep the present data before the first write. A repeated call finds that snapshot, and does not
+		// replace it with a half-restored image.
 		if err := i.p.keepPresentData(ctx, image, kept); err != nil {
 			return fmt.Errorf("take snapshot %s: %w", kept, err)
 		}
+
 		err := viewSnapshot(i.p.io, i.name, snapshot, func(wanted disk) error { return i.p.restore(ctx, image, snapshot, wanted) })
 		if err := errors.Join(err, image.Flush()); err != nil {
 			return err
 		}
+
+		// If the snapshot was removed meanwhile, the restore has read zeros without an error.
 		return i.confirmSnapshot(snapshot)
 	})
 }
@@ -118,6 +125,7 @@ func (p *pool) keepPresentData(ctx context.Context, image *rbd.Image, name strin
 	if err != nil || exists {
 		return err
 	}
+
 	unsent, err := p.hasUnsentWrites(ctx, image)
 	if err == nil && unsent {
 		err = errors.Join(keepNextMirrorSnapshots(image), p.createMirrorSnapshot(ctx, image))
@@ -134,6 +142,7 @@ func (p *pool) hasUnsentWrites(ctx context.Context, image *rbd.Image) (bool, err
 	if err != nil || mode != Snapshot {
 		return false, err
 	}
+
 	history, err := p.readHistory(image)
 	if err != nil {
 		return false, err
@@ -157,6 +166,7 @@ func (p *pool) restore(ctx context.Context, image *rbd.Image, snapshot string, w
 	if !found {
 		return errNoSnapshot(snapshot)
 	}
+
 	r, err := newRestoration(image, wanted)
 	if err != nil {
 		return err
@@ -199,6 +209,7 @@ func (r restoration) restoreObject(ctx context.Context, object uint64) error {
 	length := r.objectSize * r.stripes
 	start := int64(object) / r.stripes * length
 	end := min(start+length, r.current.size)
+
 	current := make([]byte, returnPiece)
 	wanted := make([]byte, returnPiece)
 	for at := start; at < end; at += returnPiece {
@@ -221,6 +232,7 @@ func (r restoration) writeChunks(current, wanted []byte, at int64) error {
 		end := min(offset+returnChunk, len(wanted))
 		return offset < end && !bytes.Equal(current[offset:end], wanted[offset:end])
 	}
+
 	for first := 0; first < len(wanted); first += returnChunk {
 		end := first
 		for differs(end) {

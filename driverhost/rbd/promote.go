@@ -76,9 +76,11 @@ func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) erro
 		return err
 	}
 
+	// An earlier call has promoted this image, so its data must not be rolled back now.
 	if info.Primary {
 		return nil
 	}
+
 	if info.State != rbd.MirrorImageEnabled && !o.returnsToItsSite(name) {
 		return fmt.Errorf("%w: %s is not mirrored", errAbsentReplica, name)
 	}
@@ -149,6 +151,7 @@ func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) er
 			return err
 		}
 	}
+
 	if err := checkExclusiveLock(image); err != nil {
 		return err
 	}
@@ -173,12 +176,14 @@ func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, promot
 	if err := driverhost.Allowed(ctx); err != nil { // the call may have ended while the image did not answer
 		return err
 	}
+
 	if info.Primary {
 		return o.p.finishPromotion(image)
 	}
 	if info.State == rbd.MirrorImageDisabled && o.returnsToItsSite(image.GetName()) {
 		return nil // it has stayed here because its mirroring was turned off, and was never demoted
 	}
+
 	if err := promote(image); err != nil {
 		return fmt.Errorf("promote %s: %w", image.GetName(), err)
 	}
@@ -197,15 +202,20 @@ func (o *poolPromotion) returnsToItsSite(name string) bool {
 // replica has all data of the demoted image.
 func (o *poolPromotion) unforcedPromotion(ctx context.Context) promoteFunc {
 	return func(image *rbd.Image) error {
+		// The mark shows that the writes before it have arrived. With snapshot mirroring, the copy of the
+		// demotion must be complete too.
 		if err := o.checkLastWritesArrived(image); err != nil {
 			return err
 		}
 		if err := o.p.refuseUnfinishedCopy(image); err != nil {
 			return err
 		}
+
+		// rbd-mirror can lose data without noticing, so compare the replica while its source is intact.
 		if err := o.repairLastChanges(ctx, image); err != nil {
 			return err
 		}
+
 		if err := image.MirrorPromote(false); err != nil {
 			return err
 		}

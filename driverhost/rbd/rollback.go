@@ -74,6 +74,7 @@ func (p *pool) refuseUnfinishedCopy(image *rbd.Image) error {
 // rollBack undoes an interrupted copy, so that Ceph's promotion finds nothing to roll back. After
 // a crash at any step, the next call makes the same plan, and repeats the steps.
 func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
+	// Decide which snapshot has the last complete copy, and refuse if none has.
 	plan, err := o.p.planRollback(image)
 	if err != nil {
 		return err
@@ -84,6 +85,7 @@ func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
 	if !plan.Needed() {
 		return nil
 	}
+
 	r := rollback{p: o.p, log: o.d.log, plan: plan, failover: o.req.ID}
 	if r.imageID, err = image.GetId(); err != nil {
 		return err
@@ -93,6 +95,7 @@ func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
 	}
 	defer r.data.Destroy()
 
+	// librbd can change the replica only after begin, so the rest needs a new handle.
 	o.d.log.Info("rolling back an interrupted copy", "image", image.GetName(), "snapshot", plan.To, "older", plan.Older)
 	if err := r.begin(ctx); err != nil {
 		return err
@@ -110,6 +113,7 @@ func (p *pool) checkRollback(ctx context.Context, image *rbd.Image, plan replica
 		// The daemon can do that only while the former primary is alive, and has all data.
 		return fmt.Errorf("its %w: rbd-mirror has changed it during a rollback: recover the volume from the former primary", replica.ErrIncomplete)
 	}
+
 	if !plan.Older {
 		return nil
 	}
@@ -130,6 +134,7 @@ func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica
 	if err != nil {
 		return false, err
 	}
+
 	changes, err := replica.RollbackChanges(plan, snapshots, p.mapLoader(ctx, id))
 	if err != nil {
 		return false, err
@@ -138,6 +143,7 @@ func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica
 		return changes.TargetHasData(), nil
 	}
 
+	// The object maps do not tell, so look for any allocated block in the snapshot.
 	used := map[int64]bool{}
 	err = p.viewSnapshotID(image.GetName(), plan.To, func(target disk) error {
 		for span := int64(0); span < target.size && len(used) == 0; span += spanSize {
@@ -201,6 +207,7 @@ func (r rollback) begin(ctx context.Context) error {
 	if r.plan.Older {
 		attributes[olderAttribute] = r.failover
 	}
+
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
@@ -228,6 +235,8 @@ func (r rollback) run(ctx context.Context, image *rbd.Image) error {
 		}
 	}
 
+	// Clear the plan in the transaction that ends the copy. After a crash before it, the next call repeats
+	// the rollback.
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}

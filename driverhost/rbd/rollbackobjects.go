@@ -46,6 +46,7 @@ type objectRollback struct {
 
 // restoreObjects rolls back each object that may have changed. The caller holds the exclusive lock.
 func (r rollback) restoreObjects(ctx context.Context, image *rbd.Image) error {
+	// The snapshot to return to must still exist, and the rollback must not change any snapshot.
 	snapshots, err := r.p.classes().Snapshots(r.imageID)
 	if err != nil {
 		return err
@@ -61,6 +62,7 @@ func (r rollback) restoreObjects(ctx context.Context, image *rbd.Image) error {
 		return err
 	}
 
+	// Find the objects that the interrupted copy may have changed.
 	o := objectRollback{rollback: r}
 	if o.prefix, err = r.p.classes().ObjectPrefix(r.imageID); err != nil { // the one in layout may be truncated
 		return err
@@ -75,6 +77,7 @@ func (r rollback) restoreObjects(ctx context.Context, image *rbd.Image) error {
 	if !o.changes.Known() {
 		r.log.Warn("object maps do not show what has changed, rolling back every object", "image", image.GetName(), "objects", layout.Num_objs)
 	}
+
 	if !o.headMap.Valid() {
 		if err := o.invalidateMap(ctx, image); err != nil {
 			return fmt.Errorf("invalidate the object map: %w", err)

@@ -43,6 +43,7 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if err := awaitReachable(ctx, other); err != nil {
 		return fmt.Errorf("site %s may have newer data: %w: bring it back, then run lockstep cluster settle", other.id, err)
 	}
+
 	return withBothPools(ctx, home, other, func(here, there *pool) error {
 		for _, p := range []*pool{here, there} {
 			if err := p.admitToken(ctx, req.Token, nil); err != nil {
@@ -161,6 +162,7 @@ func (s settlement) afterDemotion(ctx context.Context, image *rbd.Image) error {
 	if err := cmp.Or(checkComplete(image, true), s.home.refuseUnfinishedCopy(image)); err != nil {
 		return err
 	}
+
 	mode, err := modeOf(image)
 	if err != nil {
 		return err

@@ -44,6 +44,7 @@ func (t *twoPools) Demote(ctx context.Context, req driverhost.DemoteRequest) err
 	if len(forDisks.Volumes) == 0 {
 		return t.Driver.Demote(ctx, forVolumes)
 	}
+
 	disks, err := t.disks.checkReplicas(ctx, forDisks)
 	if err != nil {
 		return inNovaPool(err)
@@ -52,6 +53,7 @@ func (t *twoPools) Demote(ctx context.Context, req driverhost.DemoteRequest) err
 	if err != nil {
 		return err
 	}
+
 	if err := disks.demote(ctx); err != nil {
 		return inNovaPool(err)
 	}
@@ -66,6 +68,7 @@ func (t *twoPools) Failover(ctx context.Context, req driverhost.FailoverRequest)
 	forDisks.Groups = nil
 	forVolumes.Volumes, forDisks.Volumes = splitDisks(req.Volumes)
 	forVolumes.Others, forDisks.Others = splitDisks(req.Others)
+
 	switch {
 	case len(forDisks.Volumes) == 0:
 		return t.Driver.Failover(ctx, forVolumes)
@@ -91,6 +94,8 @@ func (t *twoPools) forcedFailover(ctx context.Context, forVolumes, forDisks driv
 	volumes, err := t.Driver.Failover(ctx, forVolumes)
 	calls.Wait()
 
+	// The disks may be promoted by now, so a refusal of the volumes no longer proves that nothing is. The
+	// error keeps its text, but must not count as a refusal.
 	switch {
 	case promotedNothing(err):
 		return volumes, errors.New("outcome unknown: " + err.Error())
@@ -142,15 +147,21 @@ func (t *twoPools) plannedFailover(ctx context.Context, forVolumes, forDisks dri
 	if err != nil {
 		return driverhost.FailoverResult{}, inNovaPool(err)
 	}
+
+	// While the volumes wait for their data, the agent calls again, and the disks stay promoted.
 	volumes, err := t.Driver.Failover(ctx, forVolumes)
 	if _, continues := driverhost.RetryDelay(err); continues {
 		return volumes, err
 	}
+
+	// Unless the volumes have refused, nothing is undone: they are promoted, or their outcome is unknown.
 	t.rememberPromotion(plannedPromotion{})
 	if !promotedNothing(err) {
 		return joinResults(volumes, disks), err
 	}
 
+	// The volumes have refused, so the old site will be reopened. Wait for that site to see the promotion
+	// of the disks, and then demote them again.
 	undoErr := t.disks.withPromotion(ctx, forDisks, func(o *poolPromotion) error {
 		images := o.d.imagesOf(o.req.Volumes)
 		if diverging, cause := o.awaitReversal(ctx); cause != nil {
@@ -164,6 +175,7 @@ func (t *twoPools) plannedFailover(ctx context.Context, forVolumes, forDisks dri
 		}
 		return o.undoPlanned(ctx, images)
 	})
+
 	if undoErr != nil {
 		return volumes, errors.New("outcome unknown: " + errors.Join(err, inNovaPool(undoErr)).Error())
 	}
@@ -179,6 +191,7 @@ func (o *poolPromotion) awaitReversal(ctx context.Context) (diverging []string, 
 	if err != nil {
 		return images, err
 	}
+
 	req := driverhost.DemoteRequest{Token: o.req.Token, ID: o.req.ID + "-undone"}
 	back := switchover{d: o.d, req: req, from: o.d.sites[o.req.Target], target: from}
 	if err := back.sendMarks(ctx, images); err != nil {
@@ -196,6 +209,7 @@ func (t *twoPools) promoteDisksOnce(ctx context.Context, req driverhost.Failover
 	if last.attempt == thisAttempt {
 		return last.result, nil
 	}
+
 	result, err := t.disks.Failover(ctx, req)
 	if err == nil {
 		t.rememberPromotion(plannedPromotion{attempt: thisAttempt, result: result})
