@@ -60,6 +60,7 @@ func EstimateTimeLeft(state *fsm.State, r *fsm.Run, now fsm.Time) (Estimate, boo
 	if r.State != fsm.RunRunning || r.Outcome != "" || r.Drill != nil {
 		return Estimate{}, false
 	}
+
 	from := *r
 	p := paceOf(r, now)
 	if p.arrivals == 0 {
@@ -82,9 +83,11 @@ func EstimateTimeLeft(state *fsm.State, r *fsm.Run, now fsm.Time) (Estimate, boo
 		work += needs
 		longest = max(longest, needs)
 	}
+
 	if p.arrivals == 0 || remaining == 0 || work == 0 {
 		return Estimate{}, false
 	}
+
 	e := Estimate{Time: p.timeFor(work, longest), From: from, Measured: p.arrivals}
 	if r.Kind == fsm.RunFailover && !r.Reached(fsm.StepMove) && from.Mode == r.Mode && p.lead > 0 {
 		e.Time += max(p.lead-now.Sub(r.RequestedAt), 0)

@@ -89,6 +89,7 @@ func (w *stepWorker) work(ctx context.Context) error {
 		awaitsOperator := t.State == fsm.ServerBlocked && w.run.Steps[task.Step].Retries > 0
 		return t.State != fsm.ServerFollowed && !failedInPeerRun && !awaitsOperator
 	})
+
 	if task.Kind == fsm.StepMove {
 		if err := w.moveAll(ctx); err != nil {
 			return err
@@ -166,6 +167,7 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 
 		OldDisksRemoved: run.Options.OldDisksRemoved,
 	}
+
 	if task.Kind == fsm.StepList || task.Kind == fsm.StepStop { // the volumes may not have switched yet
 		q.Target = run.Target
 	}
@@ -173,6 +175,7 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 		q.HostsOff = run.Options.HostsOff
 		q.With = run.Options.With
 	}
+
 	step := run.Steps[task.Step]
 	retried := step.Tries < step.Attempt
 	return &stepWorker{
@@ -230,6 +233,7 @@ func (w *stepWorker) trackPlannedServers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	w.plan = plan
 	w.byID = map[string]*trackedServer{}
 	w.tracked = nil

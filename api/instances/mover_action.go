@@ -31,6 +31,8 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 		t.progressAt = time.Now()
 		t.requestedAt = time.Now() // a predecessor may just have sent a request
 	}
+
+	// An error alone does not end the server. Only a refusal or a lack of progress does.
 	action, err := w.decideAction(ctx, t, next)
 	if err != nil {
 		t.lastErr = err // unless Nova has refused, a later round tries again
@@ -47,6 +49,7 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 	case err != nil:
 		w.postpone(t, err.Error())
 	case action != noAction:
+		// The round commits this record before it sends the action, so a successor knows what Nova may have got.
 		t.intent = action
 		w.noteRequests(t)
 		t.State = inProgress
@@ -84,6 +87,7 @@ func (w *stepWorker) recordDestination(t *trackedServer) {
 // decideAction returns the action to send now, or noAction. It consults the step's state table only
 // for a server that is idle and safe to act on.
 func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next nextAction) (Action, error) {
+	// Decide only from a recent reading. One from the inventory may be outdated.
 	if t.server.isCached || time.Since(t.observedAt) > maxServerAge || t.server.State == unknown {
 		if err := w.reloadServer(ctx, t); err != nil {
 			return noAction, err
@@ -102,6 +106,8 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	if err := w.checkHostWorks(t); err != nil {
 		return noAction, err
 	}
+
+	// Send nothing while Nova still works on the server or its volumes. Only a task that Nova has abandoned is reset.
 	w.judgeEndlessTask(t)
 	if t.done {
 		return noAction, nil
@@ -122,6 +128,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		return noAction, err
 	}
 
+	// The server is idle, so the step's table says what comes next.
 	action := next(t)
 	switch {
 	case action == verify:
@@ -145,6 +152,8 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 	if err := w.checkVolumeOperations(t, action); err != nil {
 		return noAction, err
 	}
+
+	// An evacuation needs more than an idle server: an earlier one may still be under way.
 	markBefore := t.Mark
 	if action == Evacuate {
 		decided, err := w.decideEvacuation(ctx, t)
@@ -225,6 +234,7 @@ func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next next
 		return
 	}
 
+	// The intent is committed, but nothing was sent yet. If it is dropped here, no request is in flight.
 	if !w.isStillNeeded(ctx, t, action, next) {
 		t.clearRequestInFlight()
 		return
@@ -292,9 +302,12 @@ func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Acti
 	if deleter, ok := w.Compute.(Deleter); ok && action == Delete {
 		return deleter.DeleteKeepingVolumes(ctx, t.ID)
 	}
+
 	if action.changesVolume() {
 		return w.changeVolume(ctx, t, action)
 	}
+
+	// Only a chosen host, or an evacuation that leaves the guest off, needs more than a plain action.
 	placer, ok := w.Compute.(Placer)
 	to := t.destination
 	to.Stopped = action == Evacuate && t.StaysOff && t.tries[Evacuate] == 0 // an older nova-compute may be why it failed

@@ -68,6 +68,8 @@ func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Ac
 		return noAction, nil
 	}
 
+	// Wait while Nova may still finish an evacuation, or has only just ended one. A guest that Nova has
+	// failed to record needs an operator.
 	switch {
 	case last.Building && !inError && !w.isAbandoned(ctx, t, last):
 		return noAction, nil
@@ -100,6 +102,8 @@ func (w *stepWorker) isUnchanged(ctx context.Context, t *trackedServer) (bool, e
 // decideReset returns Reset if Nova has abandoned the task of an evacuated server.
 func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action, error) {
 	s := &t.server
+
+	// Only two kinds of stalled task are reset: an evacuation from a lost host, and a task that follows one.
 	evacuating := s.rebuilding() && w.hostLost(s.Host) && !w.hosts.alive[s.Host] && t.Way == fsm.WayEvacuate
 	taskLeftOver := s.rebuilding() && s.State == Broken && !w.hostLost(s.Host) // after two evacuations have collided
 	finishing := (strings.HasPrefix(s.Task, "powering-") || taskLeftOver) && t.evacuationIntended() && !t.localDisk
@@ -111,10 +115,13 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 		return noAction, nil // it keeps its place in the rounds, so that a slow Nova gets no further work
 	}
 
+	// A task that stalls because a service is down is not abandoned, and a repetition would stall too.
 	if _, err := w.checkServices(ctx); err != nil {
 		return noAction, fmt.Errorf("task %s makes no progress: %w", s.Task, err)
 	}
 
+	// Find out who works on the task. A rebuild without an evacuation record is the owner's request, which
+	// the lost host will never finish.
 	work := Evacuation{Host: s.Host, Building: true}
 	if evacuating {
 		var err error
@@ -176,6 +183,9 @@ func (w *stepWorker) isAbandoned(ctx context.Context, t *trackedServer, work Eva
 	// Each reset doubles the wait, in case Nova is only slow.
 	hasWorked := func(b heartbeats) bool { return b.steadyAfter(since) >= abandonedAfter<<t.tries[Reset] }
 	overdue := time.Since(t.progressAt) >= t.timeForTask(work) && !w.mayBeQueued(t)
+
+	// The destination decides. If it is unknown, lost or down, the heartbeats of other hosts show that Nova
+	// works. A live one must have worked itself.
 	name := cmp.Or(work.Host, t.NewHost)
 	host, known := w.hosts.byName[name]
 	switch {

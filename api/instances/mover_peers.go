@@ -36,6 +36,7 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 	if f, switching := w.state.Unfinished(w.Cluster); switching { // the failover of a volume group
 		return &delay{reason: "failover " + f.ID + " has not ended"}
 	}
+
 	for _, v := range w.otherVolumes(t) {
 		if d := w.delayByCluster(t, &v); d != nil { //mutant:server-moves-before-its-other-cluster
 			return d

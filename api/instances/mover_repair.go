@@ -29,6 +29,7 @@ func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait 
 	if !canRepair || beforeSwitch || slices.Contains(w.leaveIDs, t.ID) {
 		return false, nil
 	}
+
 	c := w.assessServer(&t.server, t.RunServer)
 	switch {
 	case c.arrived && c.incomplete:
@@ -44,6 +45,7 @@ func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait 
 
 // repairArrival completes the attachments of a server if Nova has stored their connections.
 func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *trackedServer, c *candidate) (wait bool, err error) {
+	// Find out how far the migration has come, and whether the guest runs.
 	result, err := nova.LastMove(ctx, t.ID)
 	if err != nil {
 		return false, fmt.Errorf("find out where the migration has failed: %w", err)
@@ -52,6 +54,9 @@ func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *tracke
 	if err != nil {
 		return false, err
 	}
+
+	// The attachments may be completed only if Nova has stored the new connections. The table at the top of
+	// this file has the cases.
 	stored := result == FailedAfterConnections || result == MoveUnrecorded || (result == FailedAtUnknownStage && runs)
 	switch {
 	case runs && (result == MoveNotFailed || (result == FailedAfterConnections && c.unconnected)):
@@ -64,6 +69,7 @@ func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *tracke
 	case t.server.State == Broken:
 		return false, nil // the stop comes first, and records that the run has taken the server on
 	}
+
 	t.hasFailed = true
 	return true, w.completeAttachments(ctx, t)
 }
@@ -86,6 +92,7 @@ func (w *stepWorker) completeAttachments(ctx context.Context, t *trackedServer) 
 	if unchanged, err := w.isUnchanged(ctx, t); !unchanged {
 		return err
 	}
+
 	for _, volume := range t.server.Volumes {
 		attachments := w.attachments(t.ID, volume)
 		if len(attachments) == 0 || slices.ContainsFunc(attachments, isAttached) {
@@ -167,6 +174,7 @@ func (w *stepWorker) preparePorts(ctx context.Context, t *trackedServer, action 
 	if !needsPorts || (t.tries[action] == 0 && !w.hasFailedBefore(t)) {
 		return true, nil
 	}
+
 	host := ""
 	if action == Start {
 		host = t.server.Host
@@ -176,6 +184,7 @@ func (w *stepWorker) preparePorts(ctx context.Context, t *trackedServer, action 
 		return !errors.Is(err, errServerChanged), nil
 	}
 
+	// The binding has failed. Later rounds try again, until the tries are used up.
 	problem := "Neutron cannot bind port " + unbound + " on compute host " + host + ", so the instance cannot start"
 	if err != nil {
 		problem += fmt.Sprintf(" (%.300v)", err)
@@ -202,6 +211,7 @@ func (w *stepWorker) repairPorts(ctx context.Context, t *trackedServer, host str
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+
 	isInactive := func(b Binding) bool { return b.Inactive }
 	isWrong := func(b Binding) bool { return host != "" && !b.Inactive && (b.Failed || b.Host != host) }
 	bindings, err := neutron.Bindings(ctx, t.ID)
@@ -213,6 +223,7 @@ func (w *stepWorker) repairPorts(ctx context.Context, t *trackedServer, host str
 	if unchanged, _ := w.isUnchanged(ctx, t); !unchanged {
 		return "", errServerChanged
 	}
+
 	for _, b := range bindings {
 		if !b.Inactive {
 			continue
@@ -221,6 +232,7 @@ func (w *stepWorker) repairPorts(ctx context.Context, t *trackedServer, host str
 			return "", err
 		}
 	}
+
 	for _, b := range bindings {
 		namesOtherDevice := b.Passthrough && b.Host != host // only Nova can choose one on this host
 		if !isWrong(b) || namesOtherDevice {

@@ -31,6 +31,7 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 	if err := w.retryNova(ctx, w.readLateRequests); err != nil {
 		return err
 	}
+
 	w.buildTiers()
 	w.throttle = newThrottle(w.countWorkingHosts())
 	defer w.stopNetworkCheck()
@@ -70,6 +71,7 @@ func (w *stepWorker) runRounds(ctx context.Context, inProgress fsm.ServerState, 
 		if err := w.checkRetries(ctx); err != nil {
 			return err
 		}
+
 		watching := w.watchResetServers()
 		if !watching && !slices.ContainsFunc(w.tracked, (*trackedServer).keepsStepOpen) {
 			return nil

@@ -84,12 +84,14 @@ func (w *stepWorker) restartProblem(t *trackedServer) string {
 
 // moveAll is the move step, which recovers the servers after a failover.
 func (w *stepWorker) moveAll(ctx context.Context) error {
+	// Prepare Nova: its scheduler must use the hosts of the active site, and no lost host.
 	if err := w.retryNova(ctx, w.openActiveAggregates); err != nil {
 		return err
 	}
 	if err := w.retryNova(ctx, w.forceDownLostHosts); err != nil {
 		return err
 	}
+
 	if err := w.runMoveRounds(ctx); err != nil {
 		return err
 	}
@@ -177,6 +179,7 @@ func (w *stepWorker) awaitsHeartbeat(host string) bool {
 // from them. Nova itself would wait a minute.
 func (w *stepWorker) forceDownLostHosts(ctx context.Context) error {
 	w.forgetEndedHeartbeats()
+
 	type request struct {
 		host Host
 		err  error
@@ -189,6 +192,7 @@ func (w *stepWorker) forceDownLostHosts(ctx context.Context) error {
 	}
 	forEachParallel(due, func(r *request) { r.err = w.Compute.ForceDown(ctx, r.host) })
 
+	// Record the hosts that are down now, even if Nova has refused another.
 	var first error
 	for _, r := range due {
 		if r.err != nil {
@@ -212,6 +216,7 @@ func (w *stepWorker) retryAfterDrillCleanup(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if err := w.planAgain(ctx); err != nil {
 		return err
 	}

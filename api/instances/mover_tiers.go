@@ -58,18 +58,24 @@ func (w *stepWorker) buildTiers() {
 	if w.task.Kind != fsm.StepMove {
 		return
 	}
+
+	// Only servers that are to run, or that already wait, belong to a tier.
 	byProject := map[string][]*trackedServer{}
 	for _, t := range w.byID {
 		if t.runsAfterMove() || t.AwaitsTier {
 			byProject[t.Project] = append(byProject[t.Project], t)
 		}
 	}
+
+	// The last runs of the site's clusters know which servers have moved before this attempt.
 	var runs []fsm.Run
 	for cluster, route := range w.routes {
 		if run, _ := w.state.LastRun(cluster); run.Target == route.to && w.activeSite(cluster) == route.to {
 			runs = append(runs, run)
 		}
 	}
+
+	// A project needs tiers only if its priorities differ, or one of its servers already waits.
 	for _, servers := range byProject {
 		needsTiers := func(t *trackedServer) bool { return t.AwaitsTier || t.Priority != servers[0].Priority }
 		if slices.ContainsFunc(servers, needsTiers) {
@@ -129,6 +135,7 @@ func newTierMember(t *trackedServer, runs []fsm.Run) *tierMember {
 // refreshTiers decides once per round which tiers must wait, and ends the waits that are over.
 func (w *stepWorker) refreshTiers(ctx context.Context) error {
 	for _, tiers := range w.tiers.projects {
+		// Go from the highest tier down. These three describe all tiers above the current one.
 		higherIsDown := false
 		higherIsQueued := false
 		var firstAction time.Time
@@ -136,6 +143,7 @@ func (w *stepWorker) refreshTiers(ctx context.Context) error {
 			current.higherIsDown = higherIsDown
 			current.higherIsQueued = higherIsQueued && time.Since(w.tiers.stepBegan) < maxTurnWait
 			current.waitsSince = later(w.tiers.stepBegan, firstAction)
+
 			for _, m := range current.members {
 				m.noteTimes()
 				if m.AwaitsTier && !m.done && !current.holds(m.trackedServer) {
@@ -237,6 +245,7 @@ func (w *stepWorker) tellPeersOfWaits(ctx context.Context) error {
 			}
 		}
 	}
+
 	for run, records := range changed {
 		if err := w.reportRecords(ctx, run, records); err != nil {
 			return err

@@ -53,10 +53,13 @@ func (w *stepWorker) checkRetries(ctx context.Context) error {
 	if !w.isMove() || w.isAmended() {
 		return nil
 	}
+
+	// The log has given another try to a server that the rounds had given up.
 	if w.noteRetriedRecords() {
 		return errRetryDue
 	}
 
+	// The other retries wait until nothing but boot tiers keeps the step open.
 	r := &w.retries
 	if !w.onlyAwaitsTiers() {
 		r.onlyWaitsSince = time.Time{}
@@ -66,11 +69,15 @@ func (w *stepWorker) checkRetries(ctx context.Context) error {
 		r.onlyWaitsSince = time.Now()
 	}
 	idle := time.Since(r.onlyWaitsSince)
+
+	// Blocked servers get one retry with the capacity that a drill has freed.
 	if len(w.testInstances) > 0 && !r.retriedAfterDrill && (idle >= drillCleanupTimeout || !w.hasTestInstances(ctx)) {
 		r.retriedAfterDrill = true
 		r.retriesBlocked = true
 		return errRetryDue
 	}
+
+	// A policy's run retries its failed servers after a backoff.
 	hasFailed := func(t *trackedServer) bool { return t.State == fsm.ServerFailed && !t.peerOnly }
 	if w.unattended() && idle >= tierRetryBackoff && slices.ContainsFunc(w.tracked, hasFailed) {
 		return errRetryDue
@@ -107,6 +114,7 @@ func (w *stepWorker) tellPeersOfBlockers(ctx context.Context) error {
 			}
 		}
 	}
+
 	for run, records := range changed {
 		if err := w.reportRecords(ctx, run, records); err != nil {
 			return err

@@ -122,6 +122,8 @@ func (w *stepWorker) awaitsVolumeChange(ctx context.Context, t *trackedServer) (
 	if err := w.reloadServer(ctx, t); err != nil { // the lists of changed servers miss it too
 		return false, err
 	}
+
+	// A volume is changing while it is being detached, or has no current attachment yet.
 	isChanging := func(volume string) bool {
 		v, exists := w.state.Volume(volume)
 		isCurrent := func(a fsm.Attachment) bool { return isAttached(a) && !w.isStale(a) }

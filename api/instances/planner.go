@@ -175,12 +175,14 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 			}
 		}
 	}
+
 	for a := range p.state.EveryAttachment(0) {
 		if v, _ := p.state.Volume(a.VolumeID); a.Instance != "" && p.routes[clusterOf(&v)] != nil {
 			id := strings.ToLower(a.Instance)
 			own[id] = own[id] || clusterOf(&v) == p.Cluster
 		}
 	}
+
 	for v := range p.state.Disks() {
 		if id := v.Disk.Owner.ID; p.affectsDisk(&v) {
 			own[id] = own[id] || clusterOf(&v) == p.Cluster
@@ -227,6 +229,7 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		NoSite:       p.HostsOff && len(vacated) == 0,
 		Warnings:     slices.Concat(p.warnings, p.aggregateWarnings(), p.standbyWarnings(), p.differences.warnings, p.agentWarnings()),
 	}
+
 	if p.assumesSiteLost() {
 		plan.AssumedLost = vacated.sorted()
 	}

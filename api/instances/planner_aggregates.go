@@ -26,6 +26,7 @@ func (p *planner) compareAggregates() aggregateDifferences {
 	if p.cloud == nil || p.cloud.Capacity == nil {
 		return found
 	}
+
 	warn := func(code, problem string) {
 		if !hasNote(found.warnings, code) {
 			found.warnings = append(found.warnings, newWarning(code, problem))
@@ -42,6 +43,8 @@ func (p *planner) compareAggregates() aggregateDifferences {
 		if !compared {
 			continue
 		}
+
+		// A host that Placement lacks in an aggregate is not found through it.
 		for _, host := range a.Hosts {
 			if _, hasProvider := capacity.Providers[host]; !hasProvider || members[host] {
 				continue
@@ -52,6 +55,8 @@ func (p *planner) compareAggregates() aggregateDifferences {
 				found.unschedulable[host] = problem + ", so Nova's scheduler may not find it: " + syncAggregatesRemedy
 			}
 		}
+
+		// A host that only Placement has in an aggregate is avoided if that aggregate is isolated.
 		for _, host := range slices.Sorted(maps.Keys(members)) {
 			if slices.Contains(a.Hosts, host) {
 				continue

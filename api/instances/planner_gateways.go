@@ -38,6 +38,7 @@ func (p *planner) locate(agent *Agent) whereabouts {
 		return siteUnknown
 	}
 
+	// Collect the sites that the agent's zones name. Only a single one is an answer.
 	var sites []string
 	for _, id := range p.state.BackendIDs(p.Cluster) {
 		names := append([]string{id, p.state.Zone(p.Cluster, id)}, p.state.ComputeHosts(p.Cluster, id)...)
@@ -45,11 +46,13 @@ func (p *planner) locate(agent *Agent) whereabouts {
 			sites = append(sites, id)
 		}
 	}
+
 	for node := range p.state.Nodes() { // only a node names the witness site
 		if slices.Contains(agent.Zones, node.Site) {
 			sites = append(sites, node.Site)
 		}
 	}
+
 	switch sites = distinct(sites); {
 	case len(sites) != 1:
 		return siteUnknown
@@ -81,6 +84,8 @@ func (p *planner) checkGateways(ctx context.Context, candidates []*candidate) (w
 	moving := slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool {
 		return !c.server.HasPorts || (c.Outlook != Follows && c.Outlook != Unknown)
 	})
+
+	// Read the gateways of the moving servers, where their hosts are, and which other hosts may take them over.
 	n := &p.network
 	n.readGateways(ctx)
 	places := map[string]whereabouts{} // by host
@@ -91,6 +96,7 @@ func (p *planner) checkGateways(ctx context.Context, candidates []*candidate) (w
 	}
 	n.readAssignments(ctx, p.routersAtRisk(moving, places))
 
+	// Judge each gateway once. Servers share routers.
 	findings := map[string]gatewayFinding{} // by port
 	for _, c := range moving {
 		if n.routing.err != nil {
@@ -109,6 +115,9 @@ func (p *planner) checkGateways(ctx context.Context, candidates []*candidate) (w
 				warnings = append(warnings, found.warning)
 			}
 		}
+
+		// A lost gateway makes the server unreachable only if the site goes down. Otherwise it keeps the
+		// server dependent on that site.
 		switch {
 		case lost == "":
 		case p.assumesSiteLost() || p.HostsOff:
@@ -160,6 +169,8 @@ func (n *network) gatewayHosts(g *Gateway) (agents []*Agent, isExact bool) {
 func (p *planner) judgeGateway(g *Gateway, places map[string]whereabouts) gatewayFinding {
 	n := &p.network
 	r := p.routes[p.Cluster]
+
+	// Find the live hosts that may run the gateway, and are or may be outside the site.
 	agents, isExact := n.gatewayHosts(g)
 	var surviving, unplaced []string
 	for _, agent := range agents {
@@ -176,6 +187,8 @@ func (p *planner) judgeGateway(g *Gateway, places map[string]whereabouts) gatewa
 		}
 	}
 
+	// Neutron assigns at most five chassis. If it does not show which, a surviving one is certain to be
+	// among them only if there are fewer than five others.
 	othersCanFillAllPlaces := len(agents)-len(surviving) >= maxGatewayChassis
 	switch {
 	case slices.Contains(surviving, g.Host), len(surviving) > 0 && (isExact || !othersCanFillAllPlaces):

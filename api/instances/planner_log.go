@@ -46,6 +46,7 @@ func (p *planner) compareWithLog(c *candidate) {
 		return
 	}
 
+	// Look for a change of the whole server that Nova has missed. Without one, compare its volumes.
 	var blockers []Note
 	switch {
 	case p.wasDeletedSinceCopy(c):
@@ -152,6 +153,8 @@ func (p *planner) wasOnLostHost(a fsm.Attachment) bool {
 func (p *planner) compareListedVolumes(c *candidate) []Note {
 	s := c.server
 	recorded := strings.Fields(c.record.Detach)
+
+	// Find the volumes that the move must not attach, and those to detach after the move.
 	var forbidden []string
 	var firstCause string
 	for _, id := range s.Volumes {
@@ -175,6 +178,7 @@ func (p *planner) compareListedVolumes(c *candidate) []Note {
 		}
 	}
 
+	// If the later detachment is impossible, the move must not attach those volumes either.
 	if len(c.detach) > 0 && !p.canDetachLater(c) {
 		forbidden = append(forbidden, c.detach...)
 		firstCause = cmp.Or(firstCause, "volume "+c.detach[0]+" was detached")

@@ -8,6 +8,7 @@ import (
 
 // expectedLosses returns the side effects of recovering a server.
 func (p *planner) expectedLosses(c *candidate) (all []Note) {
+	// What happens to the guest.
 	switch {
 	case c.runsAfterMove():
 		all = append(all, Note{"memory", "the instance boots again, and loses its memory"})
@@ -20,6 +21,8 @@ func (p *planner) expectedLosses(c *candidate) (all []Note) {
 	if c.method == Evacuate && c.server.needsResetToEvacuate() && !c.Running {
 		all = append(all, Note{"state", "the instance status is " + c.Status + ": it loses its memory, and ends up stopped"})
 	}
+
+	// What happens to its data.
 	if p.Forced {
 		all = append(all, Note{"writes", "unreplicated writes are lost"})
 	}

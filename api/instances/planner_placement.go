@@ -28,6 +28,7 @@ func (p *planner) chooseDestination(c *candidate) {
 		p.keepOnGuestHost(c, host)
 		return
 	}
+
 	request, blocker := p.placementRequest(c)
 	if blocker != nil {
 		c.Obstacles = append(c.Obstacles, *blocker)

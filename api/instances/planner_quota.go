@@ -56,6 +56,7 @@ func (p *planner) checkQuotas(ctx context.Context, candidates []*candidate) {
 	if !ok || len(mayBeShelved) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, quotaCheckTimeout)
 	defer cancel()
 	own, errOwn := reader.Quota(ctx, "")
@@ -67,6 +68,8 @@ func (p *planner) checkQuotas(ctx context.Context, candidates []*candidate) {
 	if errOwn == nil {
 		quotas = readQuotas(ctx, reader, mayBeShelved)
 	}
+
+	// A quota that cannot be read counts as a risk too. The new assessment then prefers a migration.
 	for _, c := range mayBeShelved {
 		risk := quotaRisk{isUnknown: true}
 		if project, isKnown := quotas[c.Project]; isKnown {

@@ -63,11 +63,14 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Status: s.Status,
 		Volumes: c.ids, Disks: c.replicas.names(), Running: record.Running || (!touched && s.running()), Outlook: Follows,
 	}
+
 	c.Priority, _ = s.priority()
 	c.arrived = p.hasArrived(c)
 	c.Running = runsAfter(p.interruptedTasks(s, &record), c.Running)
 	c.isBystander = p.isBystander(s)
 	c.Obstacles = p.requestBlockers(c)
+
+	// The first case that applies decides. Only the last one chooses a method to move the server.
 	switch {
 	case len(c.Obstacles) > 0:
 	case p.mustFinishDeletion(s):
@@ -99,6 +102,8 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 			p.unrepairedBlockers(c),
 		)
 	}
+
+	// Nova's view may be older than the log, which can overrule any of these cases.
 	p.compareWithLog(c)
 	return c
 }
@@ -123,6 +128,7 @@ func (p *planner) completeVerdict(c *candidate) {
 	if c.Outlook != Follows {
 		return
 	}
+
 	if len(c.Obstacles) == 0 && p.ledger != nil && !p.isReconnected(c) && !c.staysOnItsHost() {
 		p.chooseDestination(c)
 		p.noteQuota(c)
@@ -143,6 +149,7 @@ func (p *planner) completeVerdict(c *candidate) {
 	if len(c.Doubts) > 0 { //mutant:doubt-counts-as-following
 		c.Outlook = Unknown
 	}
+
 	c.Way = string(c.method)
 	c.Losses = p.expectedLosses(c)
 }

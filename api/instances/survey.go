@@ -77,10 +77,13 @@ func (v *Survey) read(ctx context.Context) error {
 	if err := v.hosts.refresh(ctx, v.nova); err != nil {
 		return err
 	}
+
 	if v.reuse.answers == nil {
 		v.reuse = noReuse()
 	}
 	v.asOf = v.reuse.oldestAnswer()
+
+	// The hosts are known. Read the other parts in parallel.
 	var calls sync.WaitGroup
 	var aggregatesErr error
 	if placer, ok := v.nova.(Placer); ok {
@@ -96,6 +99,7 @@ func (v *Survey) read(ctx context.Context) error {
 	calls.Go(func() { v.network = readNetwork(ctx, v.nova) })
 	err := v.readServers(ctx)
 	calls.Wait()
+
 	if v.network.checker != nil && v.reuse.isShared {
 		v.network.checker = reusingChecker{NetworkChecker: v.network.checker, reuse: v.reuse}
 	}

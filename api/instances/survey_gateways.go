@@ -45,6 +45,7 @@ func (n *network) readGateways(ctx context.Context) {
 	if r.networks == nil {
 		*r = routing{networks: map[string]bool{}, bySubnet: map[string][]*Gateway{}, assigned: map[string][]string{}}
 	}
+
 	var unread []string
 	for _, ports := range n.ports {
 		for _, port := range ports {
@@ -67,6 +68,7 @@ func (n *network) readGateways(ctx context.Context) {
 		r.err = fmt.Errorf("list routers: %w", err)
 		return
 	}
+
 	for i := range gateways {
 		for _, subnet := range gateways[i].Subnets {
 			r.bySubnet[subnet] = append(r.bySubnet[subnet], &gateways[i])

@@ -36,6 +36,8 @@ func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 		return fmt.Errorf("list compute hosts: %w", err)
 	}
 	took := time.Since(began)
+
+	// Compare each host with the last reading. Only a timestamp that advances shows a heartbeat.
 	next := hostTracker{
 		byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}, beats: map[string]heartbeats{},
 		allSilentAt: time.Now(), slow: took >= CellWait,
@@ -54,6 +56,9 @@ func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 		case !edited && now.Updated.After(old.Updated):
 			beats.add(now.Updated)
 		}
+
+		// One host that reports in time shows that heartbeats get through, so the last general silence stays
+		// the earlier one.
 		overdue := now.Silent >= heartbeatInterval+heartbeatRounding
 		if now.Up && !overdue {
 			next.allSilentAt = h.allSilentAt
@@ -62,6 +67,7 @@ func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 		next.beats[now.Name] = beats
 		next.missed[now.Name] = h.missed[now.Name] || overdue
 	}
+
 	for name, beats := range next.beats {
 		next.alive[name] = beats.count > 0 && !next.wasDeliveredLate(name)
 	}

@@ -118,6 +118,7 @@ func readNetwork(ctx context.Context, nova Compute) network {
 	if !ok {
 		return network{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()
 	agents, err := checker.Agents(ctx)
@@ -132,6 +133,7 @@ func readNetwork(ctx context.Context, nova Compute) network {
 		checker: checker, agents: agents, switches: map[string]*Agent{}, deviceHosts: hostSet{}, unjudgedHosts: hostSet{},
 		ports: map[string][]Port{}, segments: map[string]string{}, physnets: map[string]string{},
 	}
+
 	hasChassis := slices.ContainsFunc(agents, func(a Agent) bool { return a.isChassis() })
 	n.usesOVN = hasChassis && !slices.ContainsFunc(agents, func(a Agent) bool { return a.Kind == L3Agent && a.Alive })
 	for i, agent := range agents {
@@ -176,6 +178,7 @@ func (v *Survey) readPorts(ctx context.Context, all []*Server) {
 	if n.checker == nil || n.err != nil {
 		return
 	}
+
 	var unread []string
 	for _, s := range all {
 		if _, read := n.ports[s.ID]; !read && s.State != Deleted && s.HasPorts {

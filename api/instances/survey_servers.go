@@ -41,6 +41,9 @@ func (v *Survey) readServers(ctx context.Context) error {
 	inv := InventoryOf(v.nova)
 	_, listsHosts := v.nova.(HostLister)
 	v.distrusts = Distrusts(v.nova)
+
+	// A plan for one question can do without the inventory, and later reads only the hosts that it
+	// concerns. Any other survey needs all servers, so it waits for the inventory.
 	var err error
 	switch {
 	case inv == nil:
@@ -60,6 +63,8 @@ func (v *Survey) readServers(ctx context.Context) error {
 		}
 		v.useInventory(inv)
 	}
+
+	// A cell that is down leaves the list incomplete, but is no error.
 	v.cellDown = errors.Is(err, ErrCellDown) || (inv != nil && v.hosts.slow)
 	if err != nil && !errors.Is(err, ErrCellDown) {
 		return fmt.Errorf("list servers: %w", err)
@@ -155,6 +160,8 @@ func (p *planner) readConcernedServers(ctx context.Context, logged map[string]bo
 	if p.prepared != nil {
 		return nil
 	}
+
+	// Check the inventory against Nova. If that or any other reader finds it wrong, read the hosts instead.
 	if p.source == fromInventory && !p.isVerified {
 		p.verifyNewest(ctx, logged)
 	}
@@ -207,6 +214,7 @@ func (p *planner) readConcernedHosts(ctx context.Context, logged map[string]bool
 		_, isLogged := logged[id]
 		return isLogged || p.servers[id] != nil
 	}
+
 	if p.cloud != nil {
 		for _, group := range p.cloud.Groups {
 			if slices.ContainsFunc(group.Members, isConcerned) {
@@ -221,6 +229,7 @@ func (p *planner) readConcernedHosts(ctx context.Context, logged map[string]bool
 			}
 		}
 	}
+
 	_, err := p.findServers(ctx, related)
 	return err
 }
@@ -231,6 +240,7 @@ func (v *Survey) readHosts(ctx context.Context, hosts []string) (first error) {
 	if !ok || v.cellDown {
 		return nil
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
@@ -239,6 +249,7 @@ func (v *Survey) readHosts(ctx context.Context, hosts []string) (first error) {
 		asked := inv.takeTicket()
 		listed, err := lister.ServersOn(ctx, host)
 		inv.storeAll(listed, asked)
+
 		mu.Lock()
 		defer mu.Unlock()
 		for i := range listed {
@@ -249,6 +260,7 @@ func (v *Survey) readHosts(ctx context.Context, hosts []string) (first error) {
 			cancel()
 		}
 	})
+
 	if errors.Is(first, ErrCellDown) {
 		v.cellDown = true
 		return nil

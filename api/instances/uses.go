@@ -19,6 +19,8 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 	if err != nil {
 		return nil, fmt.Errorf("list servers: %w", err)
 	}
+
+	// Only the servers whose attachments the log must take cost a further request.
 	found := usesFound{state: state, known: map[string]bool{}, servers: map[string][]fsm.ServerUse{}, unclear: map[string]bool{}}
 	var holders []Server
 	for _, s := range listed {
@@ -38,6 +40,7 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 		found.add(&s, attachments, err)
 	})
 
+	// Report each doubt that Nova's answers settle.
 	var uses []fsm.VolumeUse
 	for doubt := range state.Doubts() {
 		if !doubt.Use || found.unclear[doubt.VolumeID] {
