@@ -33,6 +33,8 @@ import (
 // Run runs the node that cfg describes until ctx ends or a part of the node fails. The
 // release is the version of the build.
 func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers, logger hclog.Logger) error {
+	// Read the files that the configuration names, and bind the API's port. A mistake there ends the start
+	// before the node opens its Raft log.
 	secure, err := openSecurity(cfg, logger)
 	if err != nil {
 		return err
@@ -55,6 +57,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 	defer func() { _ = listener.Close() }() // the server closes it, too, if it was started
 
+	// Open the data directory. From here on, every error must close the process.
 	logger.Info("starting", "version", release, "node", cfg.Node, "deployment", cfg.Deployment, "data_dir", cfg.DataDir,
 		"api", listener.Addr(), "raft", at.own.Raft, "gossip", at.own.Gossip)
 	alarm := newLostEntriesAlarm(cfg, release, logger)
@@ -62,14 +65,20 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
+
+	// Prepare what depends on the replicated state: the node's records, and the drivers with their leases.
+	// No driver is opened yet.
 	known.cloud.keepKeys(process.Applied, logger)
 	known.cloud.keepInventory(cfg.DataDir, process.Applied, logger)
-	kept, held := newRecords(cfg, release, process, at.peers, known.cloud, logger), newLeases(cfg, process)
+	kept := newRecords(cfg, release, process, at.peers, known.cloud, logger)
+	held := newLeases(cfg, process)
 	kept.lostEntries = alarm
 	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: at.peers}, logger), kept, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
+
+	// Connect the API with Raft and the drivers.
 	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
 	kept.snapshots.isCaughtUp = node.caughtUp.Load
 	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
@@ -79,6 +88,8 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
+
+	// List the parts. They start together, and stop in the reverse order of this list.
 	parts := firstParts(cfg, node, logger)
 	parts.add("inventory", known.cloud.runInventory(cfg, logger))
 	parts.add("names", at.remember(cfg, process))
@@ -116,6 +127,7 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 
 // addLastParts adds the parts that end before all others.
 func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held leases, known *users, logger hclog.Logger) {
+	// The parts that call other OpenStack services.
 	if keeper := known.cloud.keys; keeper != nil {
 		node.members.CheckKeys = keeper.Check
 		parts.add("barbican", keeper.Run)
@@ -136,6 +148,8 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	}
 	parts.add("keystone", known.monitorKeystone)
 	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
+
+	// The drivers, and the parts that use them. Those come later in the list, so they stop first.
 	parts.add("drivers", func(ctx context.Context) error {
 		node.hosts.Run(ctx)
 		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
@@ -149,6 +163,8 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	parts.add("guards", node.guards.Run)
 	scheduleRunner := &schedules.Runner{Log: node.Process, Now: time.Now, CheckBackup: node.members.CheckBackup, Logger: logger.Named("schedules")}
 	parts.add("schedules", scheduleRunner.Run)
+
+	// This part stops first. The leader hands over while the rest of the node still works.
 	parts.add("leadership", func(ctx context.Context) error {
 		<-ctx.Done()
 		node.Leave(ctx) //mutant:stopped-leader-leads-on
@@ -173,6 +189,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 	if err != nil {
 		return nil, err
 	}
+
 	if secure.certificates != nil {
 		secure.certificates.RefuseRevoked(process.IsRevoked)
 	}
@@ -189,6 +206,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 	if err != nil {
 		return nil, err
 	}
+
 	var services []driverhost.Service
 	for _, backend := range cfg.Backends {
 		driver, err := drivers(cfg, backend)
@@ -206,6 +224,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 			Probe: program.ReplicationProbe(backend.ReplicationProbe, backend.Name),
 		})
 	}
+
 	return driverhost.New(driverhost.Config{
 		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
 		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, SourcePeers: around.SourcePeers,
@@ -253,7 +272,8 @@ func newRecords(cfg config.Config, release string, process *raftnode.Process, pe
 }
 
 func newServer(cfg config.Config, release string, node *apiNode, secure *security, known *users, bounded *connections, kept records, logger hclog.Logger) (*api.Server, error) {
-	hosts, ask := node.hosts, node.members
+	hosts := node.hosts
+	ask := node.members
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
@@ -263,6 +283,7 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 	registry.MustRegister(kept.webhooks.Metrics()...)
 	registry.MustRegister(kept.notices.Metrics()...)
 	glance, barbican, attachment := known.cloud.forAPI()
+
 	return api.New(api.Config{
 		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare, CheckBackup: ask.CheckBackup,
 		Local: func(cluster string) string {

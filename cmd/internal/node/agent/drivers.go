@@ -64,12 +64,14 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 	if err != nil {
 		return driverhost.Backend{}, err
 	}
+
 	processes := process.Config{
 		Command: command, Kill: cfg.Lease.Kill,
 		ReadOptions: func() ([]byte, error) { return Options(backend) },
 		Secret:      slices.Sorted(maps.Keys(backend.Secrets)),
 		Lock:        lockOf(cfg, backend.Name),
 	}
+
 	open, err := process.New(processes)
 	if err != nil {
 		return driverhost.Backend{}, err
@@ -79,6 +81,7 @@ func Process(cfg config.Config, backend config.Backend, command []string) (drive
 		return driverhost.Backend{}, err
 	}
 	sites, err := process.NewReader(processes)
+
 	return driverhost.Backend{
 		Targets: targets, Preview: preview,
 		Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {

@@ -52,6 +52,8 @@ func (l *lifecycle) run(ctx context.Context) error {
 			first <- p
 		}()
 	}
+
+	// Wait for a reason to stop.
 	select {
 	case <-ctx.Done():
 		l.logger.Info("stopping", "reason", context.Cause(ctx))
@@ -60,6 +62,8 @@ func (l *lifecycle) run(ctx context.Context) error {
 	case <-l.abandon:
 		l.logger.Error("stopping", "reason", "the disk under the data directory has failed")
 	}
+
+	// Stop the parts in a goroutine, so that a disk that fails meanwhile can still end the wait.
 	stopped := make(chan error, 1)
 	go func() {
 		var errs []error

@@ -28,12 +28,14 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute instances
 		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied, Compute: compute}
 		offers := programs.Offers(logger.With("service", host))
 		fence := guard.Fence{Log: node, Hook: programs.Run, Logger: logger.With("service", host)}
+
 		if compute != nil {
 			fence.Running = func(ctx context.Context) ([]fsm.RunningServer, error) { return instances.ListRunning(ctx, compute) }
 			fence.SiteHosts = func(ctx context.Context, r *fsm.Run) ([]string, error) {
 				return instances.HostsOfSiteLeft(ctx, compute, node.Applied(), r)
 			}
 		}
+
 		member := &steps.Member{
 			Host: host, Log: node, Lease: held[backend.Name], Program: fence.Run, Logger: logger.With("service", host),
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
@@ -42,10 +44,12 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute instances
 		member.Drill = (&drills.Runner{
 			Log: node, Storage: node.hosts, Compute: compute, Nova: twins, Program: programs.RunOn, CheckBackup: node.hosts.CheckBackup, Keys: node.members.VolumeKeys,
 		}).Do
+
 		if compute != nil {
 			gate := &disks.Gate{State: node.Applied, Nova: compute, Storage: node.diskStorage}
 			member.Servers = (&instances.Mover{Compute: compute, Log: node, Disconnect: node.disconnect, Disks: gate}).Do
 		}
+
 		all = append(all, member)
 	}
 	return all

@@ -40,11 +40,14 @@ func (m *Member) record(ctx context.Context, offer fsm.Offer) <-chan struct{} {
 			offer = withoutRetries(offer)
 		}
 		svc, registered := s.Service(m.Host)
-		known, possible = svc.Offer.Equal(offer), registered && s.Format() >= formatWithRuns
+		known = svc.Offer.Equal(offer)
+		possible = registered && s.Format() >= formatWithRuns
 	})
+
 	if known {
 		return nil
 	}
+
 	if !possible {
 		return changed
 	}

@@ -20,6 +20,7 @@ func (m *Member) attempt(ctx, wanted context.Context, step fsm.OwedStep) {
 	task := step.Task
 	logger := m.Logger.With("run", task.Run, "step", task.Name, "attempt", task.Attempt)
 	end := fsm.EndStep{Task: task, Interrupted: true}
+
 	if !step.Claimed {
 		held, err := m.claim(wanted, task)
 		if err != nil {
@@ -31,6 +32,7 @@ func (m *Member) attempt(ctx, wanted context.Context, step fsm.OwedStep) {
 		logger.Info("step started")
 		end = m.work(wanted, held, task)
 	}
+
 	switch {
 	case end.Interrupted:
 		logger.Warn("step interrupted")
@@ -39,6 +41,8 @@ func (m *Member) attempt(ctx, wanted context.Context, step fsm.OwedStep) {
 	default:
 		logger.Info("step ended")
 	}
+
+	// The log hands the step on only after this report, or once the member is gone.
 	if err := m.report(ctx, end); err != nil {
 		logger.Debug("end of the step not confirmed", "error", err)
 		_ = ticks.Sleep(ctx, retryAfter)
@@ -66,12 +70,17 @@ func (m *Member) work(wanted, held context.Context, task fsm.StepTask) fsm.EndSt
 		now, _ := m.Lease.Current() // reads the clock, which a paused process has not done yet
 		return now != held || wanted.Err() != nil
 	}
+
+	// The lease may have expired while the claim was committed. The step may then have a new attempt on another member.
 	if interrupted() { //mutant:step-claim-outlives-its-lease
 		return fsm.EndStep{Task: task, Interrupted: true}
 	}
+
+	// The step stops when the lease ends, or when the log no longer wants it.
 	leased, cancel := context.WithCancel(held) //mutant:step-outlives-its-lease
 	defer cancel()
 	defer context.AfterFunc(wanted, cancel)()
+
 	result, err := m.do(leased, task)
 	switch {
 	case err == nil:
@@ -99,9 +108,11 @@ func (m *Member) do(ctx context.Context, task fsm.StepTask) (Result, error) {
 // report keeps a result through the loss of the quorum, so that the step need not run again. An
 // agent that stops still tries once.
 func (m *Member) report(ctx context.Context, end fsm.EndStep) error {
+	// The commit outlives ctx by stopTimeout.
 	lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, cancel) })()
+
 	for {
 		err := m.commit(lasting, end)
 		if err == nil || errors.Is(err, fsm.ErrStale) || ticks.Sleep(ctx, retryAfter) != nil {

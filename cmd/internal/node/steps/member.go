@@ -62,7 +62,11 @@ func (m *Member) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(func() { m.announce(ctx) })
-	running, ended := map[fsm.StepTask]context.CancelFunc{}, make(chan fsm.StepTask)
+
+	// Each running attempt has a function that interrupts it. It stays in the map until it has reported its
+	// end, so that it is not started twice.
+	running := map[fsm.StepTask]context.CancelFunc{}
+	ended := make(chan fsm.StepTask)
 	start := func(step fsm.OwedStep) {
 		wanted, interrupt := context.WithCancel(ctx)
 		running[step.Task] = interrupt
@@ -75,7 +79,9 @@ func (m *Member) Run(ctx context.Context) {
 			}
 		})
 	}
+
 	for ctx.Err() == nil {
+		// Make the running attempts match the steps that the state assigns to this member.
 		var owed []fsm.OwedStep
 		changed := m.Log.ViewFor(m.Host, func(s *fsm.State) { owed = s.StepsOf(m.Host) })
 		interruptUnwanted(running, owed)
@@ -84,6 +90,7 @@ func (m *Member) Run(ctx context.Context) {
 				start(step)
 			}
 		}
+
 		select {
 		case task := <-ended:
 			delete(running, task)
