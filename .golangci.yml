@@ -231,7 +231,7 @@ linters:
       - path: ^(cmd|scripts)/
         linters: [errcheck]
         source: fmt\.Fprint
-      - path: ^(api/internal/apitest|raftnode/internal/replica|scripts/sim)/
+      - path: ^(api/internal/apitest|raftnode/internal/replica|scripts/test/core/sim)/
         linters: [forbidigo]
         text: readers share a state
       # An Exchange carries the context of its request, which the linter cannot follow.

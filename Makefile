@@ -14,10 +14,10 @@ VERSION := $(shell scripts/packages/version)
 STAMP   := -ldflags '-s -w -X main.version=$(VERSION)'
 GOBUILD := go build $(STAMP)
 BIN     := bin
-LINT    := go tool -modfile=scripts/tools/go.mod golangci-lint
+LINT    := go tool -modfile=scripts/dev/tools/go.mod golangci-lint
 
-# The Debian packages of each step of .ci/run, as scripts/debian-install takes them.
-INSTALL          := scripts/debian-install
+# The Debian packages of each step of .ci/run, as scripts/testenv/debian-install takes them.
+INSTALL          := scripts/testenv/debian-install
 PYTHON_LIBRARIES := /usr/lib/python3/dist-packages
 PYTHON_DRIVER    := $(PYTHON_LIBRARIES)/grpc=python3-grpcio $(PYTHON_LIBRARIES)/google/protobuf=python3-protobuf openssl=openssl
 NEEDS_tags       := /usr/include/rbd/librbd.h=librbd-dev /usr/include/rados/librados.h=librados-dev
@@ -76,7 +76,7 @@ TIMEOUT ?= 20m
 SHUFFLE ?=
 # Four packages run at once, so that tests which compute fill the pauses of those which wait.
 TESTFLAGS = -vet=off -p=4 -timeout=$(TIMEOUT) $(if $(SHUFFLE),-count=1 -shuffle=$(SHUFFLE))
-TESTRUN  := go run ./scripts/testrun
+TESTRUN  := go run ./scripts/dev/testrun
 #: Time for each fuzz target
 FUZZ ?= 10s
 #: Seed for fuzz, chaos, bad-day and ceph-busy; without one, each run of the first two is new
@@ -149,9 +149,9 @@ UI ?=
 TERMINAL ?=
 #: Flags for monitoring, such as MONITORING=-v
 MONITORING ?=
-#: Which mutants to judge, and how; see scripts/mutants
+#: Which mutants to judge, and how; see scripts/test/core/mutants
 MUTANTS ?=
-#: What model runs; see scripts/model
+#: What model runs; see scripts/test/core/model
 MODEL ?= -suite full
 #: Further flags for chaos, such as CHAOS=-far
 CHAOS ?=
@@ -171,7 +171,7 @@ EARLIER ?=
 
 #: Commit that disaster upgrades to this source and back; empty: the newest release
 PREVIOUS ?=
-RELEASE := $(shell awk '!/^\#/ && NF { last = $$1 } END { print last }' scripts/compat/releases.txt)
+RELEASE := $(shell awk '!/^\#/ && NF { last = $$1 } END { print last }' scripts/test/core/compat/releases.txt)
 
 #: Image on which container-image builds; empty: the stable Debian
 BASE ?=
@@ -215,14 +215,14 @@ searches: ## The random searches and exhaustive sweeps of make test, at full len
 
 .PHONY: lint
 lint: ## Static checks of Go and of prose
-	go run ./scripts/prose
+	go run ./scripts/dev/prose
 	$(LINT) run $(PKG)
 
 .PHONY: fmt
 fmt: ## Format the code
 	$(LINT) fmt $(PKG)
 
-PROTOGEN := go run ./scripts/protogen
+PROTOGEN := go run ./scripts/dev/protogen
 PROTO    := driverhost/process/driverpb/driver.proto
 
 .PHONY: generate
@@ -273,30 +273,30 @@ lint-tags: ## Static checks of the Go files that lint does not see: the Ceph dri
 .PHONY: lint-scripts
 lint-scripts: ## Lint JavaScript, new Python and shell files, and check the types of new Python source
 	$(INSTALL) $(NEEDS_scripts)
-	scripts/lint/test
-	scripts/lint/run
-	scripts/lint/javascript
+	scripts/dev/lint/test
+	scripts/dev/lint/run
+	scripts/dev/lint/javascript
 
 .PHONY: lint-ansible
 lint-ansible: ## Lint the role, its playbook and the inventories
 	$(INSTALL) $(NEEDS_ansible)
-	yamllint --strict -c scripts/ansible/.yamllint scripts/ansible scripts/deploy
+	yamllint --strict -c scripts/ansible/.yamllint scripts/ansible scripts/test/operator/deploy
 	cd scripts/ansible && LC_ALL=C.UTF-8 ansible-lint --offline --strict --nocolor deploy.yml guards.yml roles/lockstep roles/lockstep_guard </dev/null 2>&1 | cat
 
 .PHONY: sim
 sim: ## SEEDS random fault histories of whole deployments, or as many as fit into FOR
 	@mkdir -p bin/sim
-	go test -c -o bin/sim/sim.test ./scripts/sim
+	go test -c -o bin/sim/sim.test ./scripts/test/core/sim
 	cd bin/sim && ./sim.test -test.timeout=0 -test.run='Histories|LostMajority' -returns=$$(($(SEEDS) / 20)) -seeds=$(SEEDS) $(if $(FOR),-for=$(FOR)) -first=$(FIRST) -events=$(EVENTS) -evidence=.
 
 .PHONY: compat
-compat: build ## Hold this tree to the releases in scripts/compat/releases.txt: what they stored, and what their docs show
+compat: build ## Hold this tree to the releases in scripts/test/core/compat/releases.txt: what they stored, and what their docs show
 	$(INSTALL) $(NEEDS_compat)
-	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
+	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/test/core/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(COMPAT)
 
 .PHONY: contract
 contract: build ## Replay what a running Cinder was asked, and compare the answers
-	go test -count=1 -tags=contract -timeout=5m ./scripts/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
+	go test -count=1 -tags=contract -timeout=5m ./scripts/test/cinder/contract -bin=$(CURDIR)/bin/lockstep $(CONTRACT)
 
 .PHONY: needs
 needs: ## Install Debian's packages for some steps of check, as in make needs OF='ui ceph'
@@ -328,7 +328,7 @@ check-all: ## Every suite once, for hours; resumes where it stopped; ALL=-k goes
 
 .PHONY: chaos
 chaos: build ## Break real processes for DURATION while clients work, and check every promise
-	go build -o bin/chaos ./scripts/chaos
+	go build -o bin/chaos ./scripts/test/core/chaos
 	bin/chaos -duration $(DURATION) -scenario $(SCENARIO) $(if $(SEED),-seed $(SEED)) $(CHAOS)
 
 # The runs mostly wait, so ten go side by side.
@@ -336,7 +336,7 @@ TESTBADDAY := bin/badday.test -test.parallel=10 -bin=$(CURDIR)/bin/lockstep
 
 .PHONY: bad-day-program
 bad-day-program: build
-	go test -c -vet=off -tags=badday -o bin/badday.test ./scripts/badday
+	go test -c -vet=off -tags=badday -o bin/badday.test ./scripts/test/core/badday
 
 .PHONY: bad-day
 bad-day: bad-day-program ## Lose the primary site 30 times, while the other nodes stall, sync slowly and restart; SEED repeats one run
@@ -360,39 +360,39 @@ previous-program:
 .PHONY: disaster
 disaster: disaster-programs ## Lose disks, nodes and the whole deployment, and bring it back with the commands of docs/runbooks.md and docs/failover.md; upgrade and roll back
 	$(INSTALL) $(NEEDS_disaster)
-	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
+	go test -count=1 -tags=disaster -timeout=25m -v ./scripts/test/operator/disaster -bin=$(CURDIR)/bin/lockstep -earlier=$(or $(EARLIER),$(CURDIR)/bin/lockstep-earlier) -previous=$(CURDIR)/bin/lockstep-previous $(DISASTER)
 
 .PHONY: keep
 keep: build ## Random histories of writes, lost sites and restores, simulated and on an agent: the newest bytes must survive
 	$(INSTALL) $(NEEDS_keep)
-	go test -count=1 -tags=keep -parallel=6 -timeout=0 ./scripts/keep -bin=$(CURDIR)/bin/lockstep $(KEEP)
+	go test -count=1 -tags=keep -parallel=6 -timeout=0 ./scripts/test/core/keep -bin=$(CURDIR)/bin/lockstep $(KEEP)
 
 # A mount namespace that another program opens meanwhile would keep a file system that has lost its
 # power, and the next mount would get that dead one. So the test has a namespace of its own.
 .PHONY: diskfaults
 diskfaults: ## Kill the file driver, or fail its system call, at each change of a file
 	$(INSTALL) $(NEEDS_diskfaults)
-	$$(unshare --mount true 2>/dev/null && echo unshare --mount) go test -count=1 -tags=diskfaults -timeout=0 ./scripts/diskfaults $(DISKFAULTS)
+	$$(unshare --mount true 2>/dev/null && echo unshare --mount) go test -count=1 -tags=diskfaults -timeout=0 ./scripts/test/drivers/diskfaults $(DISKFAULTS)
 
 .PHONY: attack
 attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes
-	go test -count=1 -tags=attack -timeout=12m ./scripts/attack -bin=$(CURDIR)/bin/lockstep $(ATTACK)
+	go test -count=1 -tags=attack -timeout=12m ./scripts/test/core/attack -bin=$(CURDIR)/bin/lockstep $(ATTACK)
 
 .PHONY: model
 model: ## Search every state of the failover protocol for a broken guarantee
-	go run ./scripts/model $(MODEL)
+	go run ./scripts/test/core/model $(MODEL)
 
 .PHONY: mutants
 mutants: ## Break one safety rule after the other in a copy of the source: the tests must notice
-	go run ./scripts/mutants $(MUTANTS)
+	go run ./scripts/test/core/mutants $(MUTANTS)
 
 .PHONY: fuzz
 fuzz: ## Every fuzz target, FUZZ long each
-	scripts/fuzz $(FUZZ) '$(SEED)' $(PKG)
+	scripts/test/core/fuzz $(FUZZ) '$(SEED)' $(PKG)
 
 .PHONY: sim-race
 sim-race: ## All tests of the simulation and 12 random histories, under the race detector
-	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/sim -seeds=12
+	CGO_ENABLED=1 go test -race -vet=off -count=1 -cpu=1 -timeout=$(TIMEOUT) ./scripts/test/core/sim -seeds=12
 
 .PHONY: race-sweeps
 race-sweeps: ## The slow tests that make race leaves out, and the searches at full length, under the race detector
@@ -406,24 +406,24 @@ cache-check: ## Fail if a test of make test depends on a file that Go's test cac
 .PHONY: root-test
 root-test: ## The tests that mount file systems or change owners; needs root
 	$(INSTALL) $(NEEDS_root)
-	scripts/root-test
+	scripts/test/core/root-test
 
 ##@ Drivers
 # The file driver checks the kit, too: it is known to be sound.
 .PHONY: drivers
 drivers: build ## Check the file driver and the example in Python against the driver contract
 	$(INSTALL) $(NEEDS_drivers)
-	scripts/drivers bin/lockstep file example
+	scripts/test/drivers/verify bin/lockstep file example
 
 .PHONY: python-test
 python-test: ## The unit tests of the Python driver library, and of the host of Cinder's drivers
 	$(INSTALL) $(NEEDS_python)
-	scripts/python-test
+	scripts/test/drivers/python-test
 
 .PHONY: cinder
 cinder: build ## Hold the host of Cinder's drivers to the driver contract, a real Cinder and models of arrays; also in SUITES='trixie forky'
 	$(INSTALL) $(NEEDS_cinder)
-	scripts/hosted/run $(SUITES)
+	scripts/test/cinder/drivers/run $(SUITES)
 
 # Programs that are built with this machine's librbd also load with the newer one of a root.
 .PHONY: ceph-programs
@@ -431,14 +431,14 @@ ceph-programs: build
 	$(INSTALL) $(NEEDS_ceph)
 	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
 	CGO_ENABLED=1 go test -c -vet=off -tags=ceph -o bin/rbd.test ./driverhost/rbd
-	go build -o bin/ceph-lab ./scripts/ceph
+	go build -o bin/ceph-lab ./scripts/testenv/ceph
 
 TESTCEPH := bin/ceph-lab bin/rbd.test -test.v -test.timeout=3h
 
 .PHONY: ceph
 ceph: ceph-programs ## The Ceph driver and rbddriver.py against two real clusters, and three nodes with each; also in SUITES='trixie forky'
 	$(TESTCEPH) $(CEPH)
-	$(foreach suite,$(SUITES),scripts/hosted/root $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
+	$(foreach suite,$(SUITES),scripts/testenv/debian-run $(suite)-ceph $(TESTCEPH) $(CEPH_$(suite));)
 
 # A selection that matches no test would pass, so the output must name the test.
 .PHONY: ceph-deployment
@@ -462,7 +462,7 @@ ceph-busy: ceph-programs ## Failovers of 300 images with 50 writing clients, at 
 .PHONY: ceph-busy-small
 ceph-busy-small: ceph-programs ## The same with 12 images and one seed; with SUITES='trixie forky', on Ceph 18 and 20 instead
 	for mode in $(MODES); do for suite in $(or $(SUITES),''); do \
-		$${suite:+scripts/hosted/root $$suite-ceph} $(SMALLBUSY) -busy.mode=$$mode $(BUSY); done; done
+		$${suite:+scripts/testenv/debian-run $$suite-ceph} $(SMALLBUSY) -busy.mode=$$mode $(BUSY); done; done
 
 .PHONY: ceph-points
 ceph-points: ceph-programs ## What recovery points cost a writer and a forced failover, at Ceph's default timings; in each of MODES
@@ -478,15 +478,15 @@ ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 1
 
 ##@ OpenStack
 # Three commands at a time, since each Python client occupies a whole processor.
-TESTCLIENTS := go test -count=1 -tags=clients -parallel=3 -timeout=15m ./scripts/clients -bin=$(CURDIR)/bin/lockstep
+TESTCLIENTS := go test -count=1 -tags=clients -parallel=3 -timeout=15m ./scripts/test/openstack/clients -bin=$(CURDIR)/bin/lockstep
 
 .PHONY: keystone
 keystone: build ## Tokens of a real Keystone and the clients of its users, all installed from Debian's packages first
 	$(INSTALL) $(NEEDS_keystone)
-	scripts/keystone/run go test -count=1 -tags=keystone -run=RealKeystone -v ./api/auth
+	scripts/test/openstack/keystone/run go test -count=1 -tags=keystone -run=RealKeystone -v ./api/auth
 ifeq ($(filter -short,$(KEYSTONE)),)
-	scripts/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
-	scripts/keystone/run go test -count=1 -tags=keystone ./scripts/keystone -bin=$(CURDIR)/bin/lockstep
+	scripts/test/openstack/keystone/run $(TESTCLIENTS) -keystone -short $(CLIENTS)
+	scripts/test/openstack/keystone/run go test -count=1 -tags=keystone ./scripts/test/openstack/keystone -bin=$(CURDIR)/bin/lockstep
 endif
 
 .PHONY: clients
@@ -498,9 +498,9 @@ clients: build ## OpenStack's own cinder and openstack, installed from Debian's 
 .PHONY: twin
 twin: build ## Send the same requests to Lockstep and to a real Cinder, this machine's and the newest; each difference needs a reason
 	$(INSTALL) $(NEEDS_twin)
-	scripts/twin/run $(TWIN)
+	scripts/test/cinder/twin/run $(TWIN)
 ifeq ($(filter -short,$(TWIN)),)
-	scripts/hosted/root forky scripts/twin/run $(TWIN)
+	scripts/testenv/debian-run forky scripts/test/cinder/twin/run $(TWIN)
 endif
 
 .PHONY: policy
@@ -516,17 +516,17 @@ images: ## Stage sound and hostile images with the real qemu-img
 .PHONY: tempest
 tempest: build ## OpenStack's own tests of the volume API, in a small cloud, before and after a failover
 	$(INSTALL) $(NEEDS_tempest)
-	scripts/cloud/run tempest $(TEMPEST)
+	scripts/test/openstack/cloud/run tempest $(TEMPEST)
 
 .PHONY: nova
 nova: ceph-programs ## A real Nova and Glance use volumes in files and in Ceph, also through a crash and a failover
 	$(INSTALL) $(NEEDS_nova)
-	bin/ceph-lab scripts/cloud/run nova $(NOVA)
+	bin/ceph-lab scripts/test/openstack/cloud/run nova $(NOVA)
 
 .PHONY: horizon
 horizon: build ## Horizon's real pages list, create, extend and snapshot volumes
 	$(INSTALL) $(NEEDS_horizon)
-	scripts/cloud/run horizon
+	scripts/test/openstack/cloud/run horizon
 
 TESTBACK := go test -count=1 -tags=move -timeout=20m ./cmd/internal/cinder/move/back
 
@@ -538,42 +538,42 @@ placement: ## Hold functions and whole decisions to Cinder's real scheduler; PLA
 .PHONY: move
 move: build ## A real Cinder moves in and out again: first with a driver of files, then on Ceph under a real Nova
 	$(INSTALL) $(NEEDS_move)
-	scripts/move/run -bin bin/lockstep
+	scripts/test/cinder/move/run -bin bin/lockstep
 	$(TESTBACK)
 ifeq ($(filter -short,$(MOVE)),)
 	$(TESTBACK) -root trixie
 	$(TESTBACK) -root forky
 	$(INSTALL) $(CLOUD) $(BARBICAN)
 	$(MAKE) ceph-programs
-	bin/ceph-lab scripts/cloud/run move $(MOVE)
+	bin/ceph-lab scripts/test/openstack/cloud/run move $(MOVE)
 	$(INSTALL) chromium=chromium
-	bin/ceph-lab scripts/cloud/run assess
+	bin/ceph-lab scripts/test/openstack/cloud/run assess
 endif
 
 .PHONY: notifications
 notifications: build ## Compare notifications with a real Cinder's, for RabbitMQ and Ceilometer; then kill the leader and the broker
 	$(INSTALL) $(NEEDS_notifications)
-	scripts/notifications/run -bin bin/lockstep
+	scripts/test/cinder/notifications/run -bin bin/lockstep
 
 .PHONY: backups
 backups: build ## Cinder's backup drivers restore Lockstep's chains, and Lockstep theirs: in a directory, Swift, S3 and Ceph
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
 	go test -count=1 -vet=off -tags=backups -timeout=25m ./cmd/internal/backups -rbd=$(CURDIR)/bin/lockstep-driver-rbd $(BACKUPS)
-	go test -count=1 -vet=off -tags=backups -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
-	scripts/cloud/run backups
+	go test -count=1 -vet=off -tags=backups -timeout=1h ./scripts/test/cinder/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	scripts/test/openstack/cloud/run backups
 
 .PHONY: follow
 follow: build ## The servers of a real Nova follow failovers and failbacks, in two zones and in one, also through kills
 	$(INSTALL) $(NEEDS_follow)
-	go build -o bin/terraform-requests ./scripts/terraform
+	go build -o bin/terraform-requests ./scripts/test/openstack/terraform
 ifeq ($(filter -short,$(FOLLOW)),)
 	$(INSTALL) $(BARBICAN)
 	$(MAKE) ceph-programs
-	bin/ceph-lab scripts/cloud/run follow $(FOLLOW)
-	$(if $(FOLLOW),,bin/ceph-lab scripts/cloud/run follow -run retention)
+	bin/ceph-lab scripts/test/openstack/cloud/run follow $(FOLLOW)
+	$(if $(FOLLOW),,bin/ceph-lab scripts/test/openstack/cloud/run follow -run retention)
 else
-	scripts/cloud/run follow $(FOLLOW)
+	scripts/test/openstack/cloud/run follow $(FOLLOW)
 endif
 
 # The first seed runs on Ceph, and the others on the file driver.
@@ -584,18 +584,18 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 	$(INSTALL) $(NEEDS_decide)
 	go test -count=1 -timeout=0 ./cmd/internal/node/auto ./cmd/internal/guard/host -histories=10000
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
-	go test -count=1 -tags=decide -timeout=1h ./scripts/decide -bin=$(CURDIR)/bin/lockstep
-	bin/ceph-lab scripts/cloud/run decide
-	bin/ceph-lab -default-timings scripts/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
-	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/cloud/run outages -seed=$$seed || exit; done
+	go test -count=1 -tags=decide -timeout=1h ./scripts/test/openstack/decide -bin=$(CURDIR)/bin/lockstep
+	bin/ceph-lab scripts/test/openstack/cloud/run decide
+	bin/ceph-lab -default-timings scripts/test/openstack/cloud/run outages -seed=$(firstword $(OUTAGE_SEEDS))
+	for seed in $(wordlist 2,$(words $(OUTAGE_SEEDS)),$(OUTAGE_SEEDS)); do scripts/test/openstack/cloud/run outages -seed=$$seed || exit; done
 
 .PHONY: stack-programs
 stack-programs: build
 	$(INSTALL) $(NEEDS_stack)
 	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
-	go build -o bin/ceph-lab ./scripts/ceph
+	go build -o bin/ceph-lab ./scripts/testenv/ceph
 
-REALCLOUD = DEBIAN=$(DEBIAN) scripts/cloud/stack $(STACK)
+REALCLOUD = DEBIAN=$(DEBIAN) scripts/test/openstack/cloud/stack $(STACK)
 
 .PHONY: stack
 stack: stack-programs ## Linux guests on Nova's libvirt driver, with OVN and Ceph, go through failovers and failbacks; needs root
@@ -618,37 +618,37 @@ stack-guards: stack-programs ## In the cloud of make stack, guards stop the gues
 .PHONY: terminal
 terminal: build ## Compare what an operator sees at a terminal with the truth, through seven disasters and home again
 	$(INSTALL) $(NEEDS_terminal)
-	go test -count=1 -tags=terminal -timeout=10m ./scripts/terminal -bin=$(CURDIR)/bin/lockstep $(TERMINAL)
+	go test -count=1 -tags=terminal -timeout=10m ./scripts/test/operator/terminal -bin=$(CURDIR)/bin/lockstep $(TERMINAL)
 
 .PHONY: browser
 browser: build
 	$(INSTALL) $(NEEDS_ui)
-	scripts/ui/install
-	cp scripts/ui/*.mjs bin/ui
+	scripts/test/operator/ui/install
+	cp scripts/test/operator/ui/*.mjs bin/ui
 
 .PHONY: readme
 readme: browser ## Take the README's picture and its output of a failover anew
-	scripts/ui/readme '$(INTO)'
+	scripts/test/operator/ui/readme '$(INTO)'
 
 .PHONY: readme-test
 readme-test: ## Type the commands of the README and the Ceph tutorial, on three hosts with systemd and real Ceph
 	$(INSTALL) $(NEEDS_deploy) $(NEEDS_ceph)
-	go build -o bin/ceph-lab ./scripts/ceph
-	go tool -n -modfile=scripts/tools/packages.mod nfpm >/dev/null && go mod download # the lab has no network
-	scripts/deploy/hosts bin/ceph-lab -address 192.0.2.254 scripts/deploy/readme
+	go build -o bin/ceph-lab ./scripts/testenv/ceph
+	go tool -n -modfile=scripts/dev/tools/packages.mod nfpm >/dev/null && go mod download # the lab has no network
+	scripts/test/operator/deploy/hosts bin/ceph-lab -address 192.0.2.254 scripts/test/operator/deploy/readme
 
 .PHONY: ui
 ui: browser ## The web pages of three nodes in a real browser; screenshots in bin/ui
-	go test -count=1 -tags=ui -timeout=25m -v ./scripts/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
+	go test -count=1 -tags=ui -timeout=25m -v ./scripts/test/operator/ui -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/ui $(UI)
 
 .PHONY: openapi
 openapi: build ## Lint the description of the API, and call a node with clients that are generated from it
 	$(INSTALL) $(NEEDS_openapi)
 	@mkdir -p bin/openapi
-	cp -r scripts/openapi/. bin/openapi
+	cp -r scripts/test/operator/openapi/. bin/openapi
 	rm bin/openapi/openapi_test.go # or it would be a package of this module
 	npm ci --prefix bin/openapi --ignore-scripts --no-audit --no-fund --silent
-	go test -count=1 -tags=openapi -timeout=8m ./scripts/openapi -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/openapi
+	go test -count=1 -tags=openapi -timeout=8m ./scripts/test/operator/openapi -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/openapi
 
 .PHONY: monitoring
 monitoring: build ## Test the alert rules and the dashboard, with a Prometheus that watches three nodes
@@ -675,7 +675,7 @@ bench-idle: build ## Fail unless idle nodes take less processor time than those 
 bench-guards: build ## Fail if 1,000 guards cost a voter a tenth of a core, or if a guard takes 30 MiB, or 5 s to stop 200 guests; needs root
 	$(INSTALL) virsh=libvirt-clients /usr/sbin/libvirtd=libvirt-daemon virt-qemu-run=libvirt-daemon-driver-qemu qemu-system-x86_64=qemu-system-x86
 	go build -o bin/guard-standin ./cmd/internal/guard/standin/main.go
-	go test -tags=decide -run='^$$' -bench='ThousandGuards|StopGuests' -benchtime=1x -timeout=30m ./scripts/decide -bin=$(CURDIR)/bin/lockstep
+	go test -tags=decide -run='^$$' -bench='ThousandGuards|StopGuests' -benchtime=1x -timeout=30m ./scripts/test/openstack/decide -bin=$(CURDIR)/bin/lockstep
 
 .PHONY: bench-files
 bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 times as long as with 0.3.0, or with PREVIOUS
@@ -696,19 +696,19 @@ bench-rules: build ## Fail if 200 policy rules and notifications make creating o
 bench-migration: build ## Fail if a migration to Ceph takes 1.5 times as long as qemu-img, or 256 MiB; BACKUPS=-gib=10
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
-	go test -vet=off -tags=backups -run='^$$' -bench=Migration -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	go test -vet=off -tags=backups -run='^$$' -bench=Migration -benchtime=1x -timeout=1h ./scripts/test/cinder/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
 
 .PHONY: bench-backups
 bench-backups: build ## Fail if a backup or a restore is slower than with Cinder's driver, or takes 256 MiB; BACKUPS=-gib=10
 	$(INSTALL) $(NEEDS_backups)
 	$(MAKE) driver-rbd
-	go test -vet=off -tags=backups -run='^$$' -bench='BesideCinder|RefusedRequests' -benchtime=1x -timeout=1h ./scripts/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
+	go test -vet=off -tags=backups -run='^$$' -bench='BesideCinder|RefusedRequests' -benchtime=1x -timeout=1h ./scripts/test/cinder/backups -bin=$(CURDIR)/bin/lockstep $(BACKUPS)
 	go test -vet=off -run='^$$' -bench=RefusedRequests -benchtime=1x ./cmd/internal/backups
 
 .PHONY: bench-move
 bench-move: build ## Time and memory for the import of a Cinder with 100,000 volumes
 	$(INSTALL) $(NEEDS_move)
-	scripts/move/run -bin bin/lockstep -bench
+	scripts/test/cinder/move/run -bin bin/lockstep -bench
 
 .PHONY: bench-instances
 bench-instances: ## Fail if recovering 1,000 or INSTANCES instances in a simulated cloud takes over 1.2 times the floor, or half the time of 0.6.0
@@ -722,7 +722,7 @@ bench-instances: ## Fail if recovering 1,000 or INSTANCES instances in a simulat
 .PHONY: bench-follow
 bench-follow: build ## Time until the last of 100 servers works after a failover, beside that of BASELINE
 	$(INSTALL) $(NEEDS_follow)
-	scripts/cloud/run bench -baseline '$(BASELINE)'
+	scripts/test/openstack/cloud/run bench -baseline '$(BASELINE)'
 
 # Shows its input, and lists the lines that match in bin/peers.md. Fails if none does.
 results = awk -v wanted="$1" '{ print; fflush() } $$0 ~ wanted { sub(/\t.*ns\/op/, ":"); $$1 = $$1; print "- " $$0 >>"bin/peers.md"; found = 1 } \
@@ -737,7 +737,7 @@ bench-peers: build ## Compare Lockstep with etcd and bare Raft in ROUNDS turns, 
 	go test -run='^$$' -bench='FarSites|ManyFiles' -benchtime=1x -timeout=30m ./scripts/bench | $(call results,^Benchmark)
 	$(INSTALL) $(NEEDS_move)
 	printf '\n## Beside Cinder\n\n' >>bin/peers.md
-	scripts/move/run -bin bin/lockstep -run failover -volumes 1000 | $(call results,^failover of)
+	scripts/test/cinder/move/run -bin bin/lockstep -run failover -volumes 1000 | $(call results,^failover of)
 	printf '\n## With Ceph\n\n' >>bin/peers.md
 	for bench in librbd floor ours; do \
 		$(MAKE) ceph CEPH="-test.run=none -test.bench=Failover/$$bench -test.benchtime=1x -volumes=$(IMAGES)" | $(call results,^$$bench|preflight); done
@@ -794,7 +794,7 @@ cover: ## Coverage of all packages by all tests
 
 .PHONY: vuln
 vuln: ## Known vulnerabilities (asks the Go vulnerability database)
-	go tool -modfile=scripts/tools/go.mod govulncheck $(PKG)
+	go tool -modfile=scripts/dev/tools/go.mod govulncheck $(PKG)
 
 ##@ Packages
 # The only program that needs cgo, for Ceph's own libraries.
@@ -819,7 +819,7 @@ container-image: ## The image localhost/lockstep with the Ceph driver and qemu-i
 .PHONY: container-test
 container-test: ## Three containers fail over on Ceph, and Cinder's driver works from the virtual environment of a vendor's image
 	$(INSTALL) $(CONTAINERS)
-	go build -o bin/ceph-lab ./scripts/ceph
+	go build -o bin/ceph-lab ./scripts/testenv/ceph
 	scripts/packages/container-images bin/ceph-lab scripts/packages/container-test
 
 .PHONY: release
@@ -851,5 +851,5 @@ ansible-test: ## The playbook installs, changes and upgrades hosts with systemd,
 	rm -rf bin/deploy
 	scripts/packages/build '$(VERSION)' "$$(go env GOHOSTARCH)" bin/deploy/new deb
 	scripts/packages/build-previous bin/deploy/old deb
-	scripts/deploy/hosts scripts/deploy/test $(DEPLOY)
-	scripts/deploy/hosts scripts/deploy/guard bin/deploy/new/lockstep_*.deb
+	scripts/test/operator/deploy/hosts scripts/test/operator/deploy/test $(DEPLOY)
+	scripts/test/operator/deploy/hosts scripts/test/operator/deploy/guard bin/deploy/new/lockstep_*.deb

@@ -18,7 +18,7 @@ import (
 
 // recordings are the exchanges with a running Cinder. make contract replays all of them
 // against real nodes.
-const recordings = "../scripts/contract/recorded"
+const recordings = "../scripts/test/cinder/contract/recorded"
 
 // step is one line of testdata/contract/sequence.json.
 type step struct {

@@ -24,7 +24,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/auth"
 )
 
-// realKeystone is the Keystone that scripts/keystone/run has started.
+// realKeystone is the Keystone that scripts/test/openstack/keystone/run has started.
 type realKeystone struct {
 	t     *testing.T
 	url   string

@@ -70,7 +70,7 @@ func startWatchdog(tb testing.TB) *time.Timer {
 	return watchdog
 }
 
-// startDefaultPair runs scripts/ceph with Ceph's default timings.
+// startDefaultPair runs scripts/testenv/ceph with Ceph's default timings.
 func startDefaultPair(tb testing.TB) *lab {
 	tb.Helper()
 	dir, err := os.MkdirTemp("", "busy-") //nolint:usetesting // the path of a Unix socket must be short

@@ -129,7 +129,7 @@ func TestChaos(t *testing.T) {
 		l.writeAll(pools[from], all, fmt.Sprintf("run %d", run))
 		want := l.sums(pools[from], all)
 		l.replicated(pools[to], all, want)
-		l.control("mirror " + poolsOf[to]) // see restartMirror in scripts/ceph
+		l.control("mirror " + poolsOf[to]) // see restartMirror in scripts/testenv/ceph
 		old := l.server(poolsOf[from], all[0])
 		if lost {
 			l.control("kill " + poolsOf[from])

@@ -45,7 +45,7 @@ func BenchmarkFailover(b *testing.B) {
 			from, to := l.client("a"), l.client("b")
 			c.write(l, from, to)
 			c.failOver(l, open("default"), to, driverhost.FailoverRequest{From: "default", Target: target, Planned: true})
-			l.control("mirror a") // see restartMirror in scripts/ceph
+			l.control("mirror a") // see restartMirror in scripts/testenv/ceph
 			c.write(l, to, from)
 			ready := open(target)
 			l.control("kill b")

@@ -86,7 +86,7 @@ func options(dir, more string) []byte {
 	return fmt.Appendf(nil, `{"sites": {"default": %s, "site-b": %s}%s}`, site("a"), site("b"), more)
 }
 
-// lab is the two clusters that scripts/ceph has started.
+// lab is the two clusters that scripts/testenv/ceph has started.
 type lab struct {
 	testing.TB
 

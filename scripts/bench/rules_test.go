@@ -132,7 +132,7 @@ func startBroker(b *testing.B, dir string) (settings string) {
 	b.Helper()
 	port, err := freeport.Find(b.Context(), 4)
 	must(b, errors.Join(err, os.WriteFile(filepath.Join(dir, "password"), []byte("bench"), 0o600)))
-	broker, err := devcluster.StartProcess(b.Context(), []string{"../notifications/rabbitmq", dir, strconv.Itoa(port)}, filepath.Join(dir, "broker.log"))
+	broker, err := devcluster.StartProcess(b.Context(), []string{"../test/cinder/notifications/rabbitmq", dir, strconv.Itoa(port)}, filepath.Join(dir, "broker.log"))
 	must(b, err)
 	b.Cleanup(func() {
 		must(b, syscall.Kill(-broker.PID(), syscall.SIGKILL)) // with its children

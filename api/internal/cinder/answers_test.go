@@ -12,7 +12,7 @@ import (
 type obj = map[string]any
 
 // Each row is an answer that Cinder 21.3.1 gave in the same state. The recordings in
-// scripts/contract do not have it.
+// scripts/test/cinder/contract do not have it.
 func TestAnswersOfCinder(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)

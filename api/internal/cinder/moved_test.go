@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// scripts/move compares all answers with those of a real Cinder. These tests have what its driver
+// scripts/test/cinder/move compares all answers with those of a real Cinder. These tests have what its driver
 // cannot show, and the rules that guard data.
 const (
 	movedHost   = "vol1@aa"

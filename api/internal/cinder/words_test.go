@@ -88,7 +88,7 @@ func TestWordsOfWhatCannotFailOver(t *testing.T) {
 	c := apitest.NewClient(t, apitest.NewServer(t, n))
 	recorded := func(name string) string {
 		var x apitest.Recording
-		apitest.Load(t, "../../../scripts/contract/recorded"+"/services/"+name+".json", &x)
+		apitest.Load(t, "../../../scripts/test/cinder/contract/recorded"+"/services/"+name+".json", &x)
 		var body struct {
 			BadRequest struct{ Message string }
 		}

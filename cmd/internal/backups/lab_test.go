@@ -23,11 +23,11 @@ import (
 
 var rbdProgram = flag.String("rbd", "", "absolute path of lockstep-driver-rbd")
 
-// script starts one of scripts/backups, which ends with its input, and waits for its first line.
+// script starts one of scripts/test/cinder/backups, which ends with its input, and waits for its first line.
 func script(t *testing.T, name string, args ...string) (io.Writer, *bufio.Scanner) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	cmd := exec.CommandContext(ctx, filepath.Join("../../../scripts/backups", name), args...)
+	cmd := exec.CommandContext(ctx, filepath.Join("../../../scripts/test/cinder/backups", name), args...)
 	in, err := cmd.StdinPipe()
 	must(t, err)
 	out, err := cmd.StdoutPipe()

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/internal/luks"
 )
 
-// QEMU judges the format itself, in scripts/cloud/story_keys.py.
+// QEMU judges the format itself, in scripts/test/openstack/cloud/story_keys.py.
 
 func TestOnlyItsPassphraseOpensADisk(t *testing.T) {
 	t.Parallel()

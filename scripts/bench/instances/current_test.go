@@ -72,7 +72,9 @@ func (n *currentNova) PhysicalNetworks(context.Context, []string) (map[string]st
 	return map[string]string{}, nil
 }
 
-func (n *currentNova) Gateways(context.Context, []string) ([]instances.Gateway, error) { return nil, nil }
+func (n *currentNova) Gateways(context.Context, []string) ([]instances.Gateway, error) {
+	return nil, nil
+}
 
 func (n *currentNova) RouterHosts(context.Context, string) ([]string, error) {
 	return nil, fmt.Errorf("the stand-in has no routers: %w", errors.ErrUnsupported)

@@ -1,6 +1,6 @@
 // Package cinderconf turns the configuration of cinder-volume into that of a node.
 //
-// It reads the files as oslo.config does. scripts/hosted/import_test.py compares the two.
+// It reads the files as oslo.config does. scripts/test/cinder/drivers/import_test.py compares the two.
 package cinderconf
 
 import (

@@ -38,7 +38,7 @@ func askCinder[T any](t *testing.T, what string, cases any) (answers []T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "-W", "ignore", "../../../../../scripts/placement/oracle.py", what)
+	cmd := exec.CommandContext(t.Context(), "/usr/bin/python3", "-W", "ignore", "../../../../../scripts/test/cinder/placement/oracle.py", what)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(text), os.Stderr
 	out, err := cmd.Output()
 	if err := errors.Join(err, json.Unmarshal(out, &answers)); err != nil {

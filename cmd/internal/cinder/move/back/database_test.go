@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/dump"
 )
 
-var root = flag.String("root", "", "use the Cinder of this newer Debian; see scripts/hosted/root")
+var root = flag.String("root", "", "use the Cinder of this newer Debian; see scripts/testenv/debian-run")
 
 const (
 	checkout = "../../../../.."
@@ -62,7 +62,7 @@ func succeed(t *testing.T, input string, command ...string) string {
 func python(args ...string) []string {
 	command := append([]string{"/usr/bin/python3", "-Wignore"}, args...)
 	if *root != "" {
-		return append([]string{checkout + "/scripts/hosted/root", *root}, command...)
+		return append([]string{checkout + "/scripts/testenv/debian-run", *root}, command...)
 	}
 	return command
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/convert"
 )
 
-// The reader of each release made its dump from a Cinder 21 that scripts/move/fill.py had filled.
+// The reader of each release made its dump from a Cinder 21 that scripts/test/cinder/move/fill.py had filled.
 func TestReleasedDumpMovesIn(t *testing.T) {
 	for _, sample := range []struct{ release, volume, attachment string }{
 		{"f03c42b8", "7adc797d-714a-49b6-a4d0-2a477058c763", "1080f1ad-5ebe-4ab5-9f37-631146012e4e"},
