@@ -107,11 +107,6 @@ type Config struct {
 
 	SourcePeers SourcePeers // without them, volumes migrate only within the node
 
-	// Lenders is used if SourcePeers is nil.
-	//
-	// Deprecated: Use SourcePeers.
-	Lenders SourcePeers
-
 	// Key returns the bytes of a key. An error of [RetryAfter] says that Barbican is unavailable.
 	// Nil fails what needs one.
 	Key func(ctx context.Context, id string) ([]byte, error)
@@ -145,9 +140,6 @@ func New(cfg Config) (*Host, error) {
 	}
 	if cfg.StatsEvery == 0 {
 		cfg.StatsEvery = 2 * time.Second
-	}
-	if cfg.SourcePeers == nil {
-		cfg.SourcePeers = cfg.Lenders
 	}
 	h := &Host{state: cfg.State, backups: cfg.Backups}
 	starts := newStartLimiter()
