@@ -73,7 +73,7 @@ type Driver interface {
 
 	// FailoverCompleted tells the driver the active site. Every member gets this call
 	// after a failover, after each start, and again after Stats has failed. The name is
-	// Cinder's. Do not confuse the call with the log entry fsm.FailoverCompleted, which
+	// Cinder's. Do not confuse the call with the Raft log entry of that name, which
 	// commits the switch before any member is told.
 	//
 	// Success means that the driver reaches the site. If the storage allows it, the

@@ -2,8 +2,6 @@ package driverhost
 
 import (
 	"context"
-
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Image describes an image of the cloud's image service, as the log has recorded it. The image of
@@ -17,8 +15,15 @@ type Image struct {
 	Hash            string // in hexadecimal
 	Checksum        string // MD5 in hexadecimal; may be empty
 
-	Signature fsm.Signature // for the [ImageService]; drivers do not get it
-	Store     string        // likewise: the store of the service that gets an upload; empty: its default
+	Signature ImageSignature // for the agent's transfers from and to the image service; drivers do not get it
+	Store     string         // likewise: the store of the service that gets an upload; empty: its default
+}
+
+// ImageSignature is the signature of an image, with the public key from its certificate.
+type ImageSignature struct {
+	Value     string // in base64; empty if the image is not signed
+	Hash      string // such as SHA-256
+	PublicKey string // in base64
 }
 
 // ImageCopier is a driver with the capability Images. It gets or fills a local file with the

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // PointKeeper is a driver with the capability Points. A recovery point is a hidden snapshot of each of
@@ -63,7 +61,7 @@ type PointRequest struct {
 }
 
 // KeptPrefix begins the ID of each point that holds the data from before a [PointKeeper].ReturnToPoint.
-const KeptPrefix = fsm.KeptPrefix
+const KeptPrefix = "kept-"
 
 // PointCheck is the result of [PointKeeper].CheckPoint.
 type PointCheck struct {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost/internal/runtimer"
 )
 
 type progressKey struct{}
@@ -34,18 +36,13 @@ func WithProgress(parent context.Context, notify func()) context.Context {
 // report, the end may come up to a tenth of the timeout late. The caller must call cancel.
 func WithProgressTimeout(parent context.Context, timeout time.Duration) (ctx context.Context, cancel context.CancelFunc) {
 	ctx, end := context.WithCancelCause(parent)
-	ctx, stop := afterNoProgress(ctx, timeout, func() {
+	var progressed atomic.Bool
+	ctx = WithProgress(ctx, func() { progressed.Store(true) })
+	stop := runtimer.Restartable(timeout, &progressed, func() {
 		end(fmt.Errorf("no progress for %v: %w", timeout, context.DeadlineExceeded))
 	})
 	return ctx, sync.OnceFunc(func() {
 		end(context.Canceled)
 		stop()
 	})
-}
-
-// afterNoProgress is like [afterRunTime], but each [ReportProgress] on the returned context restarts the wait.
-func afterNoProgress(parent context.Context, d time.Duration, act func()) (ctx context.Context, stop func()) {
-	var progressed atomic.Bool
-	ctx = WithProgress(parent, func() { progressed.Store(true) })
-	return ctx, afterRestartable(d, &progressed, act)
 }

@@ -3,14 +3,12 @@ package driverhost
 import (
 	"slices"
 	"time"
-
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // OfferConsistentReplication is a key of [Stats].Offers and [Pool].Offers. With the value "True", a driver
 // declares that all volumes of a replication group recover to the same moment. Without the key, a group
 // that demands this is accepted with a warning. With "False", such a group is refused.
-const OfferConsistentReplication = fsm.ConsistentReplication
+const OfferConsistentReplication = "consistent_group_replication_enabled"
 
 // Replicated reports whether a target has all writes to a volume from before a time.
 func (s Stats) Replicated(storageID, backendID string, before time.Time) bool {

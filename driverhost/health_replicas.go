@@ -107,13 +107,13 @@ type replicaCensus struct {
 // report sums up the replicas of one link, whose lag is linkLag according to the driver.
 func (c *replicaCensus) report(replicas []*ReplicaStats, linkLag time.Duration) *preflight.ReplicaReport {
 	slices.SortFunc(replicas, func(a, b *ReplicaStats) int {
-		return cmp.Or(b.severity()-a.severity(), a.RecoveryPoint.Compare(b.RecoveryPoint), cmp.Compare(a.StorageID, b.StorageID))
+		return cmp.Or(replicaSeverity(b)-replicaSeverity(a), a.RecoveryPoint.Compare(b.RecoveryPoint), cmp.Compare(a.StorageID, b.StorageID))
 	})
 	report := &preflight.ReplicaReport{At: c.at, Lag: linkLag}
 	var outdatedLag time.Duration
 	for _, r := range replicas {
 		key := replicaKey{r.StorageID, r.BackendID}
-		problem := r.problem()
+		problem := replicaProblem(r)
 		lag := report.LagOf(r.RecoveryPoint)
 
 		// Most replicas of a large pool are only counted, which needs no look at the state.
@@ -183,8 +183,8 @@ func (c *replicaCensus) newUntil(key replicaKey, v *fsm.Volume) fsm.Time {
 	return fsm.TimeOf(since.Time().Add(firstCopyGrace))
 }
 
-// problem returns why the lag of the link does not cover a replica, or "" if it does.
-func (r *ReplicaStats) problem() fsm.RecoveryCause {
+// replicaProblem returns why the lag of the link does not cover a replica, or "" if it does.
+func replicaProblem(r *ReplicaStats) fsm.RecoveryCause {
 	switch {
 	case r.State == ReplicaBroken:
 		return fsm.RecoveryBroken
@@ -194,8 +194,8 @@ func (r *ReplicaStats) problem() fsm.RecoveryCause {
 	return ""
 }
 
-func (r *ReplicaStats) severity() int {
-	return slices.Index([]fsm.RecoveryCause{"", fsm.RecoverySyncing, fsm.RecoveryBroken}, r.problem())
+func replicaSeverity(r *ReplicaStats) int {
+	return slices.Index([]fsm.RecoveryCause{"", fsm.RecoverySyncing, fsm.RecoveryBroken}, replicaProblem(r))
 }
 
 // worseLag returns the longer of two lags, or -1 if one is unknown.

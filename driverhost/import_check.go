@@ -123,7 +123,7 @@ func flawsOf(ctx context.Context, driver Process, active string, req InheritRequ
 			return nil, err
 		}
 	}
-	return found.flaws(req)
+	return flawsIn(found, req)
 }
 
 // noteFlaws adds a driver's answer to a report. The log keeps the first finding about a record.

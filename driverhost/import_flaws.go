@@ -40,16 +40,18 @@ const (
 	FlawUnchecked    FlawKind = "unchecked"     // the driver cannot check what the problem names; it needs no ID, and stops no import
 )
 
-// flaws compares imported records with what a driver without Inherit has found.
-func (r FindResult) flaws(req InheritRequest) (flaws []Flaw, err error) {
-	note := func(id string, kind FlawKind, problem string) { flaws = append(flaws, Flaw{id, kind, problem}) }
+// flawsIn compares imported records with what a driver without Inherit has found.
+func flawsIn(r FindResult, req InheritRequest) (flaws []Flaw, err error) {
+	note := func(id string, kind FlawKind, problem string) {
+		flaws = append(flaws, Flaw{ID: id, Kind: kind, Problem: problem})
+	}
 	for _, v := range req.Volumes {
 		if slices.Contains(r.Unreached, v.Site) {
 			return nil, fmt.Errorf("site %s: %w", v.Site, errNoAnswer)
 		}
 		if i := slices.IndexFunc(r.Volumes, func(f FoundVolume) bool { return f.ID == v.ID }); i < 0 {
 			note(v.ID, FlawUnchecked, "whether volumes exist")
-		} else if kind, problem := r.Volumes[i].contradicts(v); kind != "" {
+		} else if kind, problem := contradiction(r.Volumes[i], v); kind != "" {
 			note(v.ID, kind, problem)
 		}
 		if v.Replicated {
@@ -66,7 +68,7 @@ func (r FindResult) flaws(req InheritRequest) (flaws []Flaw, err error) {
 	return flaws, nil
 }
 
-func (f FoundVolume) contradicts(v Volume) (kind FlawKind, problem string) {
+func contradiction(f FoundVolume, v Volume) (kind FlawKind, problem string) {
 	switch {
 	case f.Site == "":
 		return FlawMissing, "it is not at site " + v.Site

@@ -78,7 +78,7 @@ func (j *job) copyToStore(ctx context.Context) error {
 		return err
 	}
 	if backup.Volume.KeyID != "" {
-		backup.includeHeader(disk.size)
+		includeHeader(&backup, disk.size)
 	}
 
 	var objectCount int
@@ -209,13 +209,13 @@ func (j *job) readBackupMetadata(ctx context.Context) (*fsm.BackedUpVolume, erro
 	}
 	var metadata BackedUpVolume
 	err = j.callWithRetry(ctx, func(ctx context.Context) (err error) {
-		if err := backup.loadStoredSize(ctx, store); err != nil {
+		if err := loadStoredSize(ctx, store, &backup); err != nil {
 			return err
 		}
 		metadata, err = store.Describe(ctx, backup)
 		return err
 	})
-	return metadata.toRecord(), err
+	return metadataForLog(metadata), err
 }
 
 // deleteBackup removes what the backup has left on the volume's storage, and then its data in the store.

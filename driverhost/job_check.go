@@ -99,7 +99,7 @@ func (c *backupCheck) callStore(ctx context.Context, call func(context.Context) 
 }
 
 func (c *backupCheck) checkChain(ctx context.Context) error {
-	if err := c.backup.loadStoredSize(ctx, c.store); err != nil {
+	if err := loadStoredSize(ctx, c.store, &c.backup); err != nil {
 		return c.classify(err)
 	}
 	if checker, ok := c.store.(ChainChecker); ok {

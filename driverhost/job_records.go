@@ -73,8 +73,8 @@ func backupMetadata(s *fsm.State, b *fsm.VolumeBackup) BackedUpVolume {
 	return metadata
 }
 
-// toRecord converts the metadata to the sorted form that the Raft log needs.
-func (v BackedUpVolume) toRecord() *fsm.BackedUpVolume {
+// metadataForLog converts the metadata to the sorted form that the Raft log needs.
+func metadataForLog(v BackedUpVolume) *fsm.BackedUpVolume {
 	out := &fsm.BackedUpVolume{Name: v.Name, Description: v.Description, Bootable: v.Bootable}
 	for _, key := range slices.Sorted(maps.Keys(v.Metadata)) {
 		out.Metadata = append(out.Metadata, fsm.KeyValue{Key: key, Value: v.Metadata[key]})

@@ -54,17 +54,17 @@ type Backup struct {
 const MaxHeader = 32 << 20
 
 // loadStoredSize gives the backup of an encrypted volume the size that it has in its store.
-func (b *Backup) loadStoredSize(ctx context.Context, store BackupStore) error {
+func loadStoredSize(ctx context.Context, store BackupStore, b *Backup) error {
 	if b.Volume.KeyID == "" {
 		return nil
 	}
 	size, err := store.Measure(ctx, *b)
-	b.includeHeader(size)
+	includeHeader(b, size)
 	return err
 }
 
 // includeHeader adds the encryption header to the size of a backup and of its ancestors.
-func (b *Backup) includeHeader(stored int64) {
+func includeHeader(b *Backup, stored int64) {
 	for link := b; link != nil; link = link.Parent {
 		headerSize := stored - link.Size
 		if headerSize <= 0 || headerSize > MaxHeader {

@@ -109,7 +109,7 @@ func (m storeMonitor) findBackup(ctx context.Context, s *fsm.State, id string) e
 	if err != nil {
 		return err
 	}
-	if err := backup.loadStoredSize(ctx, store); err != nil {
+	if err := loadStoredSize(ctx, store, &backup); err != nil {
 		return err
 	}
 	_, err = store.Describe(ctx, backup)

@@ -49,7 +49,7 @@ func (r *operationRunner) tryCopy(ctx context.Context, driver Process, op fsm.Op
 		untouched: FirstTry(ctx), last: result{token: tokenOf(s, r.svc.Host)},
 		image: Image{
 			ID: i.ID, DiskFormat: i.DiskFormat, ContainerFormat: i.ContainerFormat, Size: i.Size,
-			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum, Signature: i.Signature,
+			HashAlgorithm: i.HashAlgorithm, Hash: i.Hash, Checksum: i.Checksum, Signature: ImageSignature(i.Signature),
 		},
 	}
 	if op.Kind == fsm.OpUploadVolume {

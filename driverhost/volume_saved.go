@@ -85,8 +85,8 @@ func (rs *recordSaver) commitSave(ctx context.Context, c Save) error {
 		AttachmentID:  c.AttachmentID,
 		Name:          c.Name,
 		Description:   c.Description,
-		Metadata:      c.Metadata.forLog(),
-		AdminMetadata: c.AdminMetadata.forLog(),
+		Metadata:      changesForLog(c.Metadata),
+		AdminMetadata: changesForLog(c.AdminMetadata),
 		Bootable:      c.Bootable,
 		Connector:     storable(new(string(c.Connector))),
 		Mountpoint:    c.Mountpoint,
@@ -115,7 +115,7 @@ func (rs *recordSaver) commitSave(ctx context.Context, c Save) error {
 	return errors.New(explain.Error(err))
 }
 
-func (c PairChanges) forLog() fsm.PairChanges {
+func changesForLog(c PairChanges) fsm.PairChanges {
 	out := fsm.PairChanges{Drop: c.Drop}
 	for _, key := range slices.Sorted(maps.Keys(c.Set)) {
 		out.Set = append(out.Set, fsm.KeyValue{Key: key, Value: c.Set[key]})

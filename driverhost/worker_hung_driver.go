@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/driverhost/internal/runtimer"
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -53,7 +54,7 @@ func (wd *watchdog) openDriver(ctx context.Context, req OpenRequest) (Process, e
 	if s.Moving() != nil || f.Phase == fsm.Switching || wd.roleIn(s) == fsm.RoleActive {
 		timeout = loadTimeout
 	}
-	stopTimer := afterRunTime(timeout, func() { wd.status.noteProblem(errNoAnswer.Error()) })
+	stopTimer := runtimer.After(timeout, func() { wd.status.noteProblem(errNoAnswer.Error()) })
 	defer stopTimer()
 
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -131,7 +132,7 @@ func (wd *watchdog) drainsInTime(ctx context.Context, failover string) bool {
 	})
 	defer stop()
 	hung := make(chan struct{})
-	stopTimer := afterRunTime(hungCallTimeout, func() { close(hung) })
+	stopTimer := runtimer.After(hungCallTimeout, func() { close(hung) })
 	defer stopTimer()
 	return !receive(wanted, hung)
 }

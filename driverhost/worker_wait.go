@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/driverhost/internal/runtimer"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -48,35 +49,9 @@ func (v view) contextWhile(ctx context.Context, holds func(*fsm.State) bool) (co
 	}
 }
 
-// afterRunTime runs act once this process has run for d, unless the caller calls stop first. It counts
-// in steps, so a stall costs one step: whatever it waits for has probably stalled, too. stop
-// waits for an act that is running.
-func afterRunTime(d time.Duration, act func()) (stop func()) {
-	return afterRestartable(d, new(atomic.Bool), act)
-}
-
-// afterRestartable is like [afterRunTime]. A step that finds restart set clears it, and restarts the wait.
-func afterRestartable(d time.Duration, restart *atomic.Bool, act func()) (stop func()) {
-	const steps = 10
-	stopped := make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for left := steps; left > 0; {
-			select {
-			case <-time.After(d / steps):
-			case <-stopped:
-				return
-			}
-			left--
-			restarted := restart.Swap(false)
-			if restarted {
-				left = steps
-			}
-		}
-		act()
-	})
-	return func() {
-		close(stopped)
-		wg.Wait()
-	}
+// afterNoProgress is like [runtimer.After], but each [ReportProgress] on the returned context restarts the wait.
+func afterNoProgress(parent context.Context, d time.Duration, act func()) (ctx context.Context, stop func()) {
+	var progressed atomic.Bool
+	ctx = WithProgress(parent, func() { progressed.Store(true) })
+	return ctx, runtimer.Restartable(d, &progressed, act)
 }

@@ -81,7 +81,7 @@ func tooLarge(virtual, size int64) error {
 // fetch passes the parts of an image to use, and then checks its size, its hash and its signature.
 func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(driverhost.Extent, *blocks.Buffer) error) error {
 	sum, want, err := digest(image)
-	signed, malformed := signature.NewVerifier(image.Signature)
+	signed, malformed := signature.NewVerifier(fsm.Signature(image.Signature))
 	if err := cmp.Or(err, malformed); err != nil {
 		return err
 	}
