@@ -96,11 +96,12 @@ linters:
             - {pkg: github.com/lockstep-storage/lockstep/raftnode, desc: "take an interface"}
             - {pkg: github.com/hashicorp/memberlist, desc: "only raftnode knows gossip"}
             - {pkg: github.com/hashicorp/raft, desc: "only raftnode knows raft"}
-        drivers:
-          files: ["**/driverhost/*/**", "!$test"]
-          deny:
-            - {pkg: github.com/lockstep-storage/lockstep/fsm, desc: "a driver knows storage, not the state machine"}
             - {pkg: github.com/lockstep-storage/lockstep/driverhost/internal/testkit, desc: "it is for tests"}
+        drivers: # and their SDK
+          files: ["**/driverhost/**", "!**/driverhost/worker/**", "!$test"]
+          deny:
+            - {pkg: github.com/lockstep-storage/lockstep/driverhost/worker, desc: "the worker calls drivers, and no driver calls the worker"}
+            - {pkg: github.com/lockstep-storage/lockstep/fsm, desc: "a driver knows storage, not the state machine"}
         raftnode:
           files: ["**/raftnode/**", "!$test"]
           deny:

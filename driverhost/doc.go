@@ -1,37 +1,30 @@
-// Package driverhost runs the storage drivers of this node, and makes the driver calls
-// that follow from the replicated state.
+// Package driverhost is the SDK for storage drivers in Go: the contract between a driver and the
+// agent that hosts it.
 //
-// In a failover, the worker of every member closes its gate and waits for running calls to
-// end (drain). The worker of the executor claims the attempt and makes its driver promote
-// the target. After the switch is committed, every worker tells its driver the new site
-// and reports. Workers receive no messages about a failover: they watch the state.
+// A driver implements [Driver], embeds [Defaults] for the calls that its storage lacks, and runs in
+// its own process through Serve of package process. It declares its optional calls in
+// [Capabilities], whose fields name the interfaces that it must then implement. docs/drivers.md is
+// the guide, and docs/reference/driver-contract.md has the rules.
 //
-// # The parts of a worker
+// Three rules apply to all calls. Any call may be repeated. The driver asks [Allowed] before each
+// request that changes the storage. A long call shows with [ReportProgress] that it advances.
 //
-// A worker opens and replaces the driver of one service. Each of its other jobs has its own type, and
-// newWorker in worker.go shows which one uses which. All of them embed member, which has the
-// service's configuration, the state and the gate.
+// # Files
 //
-// To follow a failover, begin at taskRunner in worker_tasks.go. It calls drainer, then promoter with
-// outcomeReporter, and then switcher. They are in failover_drain.go, failover_promote.go,
-// failover_outcome.go and failover_switch.go. docs/design.md defines the guarantees that comments
-// cite, such as G16.
+// Begin with driver.go, and with errors.go for what a call may return. open.go describes how a
+// driver starts, and deadline.go its lease. Each other file has the calls and requests of the subject
+// that it is named for, such as volumes.go, failover.go and drills.go.
 //
-// # Subjects
+// # Folders
 //
-// The name of a file begins with its subject:
+//	process      runs a driver in its own process, and defines the protocol
+//	python       the SDK for Python
+//	verify       checks a driver against this contract
+//	file         the file driver, which is the reference
+//	rbd          the Ceph driver
+//	cinder       runs Cinder drivers
+//	worker       the agent's side: it opens the drivers of a node, and calls them
+//	backupstore  the contract of a store for volume backups
 //
-//	driver        the contract of a driver: calls, requests, errors and deadlines
-//	host          the services of this node
-//	worker        one service: its driver's life, its tasks, its gate and its reports
-//	failover_     preflight, drain, promotion, switch, and drills
-//	site_         the storage behind each site, and the sites that a failover has left
-//	volume_       operations on volumes, snapshots and groups, and connections
-//	job           long data transfers: volume backups, restores, image copies and migrations
-//	store_        backup stores: their availability, identity and catalog
-//	health_       measurements, replication lag, and the driver's condition
-//	verification  the background comparison of replicas with their volumes
-//	replica_      the confirmation that replicas have a transfer, a restore or a similar change
-//	point_        recovery points: taking, confirming and pruning them, and rollbacks
-//	import_       the move from Cinder
+// Only worker imports the state machine, so a driver does not compile it.
 package driverhost

@@ -137,9 +137,6 @@ type Driver interface {
 	ResyncSite(ctx context.Context, req SiteRequest) (Resync, error)
 }
 
-// MaxConnection is the greatest length of connection info in bytes.
-const MaxConnection = 64 << 10
-
 // Capabilities are the optional calls that a driver supports.
 type Capabilities struct {
 	Failover     bool // Failover: the backend may have replication targets
@@ -185,37 +182,33 @@ type Capabilities struct {
 	Points          bool // [PointKeeper]
 }
 
-// SiteReader reports every configured site of a backend, ordered by backend id. It only
-// reads, needs no lease, and works at any time, even while a driver is open.
-//
-// If a site does not answer, SiteReader must report it with an Error within 2 seconds. A
-// lost site must not hide the other sites, nor keep a service from starting during a
-// disaster. A planned failover is rejected before the drain unless some member's reader
-// returns the identity of the target. A site that is [Awaited] gets [SlowSite] instead.
-type SiteReader func(ctx context.Context) ([]SiteReport, error)
-
-// Backend is a configured driver that is not open.
-type Backend struct {
-	Open    Opener
-	Sites   SiteReader
-	Preview Previewer // may be nil
-	Targets []string  // replication targets, without the primary
+// Token is the fencing token of a driver call. Tokens are ordered by Epoch, then by Claim,
+// and every claim of a failover produces a greater token. Storage that can remember a
+// token rejects calls with a lower token than it has seen. Kleppmann's "How to do
+// distributed locking" explains the idea, and docs/design.md how Lockstep uses it.
+type Token struct {
+	Epoch uint64 `json:"epoch"` // epoch of the cluster at the time of the call
+	Claim uint64 `json:"claim"` // log index of the claim that led to the epoch; before the first failover, a random number that identifies the log
 }
 
-// Opener opens a driver. The new driver knows nothing that an earlier one was told. An
-// opener must work while the site in use is lost, because services must be able to start
-// during a disaster. The driver must then fail over with its target alone.
-type Opener func(ctx context.Context, req OpenRequest) (Process, error)
+// Less reports whether t is older than o.
+func (t Token) Less(o Token) bool {
+	return t.Epoch < o.Epoch || t.Epoch == o.Epoch && t.Claim < o.Claim
+}
 
-// Process is an open driver. It can end by itself, for example if it crashes. What it was
-// told is then lost.
-type Process interface {
-	Driver
+// About describes a driver itself.
+type About struct {
+	Name     string // for people, such as "rbd"
+	Version  string // for people
+	Vendor   string // Cinder's vendor_name
+	Protocol string // Cinder's storage_protocol, such as "ceph" or "iSCSI"
 
-	// Lost is closed when the driver accepts no more calls. Running calls return
-	// [ErrDriverLost], but only once no process works on the storage for them any more.
-	Lost() <-chan struct{}
+	// Targets are the replication targets that the driver's options name. If the
+	// configuration names others, the service does not work. Nil means that the driver
+	// does not know.
+	Targets []string
 
-	// Kill ends the process at once, even during calls, and does not wait for its exit.
-	Kill()
+	// Concurrency is the greatest number of volume calls that should run at a time. Zero
+	// leaves that to the configuration.
+	Concurrency int
 }

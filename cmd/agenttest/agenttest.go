@@ -7,7 +7,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/schedules"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
 type (
@@ -24,11 +25,11 @@ type (
 )
 
 // DirectoryStore returns the store for backups of volumes in a directory.
-func DirectoryStore(dir string) (driverhost.BackupStore, error) {
+func DirectoryStore(dir string) (backupstore.Store, error) {
 	return backups.Open(backups.Config{Directory: dir})
 }
 
 // DirectoryCatalog returns the catalog of a [DirectoryStore].
-func DirectoryCatalog(dir string) (driverhost.StoreCatalog, error) {
+func DirectoryCatalog(dir string) (worker.StoreCatalog, error) {
 	return backups.OpenCatalog(backups.Config{Directory: dir})
 }

@@ -20,7 +20,8 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -104,7 +105,7 @@ const stallTimeout = time.Minute
 
 // Open returns a store, which needs no closing. It reads the files with secrets and CAs, but does
 // not touch the store, which may be down.
-func Open(c Config) (driverhost.BackupStore, error) {
+func Open(c Config) (backupstore.Store, error) {
 	if c.Kind() == Ceph {
 		return ceph.New(c.Ceph, stallTimeout), nil
 	}
@@ -120,7 +121,7 @@ func Open(c Config) (driverhost.BackupStore, error) {
 }
 
 // OpenCatalog is like [Open], for the catalog of the store.
-func OpenCatalog(c Config) (driverhost.StoreCatalog, error) {
+func OpenCatalog(c Config) (worker.StoreCatalog, error) {
 	if c.Kind() == Ceph {
 		return catalog.New(ceph.New(c.Ceph, stallTimeout).Documents()), nil
 	}

@@ -13,14 +13,14 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 func TestEachBackupOfARandomChainRestoresItsBytes(t *testing.T) {
 	t.Parallel()
 	for seed, compression := range chunked.Compressions() {
 		s, d, dice := smallStore(t, compression), newDisk(smallSize), rand.New(rand.NewPCG(uint64(seed), 0))
-		var last *driverhost.Backup
+		var last *backupstore.Backup
 		for n := range 4 {
 			last = new(s.save(n, d, last))
 			if restored := s.holds(*last, d.data); restored.zeroed.Load() < smallSize/2 {
@@ -59,7 +59,7 @@ func TestABackupReadsNeitherHolesNorUnchangedBlocks(t *testing.T) {
 func TestAContinuedBackupHasTheSameNamesAndBytes(t *testing.T) {
 	t.Parallel()
 	straight, broken, d := smallStore(t, chunked.Zstd), smallStore(t, chunked.Zstd), newDisk(smallSize)
-	var last *driverhost.Backup
+	var last *backupstore.Backup
 	for n := range 2 {
 		d.scribble(byte(n), 2*mib-70*kib, 240*kib)
 		last = new(straight.save(n, d, last))
@@ -86,7 +86,7 @@ func TestALateWriterLeavesAFinishedBackupAsItIs(t *testing.T) {
 	s, d := smallStore(t, chunked.Zlib), newDisk(smallSize)
 	b := s.locate(describe(1, d, nil))
 	var finished map[string]string
-	must(t, s.trySave(b, d, driverhost.Progress{Reached: func(done, _ int64) {
+	must(t, s.trySave(b, d, backupstore.Progress{Reached: func(done, _ int64) {
 		if finished == nil {
 			must(t, s.trySave(b, d, from(&done)))
 			finished = s.files()
@@ -103,7 +103,7 @@ func TestARestoreContinuesFromEachReport(t *testing.T) {
 	full := s.save(1, d, nil)
 	d.scribble(3, 2*mib-70*kib, 140*kib)
 	b, to, reports := s.save(2, d, &full), usedDisk(smallSize), 0
-	must(t, s.Restore(t.Context(), b, to, driverhost.Progress{Reached: func(done, _ int64) {
+	must(t, s.Restore(t.Context(), b, to, backupstore.Progress{Reached: func(done, _ int64) {
 		reports++
 		other := &disk{data: bytes.Clone(to.data)}
 		must(t, s.Restore(t.Context(), b, other, from(new(done))))

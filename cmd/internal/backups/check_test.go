@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 func blames(t *testing.T, err error, want string) {
 	t.Helper()
 	got := ""
-	if broken, ok := errors.AsType[*driverhost.BrokenBackupError](err); ok {
+	if broken, ok := errors.AsType[*backupstore.BrokenBackupError](err); ok {
 		got = broken.ID
 	}
 	if err == nil || got != want {
@@ -23,13 +23,13 @@ func blames(t *testing.T, err error, want string) {
 func TestACheckBlamesTheBrokenLinkOfAChain(t *testing.T) {
 	t.Parallel()
 	s := smallStore(t, chunked.Zlib)
-	checker, _ := s.BackupStore.(driverhost.ChainChecker)
+	checker, _ := s.Store.(backupstore.ChainChecker)
 	d := newDisk(200*kib + 512)
 	full := s.save(1, d, nil)
 	d.scribble(3, 0, 70*kib)
 	last := s.save(2, d, &full)
 
-	for _, link := range []driverhost.Backup{full, last} {
+	for _, link := range []backupstore.Backup{full, last} {
 		for _, suffix := range []string{"-00001", "_metadata"} {
 			name := s.file(link, suffix)
 			good := read(t, name)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/ceph"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // admin runs one of Ceph's commands.
@@ -34,7 +35,7 @@ func (l lab) admin(command string, args ...string) string {
 }
 
 // empty deletes backups twice, and checks that the pool has no other.
-func (l lab) empty(all ...driverhost.Backup) {
+func (l lab) empty(all ...backupstore.Backup) {
 	l.t.Helper()
 	for _, b := range slices.Concat(all, all) {
 		must(l.t, l.Delete(l.t.Context(), b))
@@ -44,7 +45,7 @@ func (l lab) empty(all ...driverhost.Backup) {
 	}
 }
 
-func imageOf(b driverhost.Backup) string { return "backups/volume-" + b.VolumeID + ".backup." + b.ID }
+func imageOf(b backupstore.Backup) string { return "backups/volume-" + b.VolumeID + ".backup." + b.ID }
 
 func (l lab) exchangeImages() {
 	d := newDisk(labSize)
@@ -61,7 +62,7 @@ func (l lab) exchangeImages() {
 	l.cinderRestores("rbd", ourNext, d.data)
 	l.holds(ourNext, d.data)
 	l.holds(theirNext, d.data)
-	for _, imported := range []driverhost.Backup{ours, theirs} {
+	for _, imported := range []backupstore.Backup{ours, theirs} {
 		imported.ID = id(9)
 		must(l.t, l.Delete(l.t.Context(), imported))
 		l.holds(imported, old)
@@ -71,7 +72,7 @@ func (l lab) exchangeImages() {
 	mixed := l.save(5, d, &theirNext)
 	l.cinderRestores("", mixed, d.data)
 	l.holds(mixed, d.data)
-	for _, b := range []driverhost.Backup{mixed, ourNext, ours} {
+	for _, b := range []backupstore.Backup{mixed, ourNext, ours} {
 		l.cinder("delete", "", b, nil)
 	}
 	l.empty(theirNext, theirs)
@@ -83,7 +84,7 @@ func (l lab) readOtherLayouts() {
 	l.holds(plain, d.data)
 	child := l.save(103, d, &plain)
 	l.cinderRestores("", child, d.data)
-	for _, b := range []driverhost.Backup{child, plain, plain} {
+	for _, b := range []backupstore.Backup{child, plain, plain} {
 		must(l.t, l.Delete(l.t.Context(), b))
 	}
 	refused(l.t, l.tryDescribe(plain), "missing")
@@ -104,7 +105,7 @@ func (l lab) readOtherLayouts() {
 func (l lab) interruptImages() {
 	const span = 256 * mib
 	d := newDisk(span + mib)
-	interrupt := func(b driverhost.Backup) driverhost.Progress {
+	interrupt := func(b backupstore.Backup) backupstore.Progress {
 		var done int64
 		if err := l.trySave(b, &disk{data: d.data, vague: true, breakAt: span}, from(&done)); !errors.Is(err, errDisk) || done != span {
 			l.t.Fatalf("got %v at %d, want %v after one span", err, done, errDisk)
@@ -139,7 +140,7 @@ func (l lab) killProgram() {
 	l.cfg.Ceph.Program = wrapper
 	d := newDisk(labSize)
 	b := l.locate(describe(601, d, nil))
-	_, err := ceph.New(l.cfg.Ceph, time.Minute).Save(l.t.Context(), b, d, driverhost.Progress{Reached: func(_, _ int64) {
+	_, err := ceph.New(l.cfg.Ceph, time.Minute).Save(l.t.Context(), b, d, backupstore.Progress{Reached: func(_, _ int64) {
 		pid, err := strconv.Atoi(strings.TrimSpace(string(read(l.t, wrapper+".pid"))))
 		must(l.t, err)
 		must(l.t, syscall.Kill(pid, syscall.SIGKILL))
@@ -152,7 +153,7 @@ func (l lab) killProgram() {
 }
 
 // saveSoon retries, because the lock of a killed program lasts for half a minute.
-func (l lab) saveSoon(b driverhost.Backup, d *disk, progress driverhost.Progress) {
+func (l lab) saveSoon(b backupstore.Backup, d *disk, progress backupstore.Progress) {
 	l.t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; {
 		err := l.trySave(b, d, progress)

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // labSize gives a mixed chunk, one of zeros, and a short one.
@@ -80,7 +80,7 @@ func TestCinderSharesCeph(t *testing.T) {
 func (l lab) exchangeChunks(n int, cindersCompression string) {
 	for _, turns := range []string{"LLC", "CCL"} {
 		d := newDisk(labSize)
-		var last *driverhost.Backup
+		var last *backupstore.Backup
 		for _, turn := range turns {
 			if n++; turn == 'L' {
 				last = new(l.save(n, d, last))

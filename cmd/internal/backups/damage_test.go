@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 func TestARestoreNamesADamagedOrMissingChunk(t *testing.T) {
@@ -41,7 +41,7 @@ func TestForgedMetadataIsRefusedBeforeTheFirstWrite(t *testing.T) {
 	d.scribble(3, 0, 70*kib)
 	last := s.save(2, d, &full)
 	for _, c := range []struct {
-		of                    driverhost.Backup
+		of                    backupstore.Backup
 		pattern, forged, want string
 	}{
 		{full, `"offset":0`, `"offset":-1`, "need a range"},
@@ -74,7 +74,7 @@ func TestAForgedRecordReachesNoOtherBackup(t *testing.T) {
 	s, outside, d := smallStore(t, chunked.Zlib), smallStore(t, chunked.Zlib), newDisk(100*kib)
 	b := s.save(1, d, nil)
 	outside.save(1, d, nil)
-	for _, place := range []driverhost.BackupPlace{
+	for _, place := range []backupstore.BackupPlace{
 		{Container: b.Container, Key: ""},
 		{Container: b.Container, Key: b.Key[:len(b.Key)-1]},
 		{Container: "ab/cd", Key: b.ID + "/" + b.Key},

@@ -15,7 +15,7 @@ const (
 	mib = 1 << 20
 )
 
-// disk is a [driverhost.Disk] in memory.
+// disk is a [backupstore.Disk] in memory.
 type disk struct {
 	data         []byte
 	changed      []driverhost.Extent

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/directory"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 func id(n int) string { return fmt.Sprintf("abcd0000-0000-4000-8000-%012d", n) }
@@ -42,18 +43,18 @@ func away(t testing.TB, err error, cause string) {
 }
 
 // from continues at an offset, and keeps that up to date.
-func from(done *int64) driverhost.Progress {
-	return driverhost.Progress{From: *done, Reached: func(n, _ int64) { *done = n }}
+func from(done *int64) backupstore.Progress {
+	return backupstore.Progress{From: *done, Reached: func(n, _ int64) { *done = n }}
 }
 
-func anew() driverhost.Progress { return from(new(int64)) }
+func anew() backupstore.Progress { return from(new(int64)) }
 
 // describe returns the record of backup n. Each hundred has its own volume.
-func describe(n int, d *disk, parent *driverhost.Backup) driverhost.Backup {
-	return driverhost.Backup{
+func describe(n int, d *disk, parent *backupstore.Backup) backupstore.Backup {
+	return backupstore.Backup{
 		ID: id(n), VolumeID: id(9000 + n/100), Name: "nightly", Account: "project", Zone: "nova",
 		Time: time.Unix(1_800_000_000, 0), Size: int64(len(d.data)), Parent: parent,
-		Volume: driverhost.BackedUpVolume{
+		Volume: backupstore.BackedUpVolume{
 			Name: "données", Description: `a "quote"`, Bootable: true,
 			Metadata: map[string]string{"a": "b"}, ImageMetadata: map[string]string{"os": "linux"},
 		},
@@ -62,7 +63,7 @@ func describe(n int, d *disk, parent *driverhost.Backup) driverhost.Backup {
 
 // store is a store whose helpers fail the test.
 type store struct {
-	driverhost.BackupStore
+	backupstore.Store
 
 	t   testing.TB
 	dir string
@@ -77,7 +78,7 @@ func smallStore(t testing.TB, compression string) store {
 	return store{chunked.New(directory.New(dir, time.Minute), chunked.Format{Compression: compression, ChunkSize: 64 * kib, Flat: true}), t, dir}
 }
 
-func (s store) locate(b driverhost.Backup) driverhost.Backup {
+func (s store) locate(b backupstore.Backup) backupstore.Backup {
 	s.t.Helper()
 	var err error
 	b.BackupPlace, err = s.Locate(b)
@@ -85,17 +86,17 @@ func (s store) locate(b driverhost.Backup) driverhost.Backup {
 	return b
 }
 
-func (s store) trySave(b driverhost.Backup, d driverhost.Disk, progress driverhost.Progress) error {
+func (s store) trySave(b backupstore.Backup, d backupstore.Disk, progress backupstore.Progress) error {
 	_, err := s.Save(s.t.Context(), b, d, progress)
 	return err
 }
 
-func (s store) tryDescribe(b driverhost.Backup) error {
+func (s store) tryDescribe(b backupstore.Backup) error {
 	_, err := s.Describe(s.t.Context(), b)
 	return err
 }
 
-func (s store) save(n int, d *disk, parent *driverhost.Backup) driverhost.Backup {
+func (s store) save(n int, d *disk, parent *backupstore.Backup) backupstore.Backup {
 	s.t.Helper()
 	b := s.locate(describe(n, d, parent))
 	must(s.t, s.trySave(b, d, anew()))
@@ -104,7 +105,7 @@ func (s store) save(n int, d *disk, parent *driverhost.Backup) driverhost.Backup
 }
 
 // holds checks a backup's bytes and its volume's metadata, and returns the restored disk.
-func (s store) holds(b driverhost.Backup, want []byte) *disk {
+func (s store) holds(b backupstore.Backup, want []byte) *disk {
 	s.t.Helper()
 	d := usedDisk(b.Size)
 	must(s.t, s.Restore(s.t.Context(), b, d, anew()))
@@ -117,7 +118,7 @@ func (s store) holds(b driverhost.Backup, want []byte) *disk {
 	return d
 }
 
-func (s store) file(b driverhost.Backup, suffix string) string {
+func (s store) file(b backupstore.Backup, suffix string) string {
 	return filepath.Join(s.dir, b.Container, b.Key+suffix)
 }
 

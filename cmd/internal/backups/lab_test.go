@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/testkit/loopback"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 var rbdProgram = flag.String("rbd", "", "absolute path of lockstep-driver-rbd")
@@ -83,13 +83,13 @@ func (l lab) with(t *testing.T, compression string) lab {
 	t.Helper()
 	var err error
 	l.t, l.cfg.Compression = t, compression
-	l.BackupStore, err = backups.Open(l.cfg)
+	l.Store, err = backups.Open(l.cfg)
 	must(t, err)
 	return l
 }
 
 // cinder has Cinder's driver work on a backup and a disk, and returns both as it leaves them.
-func (l lab) cinder(verb, how string, b driverhost.Backup, data []byte) (driverhost.Backup, []byte) {
+func (l lab) cinder(verb, how string, b backupstore.Backup, data []byte) (backupstore.Backup, []byte) {
 	l.t.Helper()
 	file := filepath.Join(l.dir, "volume")
 	write(l.t, file, data)
@@ -101,17 +101,17 @@ func (l lab) cinder(verb, how string, b driverhost.Backup, data []byte) (driverh
 	return b, read(l.t, file)
 }
 
-func (l lab) cinderSaves(how string, n int, d *disk, parent *driverhost.Backup) driverhost.Backup {
+func (l lab) cinderSaves(how string, n int, d *disk, parent *backupstore.Backup) backupstore.Backup {
 	l.t.Helper()
 	b, _ := l.cinder("save", how, describe(n, d, parent), d.data)
 	d.changed = nil
 	return b
 }
 
-func (l lab) cinderRestores(how string, b driverhost.Backup, want []byte) {
+func (l lab) cinderRestores(how string, b backupstore.Backup, want []byte) {
 	l.t.Helper()
 	bare := b
-	bare.Volume = driverhost.BackedUpVolume{}
+	bare.Volume = backupstore.BackedUpVolume{}
 	got, data := l.cinder("restore", how, bare, usedDisk(b.Size).data)
 	if !bytes.Equal(data, want) || !reflect.DeepEqual(got.Volume, b.Volume) {
 		l.t.Errorf("Cinder restores other bytes or metadata from backup %s: %+v", b.ID, got.Volume)

@@ -23,7 +23,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/directory"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/s3"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/swift"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // brief is the stall timeout for a store that never answers.
@@ -189,7 +189,7 @@ func TestAForgedRecordReachesNoOtherPoolOrImage(t *testing.T) {
 	t.Parallel()
 	s := store{ceph.New(ceph.Config{Program: filepath.Join(t.TempDir(), "missing")}, time.Minute), t, ""}
 	b := s.locate(describe(1, newDisk(kib), nil))
-	for _, place := range []driverhost.BackupPlace{
+	for _, place := range []backupstore.BackupPlace{
 		{Container: "volumes", Key: b.Key},
 		{Key: `{"base": "volume-` + b.VolumeID + `"}`},
 		{Key: `{"base": "volume-` + id(7) + `.backup.base"}`},

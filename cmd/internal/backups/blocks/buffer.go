@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // minHole is the shortest run of zeros that is worth a call of its own.
@@ -36,7 +37,7 @@ func (b *Buffer) IsZero(part driverhost.Extent) bool {
 }
 
 // Load fills whole blocks of the range from a disk. It reads only those that are used, and clears the others.
-func (b *Buffer) Load(ctx context.Context, from driverhost.Disk, part driverhost.Extent, used Set) error {
+func (b *Buffer) Load(ctx context.Context, from backupstore.Disk, part driverhost.Extent, used Set) error {
 	for run, read := range Runs(part, used.size, used.Has) {
 		if !read {
 			clear(b.At(run))
@@ -48,7 +49,7 @@ func (b *Buffer) Load(ctx context.Context, from driverhost.Disk, part driverhost
 }
 
 // Store writes the range to a disk, and keeps that sparse.
-func (b *Buffer) Store(ctx context.Context, to driverhost.Disk) (err error) {
+func (b *Buffer) Store(ctx context.Context, to backupstore.Disk) (err error) {
 	for run, zero := range Runs(driverhost.Extent{Offset: b.offset, Length: int64(len(b.data))}, minHole, b.IsZero) {
 		if zero {
 			err = to.Zero(ctx, run)

@@ -40,7 +40,7 @@ type Documents interface {
 	List(ctx context.Context) (names []string, err error)
 }
 
-// Catalog implements [driverhost.StoreCatalog].
+// Catalog implements [worker.StoreCatalog].
 type Catalog struct{ documents Documents }
 
 // New returns the catalog in some documents.
@@ -53,7 +53,7 @@ type markerDocument struct {
 	Store      string `json:"store"`
 }
 
-// ReadMarker implements [driverhost.StoreCatalog].
+// ReadMarker implements [worker.StoreCatalog].
 func (c *Catalog) ReadMarker(ctx context.Context) (fsm.StoreMarker, error) {
 	content, err := c.documents.Read(ctx, markerName)
 	if errors.Is(err, objects.ErrMissing) {
@@ -70,13 +70,13 @@ func (c *Catalog) ReadMarker(ctx context.Context) (fsm.StoreMarker, error) {
 	return fsm.StoreMarker{Deployment: marker.Deployment, Origin: marker.Origin, Store: marker.Store}, nil
 }
 
-// WriteMarker implements [driverhost.StoreCatalog].
+// WriteMarker implements [worker.StoreCatalog].
 func (c *Catalog) WriteMarker(ctx context.Context, m fsm.StoreMarker) error {
 	marker := markerDocument{Version: firstVersion, Deployment: m.Deployment, Origin: m.Origin, Store: m.Store}
 	return c.writeDocument(ctx, markerName, marker)
 }
 
-// ListEntries implements [driverhost.StoreCatalog].
+// ListEntries implements [worker.StoreCatalog].
 func (c *Catalog) ListEntries(ctx context.Context) ([]string, error) {
 	names, err := c.documents.List(ctx)
 	if err != nil && !errors.Is(err, objects.ErrMissing) {
@@ -93,7 +93,7 @@ func (c *Catalog) ListEntries(ctx context.Context) ([]string, error) {
 	return ids, nil
 }
 
-// ReadEntry implements [driverhost.StoreCatalog].
+// ReadEntry implements [worker.StoreCatalog].
 func (c *Catalog) ReadEntry(ctx context.Context, id string) (fsm.CatalogEntry, error) {
 	if err := record.CheckID(id); err != nil {
 		return fsm.CatalogEntry{}, err
@@ -113,7 +113,7 @@ func (c *Catalog) ReadEntry(ctx context.Context, id string) (fsm.CatalogEntry, e
 	return document.toEntry(), nil
 }
 
-// WriteEntry implements [driverhost.StoreCatalog].
+// WriteEntry implements [worker.StoreCatalog].
 func (c *Catalog) WriteEntry(ctx context.Context, entry fsm.CatalogEntry) error {
 	if err := record.CheckID(entry.Backup.ID); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (c *Catalog) WriteEntry(ctx context.Context, entry fsm.CatalogEntry) error 
 	return c.writeDocument(ctx, entryName(entry.Backup.ID), newEntryDocument(&entry))
 }
 
-// RemoveEntry implements [driverhost.StoreCatalog].
+// RemoveEntry implements [worker.StoreCatalog].
 func (c *Catalog) RemoveEntry(ctx context.Context, id string) error {
 	if record.CheckID(id) != nil {
 		return nil //nolint:nilerr // an id that is not allowed has no entry

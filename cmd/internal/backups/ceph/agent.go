@@ -59,7 +59,7 @@ func awaitHangup(pipe *os.File) {
 	}
 }
 
-// Agent is the program's side of a call, and the job's [driverhost.Disk].
+// Agent is the program's side of a call, and the job's [backupstore.Disk].
 type Agent struct {
 	wire
 
@@ -100,28 +100,28 @@ func (a *Agent) sendResult(volume []byte, err error) error {
 	return a.send(r, nil)
 }
 
-// Extents implements [driverhost.Disk].
+// Extents implements [backupstore.Disk].
 func (a *Agent) Extents(_ context.Context, within driverhost.Extent) ([]driverhost.Extent, error) {
 	return a.roundTrip(askExtents, within, nil, nil)
 }
 
-// Changed implements [driverhost.Disk].
+// Changed implements [backupstore.Disk].
 func (a *Agent) Changed(_ context.Context, within driverhost.Extent) ([]driverhost.Extent, error) {
 	return a.roundTrip(askChanged, within, nil, nil)
 }
 
-// Read implements [driverhost.Disk].
+// Read implements [backupstore.Disk].
 func (a *Agent) Read(_ context.Context, into []byte, offset int64) error {
 	_, err := a.roundTrip(askRead, driverhost.Extent{Offset: offset, Length: int64(len(into))}, nil, into)
 	return err
 }
 
-// Write implements [driverhost.Disk].
+// Write implements [backupstore.Disk].
 func (a *Agent) Write(_ context.Context, data []byte, offset int64) error {
 	return a.sendAndWait(askWrite, driverhost.Extent{Offset: offset, Length: int64(len(data))}, data)
 }
 
-// Zero implements [driverhost.Disk].
+// Zero implements [backupstore.Disk].
 func (a *Agent) Zero(_ context.Context, part driverhost.Extent) error {
 	return a.sendAndWait(askZero, part, nil)
 }

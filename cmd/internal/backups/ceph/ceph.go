@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // Config configures a store in Ceph.
@@ -30,7 +30,7 @@ const DefaultPool = "backups"
 // DefaultProgram is where the package of the RBD driver has its program.
 const DefaultProgram = "/usr/libexec/lockstep/lockstep-driver-rbd"
 
-// Store is a [driverhost.BackupStore].
+// Store is a [backupstore.Store].
 type Store struct {
 	cfg          Config
 	stallTimeout time.Duration
@@ -43,8 +43,8 @@ func New(c Config, stallTimeout time.Duration) *Store {
 	return &Store{cfg: c, stallTimeout: stallTimeout}
 }
 
-// Save implements [driverhost.BackupStore]. Like Cinder, it counts no objects.
-func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.Disk, progress driverhost.Progress) (int, error) {
+// Save implements [backupstore.Store]. Like Cinder, it counts no objects.
+func (s *Store) Save(ctx context.Context, b backupstore.Backup, from backupstore.Disk, progress backupstore.Progress) (int, error) {
 	call, err := s.newCall(Save, b)
 	if err != nil {
 		return 0, err
@@ -60,8 +60,8 @@ func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.D
 	return 0, err
 }
 
-// Restore implements [driverhost.BackupStore].
-func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.Disk, progress driverhost.Progress) error {
+// Restore implements [backupstore.Store].
+func (s *Store) Restore(ctx context.Context, b backupstore.Backup, to backupstore.Disk, progress backupstore.Progress) error {
 	call, err := s.newCall(Restore, b)
 	if err != nil {
 		return err
@@ -70,34 +70,34 @@ func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.
 	return err
 }
 
-// Describe implements [driverhost.BackupStore].
-func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.BackedUpVolume, error) {
+// Describe implements [backupstore.Store].
+func (s *Store) Describe(ctx context.Context, b backupstore.Backup) (backupstore.BackedUpVolume, error) {
 	call, err := s.newCall(Describe, b)
 	if err != nil {
-		return driverhost.BackedUpVolume{}, err
+		return backupstore.BackedUpVolume{}, err
 	}
-	volume, err := s.runProgram(ctx, call, nil, driverhost.Progress{})
+	volume, err := s.runProgram(ctx, call, nil, backupstore.Progress{})
 	if err != nil {
-		return driverhost.BackedUpVolume{}, err
+		return backupstore.BackedUpVolume{}, err
 	}
 	return record.DecodeVolume(volume, b.VolumeID)
 }
 
-// Measure implements [driverhost.BackupStore].
-func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error) {
+// Measure implements [backupstore.Store].
+func (s *Store) Measure(ctx context.Context, b backupstore.Backup) (int64, error) {
 	call, err := s.newCall(Measure, b)
 	if err != nil {
 		return 0, err
 	}
-	digits, err := s.runProgram(ctx, call, nil, driverhost.Progress{})
+	digits, err := s.runProgram(ctx, call, nil, backupstore.Progress{})
 	if err != nil {
 		return 0, err
 	}
 	return strconv.ParseInt(string(digits), 10, 64)
 }
 
-// Delete implements [driverhost.BackupStore]. It removes only what bears the record's own id.
-func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
+// Delete implements [backupstore.Store]. It removes only what bears the record's own id.
+func (s *Store) Delete(ctx context.Context, b backupstore.Backup) error {
 	if err := s.checkPool(b); err != nil { // Cinder may have saved it there
 		return fmt.Errorf("%w: remove its image by hand, and type: lockstep volume backup forget %s", err, b.ID)
 	}
@@ -106,11 +106,11 @@ func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
 		return nil //nolint:nilerr // a place that is not allowed has no backup
 	}
 	p.Owner = b.ID
-	_, err = s.runProgram(ctx, Call{Verb: Delete, Place: p}, nil, driverhost.Progress{})
+	_, err = s.runProgram(ctx, Call{Verb: Delete, Place: p}, nil, backupstore.Progress{})
 	return err
 }
 
-func (s *Store) newCall(verb Verb, b driverhost.Backup) (call Call, err error) {
+func (s *Store) newCall(verb Verb, b backupstore.Backup) (call Call, err error) {
 	if _, err := record.Chain(b); err != nil {
 		return call, err
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // Documents implements [catalog.Documents] with the omap of one object in the store's pool.
@@ -42,5 +42,5 @@ func (d Documents) List(ctx context.Context) ([]string, error) {
 }
 
 func (d Documents) runCall(ctx context.Context, call Call) ([]byte, error) {
-	return d.store.runProgram(ctx, call, nil, driverhost.Progress{})
+	return d.store.runProgram(ctx, call, nil, backupstore.Progress{})
 }

@@ -7,7 +7,7 @@ import (
 	"regexp"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // key is a backup's service_metadata. Cinder reads only the base.
@@ -37,9 +37,9 @@ func (p Place) Images() []string {
 	return []string{p.OwnImage(), "volume-" + p.VolumeID + ".backup.base"}
 }
 
-// Locate implements [driverhost.BackupStore]. An incremental backup shares the image that its parent's
+// Locate implements [backupstore.Store]. An incremental backup shares the image that its parent's
 // record names. If that names no image, the backup gets its own.
-func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
+func (s *Store) Locate(b backupstore.Backup) (backupstore.BackupPlace, error) {
 	b.Container = cmp.Or(b.Container, s.cfg.Pool)
 	b.Key = ""
 	own, err := s.resolve(b)
@@ -48,13 +48,13 @@ func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
 		parent, err = s.resolve(*b.Parent)
 	}
 	if err != nil {
-		return driverhost.BackupPlace{}, err
+		return backupstore.BackupPlace{}, err
 	}
 	text, err := json.Marshal(key{Base: cmp.Or(parent.Image, own.OwnImage()), ID: b.ID})
-	return driverhost.BackupPlace{Container: b.Container, Key: string(text)}, err
+	return backupstore.BackupPlace{Container: b.Container, Key: string(text)}, err
 }
 
-func (s *Store) checkPool(b driverhost.Backup) error {
+func (s *Store) checkPool(b backupstore.Backup) error {
 	if cmp.Or(b.Container, s.cfg.Pool) != s.cfg.Pool {
 		return fmt.Errorf("container %.255q is not allowed: need %s", b.Container, s.cfg.Pool)
 	}
@@ -62,7 +62,7 @@ func (s *Store) checkPool(b driverhost.Backup) error {
 }
 
 // resolve validates a backup's container and key, and returns the names that follow from them.
-func (s *Store) resolve(b driverhost.Backup) (Place, error) {
+func (s *Store) resolve(b backupstore.Backup) (Place, error) {
 	if err := s.checkPool(b); err != nil {
 		return Place{}, err
 	}

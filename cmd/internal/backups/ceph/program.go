@@ -11,7 +11,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // exitGrace is how long the program may take to release its image's lock, once its input has ended.
@@ -21,7 +21,7 @@ const exitGrace = time.Second
 var errProgramLost = errors.New("the Ceph driver program ended early")
 
 // runProgram makes a call in a new process, which ends with its input, and so with the agent.
-func (s *Store) runProgram(ctx context.Context, call Call, disk driverhost.Disk, progress driverhost.Progress) ([]byte, error) {
+func (s *Store) runProgram(ctx context.Context, call Call, disk backupstore.Disk, progress backupstore.Progress) ([]byte, error) {
 	call.Config = s.cfg
 	call.Patience = s.stallTimeout
 	call.From = progress.From
@@ -70,8 +70,8 @@ type program struct {
 	wire
 
 	call         Call
-	disk         driverhost.Disk
-	progress     driverhost.Progress
+	disk         backupstore.Disk
+	progress     backupstore.Progress
 	stallTimer   *time.Timer // runs while the agent waits for the program
 	buffer       blocks.Buffer
 	hasResponded bool

@@ -9,14 +9,14 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
-// CheckChain implements [driverhost.ChainChecker]. It compares each backup's metadata with the store's listing.
-func (s *Store) CheckChain(ctx context.Context, b driverhost.Backup) error {
+// CheckChain implements [backupstore.ChainChecker]. It compares each backup's metadata with the store's listing.
+func (s *Store) CheckChain(ctx context.Context, b backupstore.Backup) error {
 	chain, err := s.resolveChain(b)
 	if err != nil {
-		return &driverhost.BrokenBackupError{ID: b.ID, Err: err}
+		return &backupstore.BrokenBackupError{ID: b.ID, Err: err}
 	}
 	for _, p := range chain {
 		if err := p.checkChunksExist(ctx); err != nil {
@@ -26,8 +26,8 @@ func (s *Store) CheckChain(ctx context.Context, b driverhost.Backup) error {
 	return nil
 }
 
-// CheckParent implements [driverhost.ChainChecker]. It reads the hashes, which no restore needs.
-func (s *Store) CheckParent(ctx context.Context, b driverhost.Backup) error {
+// CheckParent implements [backupstore.ChainChecker]. It reads the hashes, which no restore needs.
+func (s *Store) CheckParent(ctx context.Context, b backupstore.Backup) error {
 	p, err := s.resolve(b)
 	if err != nil {
 		return err
@@ -108,5 +108,5 @@ func (p location) blame(err error) error {
 	if _, storeFailed := errors.AsType[accessError](err); err == nil || storeFailed {
 		return err
 	}
-	return &driverhost.BrokenBackupError{ID: p.ID, Err: err}
+	return &backupstore.BrokenBackupError{ID: p.ID, Err: err}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // ChunkSize is the usual size of a chunk in bytes. Each worker holds one, and its compressed copy.
@@ -36,7 +37,7 @@ type Format struct {
 // spanSize returns how many bytes lie between two reports of progress.
 func (f Format) spanSize() int64 { return 32 * f.ChunkSize }
 
-// Store is a [driverhost.BackupStore].
+// Store is a [backupstore.Store].
 type Store struct {
 	containers objects.Store
 	format     Format
@@ -53,21 +54,21 @@ func New(containers objects.Store, f Format) *Store {
 	return &Store{containers: containers, format: f, zeroChunk: zeroChunk}
 }
 
-// Describe implements [driverhost.BackupStore].
-func (s *Store) Describe(ctx context.Context, b driverhost.Backup) (driverhost.BackedUpVolume, error) {
+// Describe implements [backupstore.Store].
+func (s *Store) Describe(ctx context.Context, b backupstore.Backup) (backupstore.BackedUpVolume, error) {
 	chain, err := s.resolveChain(b)
 	if err != nil {
-		return driverhost.BackedUpVolume{}, err
+		return backupstore.BackedUpVolume{}, err
 	}
 	found, err := chain[len(chain)-1].validateMetadata(ctx)
 	if err != nil {
-		return driverhost.BackedUpVolume{}, err
+		return backupstore.BackedUpVolume{}, err
 	}
 	return record.DecodeVolume([]byte(found.volume), b.VolumeID)
 }
 
-// Measure implements [driverhost.BackupStore]. The chunks of the full backup cover all bytes.
-func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error) {
+// Measure implements [backupstore.Store]. The chunks of the full backup cover all bytes.
+func (s *Store) Measure(ctx context.Context, b backupstore.Backup) (int64, error) {
 	chain, err := s.resolveChain(b)
 	if err != nil {
 		return 0, err
@@ -77,9 +78,9 @@ func (s *Store) Measure(ctx context.Context, b driverhost.Backup) (int64, error)
 	return found.coveredBytes, chain[0].blame(err)
 }
 
-// Delete implements [driverhost.BackupStore]. A record that points at the location of another backup owns
+// Delete implements [backupstore.Store]. A record that points at the location of another backup owns
 // no object there.
-func (s *Store) Delete(ctx context.Context, b driverhost.Backup) error {
+func (s *Store) Delete(ctx context.Context, b backupstore.Backup) error {
 	p, err := s.resolve(b)
 	if err != nil || p.owner != b.ID {
 		return nil //nolint:nilerr // a location that is not allowed has no backup

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 const (
@@ -32,10 +32,10 @@ func matchesName(name, prefix string, suffix *regexp.Regexp) bool {
 	return ok && suffix.MatchString(rest)
 }
 
-// Locate implements [driverhost.BackupStore].
-func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
+// Locate implements [backupstore.Store].
+func (s *Store) Locate(b backupstore.Backup) (backupstore.BackupPlace, error) {
 	if err := record.CheckIDs(b); err != nil {
-		return driverhost.BackupPlace{}, err
+		return backupstore.BackupPlace{}, err
 	}
 	b.Container = cmp.Or(b.Container, s.containers.DefaultContainer(b.ID))
 	began := b.Time.UTC().Format("20060102150405")
@@ -46,14 +46,14 @@ func (s *Store) Locate(b driverhost.Backup) (driverhost.BackupPlace, error) {
 		b.Key = fmt.Sprintf("volume_%s/%s/az_%.128s_backup_%s", b.VolumeID, began, zone, b.ID)
 	}
 	if _, err := s.resolve(b); err != nil {
-		return driverhost.BackupPlace{}, err
+		return backupstore.BackupPlace{}, err
 	}
 	return b.BackupPlace, nil
 }
 
 // location is a backup whose container and key have been validated. An imported record can name anything.
 type location struct {
-	driverhost.Backup
+	backupstore.Backup
 
 	container   objects.Container
 	owner       string // the backup id in the key; an imported record may have another
@@ -62,7 +62,7 @@ type location struct {
 	headerAllowance int64 // bytes by which the backup may exceed its size
 }
 
-func (s *Store) resolve(b driverhost.Backup) (location, error) {
+func (s *Store) resolve(b backupstore.Backup) (location, error) {
 	pattern := nestedKey
 	if s.format.Flat {
 		pattern = flatKey
@@ -80,7 +80,7 @@ func (s *Store) resolve(b driverhost.Backup) (location, error) {
 }
 
 // resolveChain returns the locations of a backup and its ancestors, the full one first.
-func (s *Store) resolveChain(b driverhost.Backup) ([]location, error) {
+func (s *Store) resolveChain(b backupstore.Backup) ([]location, error) {
 	links, err := record.Chain(b)
 	if err != nil {
 		return nil, err

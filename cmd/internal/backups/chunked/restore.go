@@ -13,15 +13,15 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // maxBatch is the most chunks between two reports of progress.
 const maxBatch = 1024
 
-// Restore implements [driverhost.BackupStore]. It writes the chain from the full backup on, and counts
+// Restore implements [backupstore.Store]. It writes the chain from the full backup on, and counts
 // the volume's size for each. Repeating the work from any point gives the same bytes.
-func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.Disk, progress driverhost.Progress) error {
+func (s *Store) Restore(ctx context.Context, b backupstore.Backup, to backupstore.Disk, progress backupstore.Progress) error {
 	chain, err := s.resolveChain(b)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (s *Store) Restore(ctx context.Context, b driverhost.Backup, to driverhost.
 // restoreJob is one call of Restore.
 type restoreJob struct {
 	format    Format
-	disk      driverhost.Disk
+	disk      backupstore.Disk
 	zeroChunk encodedChunk
 	workers   []*restoreWorker
 	current   location

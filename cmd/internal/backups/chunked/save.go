@@ -13,10 +13,11 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/record"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
-// Save implements [driverhost.BackupStore].
-func (s *Store) Save(ctx context.Context, b driverhost.Backup, from driverhost.Disk, progress driverhost.Progress) (int, error) {
+// Save implements [backupstore.Store].
+func (s *Store) Save(ctx context.Context, b backupstore.Backup, from backupstore.Disk, progress backupstore.Progress) (int, error) {
 	chain, err := s.resolveChain(b)
 	if err != nil {
 		return 0, err
@@ -59,7 +60,7 @@ type saveJob struct {
 	location
 
 	store     *Store
-	disk      driverhost.Disk
+	disk      backupstore.Disk
 	parent    *hashList // nil for a full backup
 	blockSize int64
 	zeroHash  digest
@@ -70,7 +71,7 @@ type saveJob struct {
 	sums          []digest // the parent's, until a worker replaces them
 }
 
-func (j *saveJob) run(ctx context.Context, ancestors []location, progress driverhost.Progress) error {
+func (j *saveJob) run(ctx context.Context, ancestors []location, progress backupstore.Progress) error {
 	volume, err := record.EncodeVolume(j.Backup)
 	if err != nil {
 		return err
@@ -100,7 +101,7 @@ func (j *saveJob) spans() iter.Seq[driverhost.Extent] {
 	return (driverhost.Extent{Length: j.Size}).Split(j.store.format.spanSize())
 }
 
-func (j *saveJob) saveSpans(ctx context.Context, progress driverhost.Progress) error {
+func (j *saveJob) saveSpans(ctx context.Context, progress backupstore.Progress) error {
 	j.zeroHash = sha256.Sum256(make([]byte, j.blockSize))
 	workers := make([]*saveWorker, blocks.Workers)
 	for i := range workers {

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // UUID is a regular expression for an id. All ids have one length, so no id begins with another.
@@ -22,7 +22,7 @@ const (
 )
 
 // CheckIDs returns an error unless the ids of a backup are safe as parts of names.
-func CheckIDs(b driverhost.Backup) error { return cmp.Or(CheckID(b.ID), CheckID(b.VolumeID)) }
+func CheckIDs(b backupstore.Backup) error { return cmp.Or(CheckID(b.ID), CheckID(b.VolumeID)) }
 
 // CheckID returns an error unless an id is safe as a part of a name.
 func CheckID(id string) error {
@@ -33,11 +33,11 @@ func CheckID(id string) error {
 }
 
 // Chain returns a backup and its ancestors, the full one first. All must have one volume.
-func Chain(b driverhost.Backup) ([]driverhost.Backup, error) {
+func Chain(b backupstore.Backup) ([]backupstore.Backup, error) {
 	if b.Size <= 0 || b.Size > maxSize {
 		return nil, fmt.Errorf("a size of %d bytes is not allowed: need 1 byte to 256 TiB", b.Size)
 	}
-	var chain []driverhost.Backup
+	var chain []backupstore.Backup
 	for link := &b; link != nil; link = link.Parent {
 		if err := CheckIDs(*link); err != nil {
 			return nil, err

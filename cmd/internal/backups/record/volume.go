@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // MaxVolume is the greatest length of a volume's metadata in bytes. Cinder reads no more from Ceph.
@@ -31,7 +31,7 @@ type base struct {
 }
 
 // EncodeVolume returns the metadata of a backup's volume.
-func EncodeVolume(b driverhost.Backup) ([]byte, error) {
+func EncodeVolume(b backupstore.Backup) ([]byte, error) {
 	v := b.Volume
 	text, err := json.Marshal(volume{
 		Version: 2,
@@ -49,21 +49,21 @@ func EncodeVolume(b driverhost.Backup) ([]byte, error) {
 }
 
 // DecodeVolume reads the metadata of the volume with an id. It may be empty.
-func DecodeVolume(text []byte, id string) (driverhost.BackedUpVolume, error) {
+func DecodeVolume(text []byte, id string) (backupstore.BackedUpVolume, error) {
 	if len(text) == 0 {
-		return driverhost.BackedUpVolume{}, nil
+		return backupstore.BackedUpVolume{}, nil
 	}
 	var v volume
 	if err := json.Unmarshal(text, &v); err != nil {
-		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata is damaged: %w", err)
+		return backupstore.BackedUpVolume{}, fmt.Errorf("the volume's metadata is damaged: %w", err)
 	}
 	switch {
 	case v.Version != 1 && v.Version != 2:
-		return driverhost.BackedUpVolume{}, fmt.Errorf("the volume's metadata has version %d: need 1 or 2", v.Version)
+		return backupstore.BackedUpVolume{}, fmt.Errorf("the volume's metadata has version %d: need 1 or 2", v.Version)
 	case v.Base.ID != "" && v.Base.ID != id:
-		return driverhost.BackedUpVolume{}, ErrOtherVolume
+		return backupstore.BackedUpVolume{}, ErrOtherVolume
 	}
-	return driverhost.BackedUpVolume{
+	return backupstore.BackedUpVolume{
 		Name: v.Base.Name, Description: v.Base.Description, Bootable: v.Base.Bootable,
 		Metadata: v.Metadata, ImageMetadata: v.Image,
 	}, nil

@@ -20,7 +20,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/cinderconf"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/plan"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -37,9 +37,9 @@ type Options struct {
 
 	Files        []cinderconf.File // of cinder-volume
 	Python       Python
-	CephUser     string                                 // replaces Cinder's own
-	CephKeyrings map[string]string                      // by site
-	Probes       map[string]driverhost.ReplicationProbe // by section
+	CephUser     string                             // replaces Cinder's own
+	CephKeyrings map[string]string                  // by site
+	Probes       map[string]worker.ReplicationProbe // by section
 
 	Nova         Nova                // nil without a login
 	ComputeHosts map[string][]string // zones and aggregates, by site

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/assess"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
-func withProbe(site driverhost.ProbedSite, err error) func(*cloud) {
-	probe := func(context.Context, string, []string) (map[string]driverhost.ProbedSite, error) {
-		return map[string]driverhost.ProbedSite{"site-b": site}, err
+func withProbe(site worker.ProbedSite, err error) func(*cloud) {
+	probe := func(context.Context, string, []string) (map[string]worker.ProbedSite, error) {
+		return map[string]worker.ProbedSite{"site-b": site}, err
 	}
-	return func(c *cloud) { c.options.Probes = map[string]driverhost.ReplicationProbe{"rbd": probe} }
+	return func(c *cloud) { c.options.Probes = map[string]worker.ReplicationProbe{"rbd": probe} }
 }
 
 func withReplica(fields string) func(*cloud) {
@@ -39,7 +39,7 @@ func afterCindersFailover(c *cloud) {
 //nolint:paralleltest // see cloud.assess
 func TestOnlyWhatWasMeasuredCountsAsProtected(t *testing.T) {
 	const unmeasured = "unknown unknown not_measured"
-	replicating := driverhost.ProbedSite{Reachable: true, Replicating: true, Lag: time.Second}
+	replicating := worker.ProbedSite{Reachable: true, Replicating: true, Lag: time.Second}
 	for name, tc := range map[string]struct {
 		change func(*cloud)
 		want   string // the verdict, that on the migration, and the first causes
@@ -55,7 +55,7 @@ func TestOnlyWhatWasMeasuredCountsAsProtected(t *testing.T) {
 		"a vendor's driver":      {func(c *cloud) { c.config["rbd"]["volume_driver"] = "Array" }, unmeasured, "--probe rbd="},
 		"a probe":                {withProbe(replicating, nil), "protected unknown", "up to 1s"},
 		"a probe that fails":     {withProbe(replicating, errors.New("login refused")), unmeasured, "login refused"},
-		"a stopped array":        {withProbe(driverhost.ProbedSite{Reachable: true, Lag: -1}, nil), "unprotected unknown not_following", "repair"},
+		"a stopped array":        {withProbe(worker.ProbedSite{Reachable: true, Lag: -1}, nil), "unprotected unknown not_following", "repair"},
 		"no capacity":            {func(c *cloud) { c.spare = 0 }, "unprotected ready no_room", "0 of 1 would come back"},
 		"no compute hosts":       {func(c *cloud) { c.options.ComputeHosts = nil }, "unknown ready no_sites", "east, nova, west"},
 		"no login":               {func(c *cloud) { c.options.Nova = nil }, "unknown ready no_nova", "unknown without Nova"},

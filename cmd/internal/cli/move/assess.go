@@ -22,7 +22,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/program"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -140,7 +140,7 @@ func (f *assessFlags) options() (assess.Options, error) {
 		CephUser:     strings.TrimPrefix(f.cephUser, "client."),
 		CephKeyrings: map[string]string{},
 		ComputeHosts: map[string][]string{},
-		Probes:       map[string]driverhost.ReplicationProbe{},
+		Probes:       map[string]worker.ReplicationProbe{},
 	}
 	if f.maxLoss < time.Second || f.maxLoss > longestRPOTarget {
 		return o, term.Usage("--rpo %s must be between 1s and %s", f.maxLoss, longestRPOTarget)

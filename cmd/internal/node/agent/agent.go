@@ -1,4 +1,4 @@
-// Package agent runs a node. It starts raftnode, driverhost and api, and stops them in
+// Package agent runs a node. It starts raftnode, the workers and api, and stops them in
 // reverse order.
 package agent
 
@@ -26,6 +26,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/webhook"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -201,20 +202,20 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, around driverhost.Config, kept records, logger hclog.Logger) (*driverhost.Host, error) {
+func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, around worker.Config, kept records, logger hclog.Logger) (*worker.Host, error) {
 	stores, err := openStores(cfg.Deployment, cfg.VolumeBackups)
 	if err != nil {
 		return nil, err
 	}
 
-	var services []driverhost.Service
+	var services []worker.Service
 	for _, backend := range cfg.Backends {
 		driver, err := drivers(cfg, backend)
 		if err != nil {
 			return nil, fmt.Errorf("backend %s: %w", backend.Name, err)
 		}
 		host := backend.Host(cfg.Node)
-		services = append(services, driverhost.Service{
+		services = append(services, worker.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
 			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
 			DriverEnded: driverEnded(cfg, backend.Name),
@@ -225,7 +226,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		})
 	}
 
-	return driverhost.New(driverhost.Config{
+	return worker.New(worker.Config{
 		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
 		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, SourcePeers: around.SourcePeers,
 		Key: around.Key, CheckSpareKey: around.CheckSpareKey,

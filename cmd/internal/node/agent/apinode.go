@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/guard"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -21,7 +21,7 @@ import (
 // apiNode adapts a node to the interfaces of package api.
 type apiNode struct {
 	*raftnode.Process
-	hosts   *driverhost.Host
+	hosts   *worker.Host
 	peers   *api.PeerClient
 	members *members.Members
 	upkeep  *members.Upkeep

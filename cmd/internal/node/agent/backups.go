@@ -3,14 +3,15 @@ package agent
 import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
 // openStores prepares the stores for backups of volumes. It asks none of them, so a lost one delays no start.
-func openStores(deployment string, cfg config.VolumeBackups) (all driverhost.Backups, err error) {
-	all = driverhost.Backups{
-		Stores:     map[string]driverhost.BackupStore{},
-		Catalogs:   map[string]driverhost.StoreCatalog{},
+func openStores(deployment string, cfg config.VolumeBackups) (all worker.Backups, err error) {
+	all = worker.Backups{
+		Stores:     map[string]backupstore.Store{},
+		Catalogs:   map[string]worker.StoreCatalog{},
 		Deployment: deployment,
 		Bandwidth:  cfg.Bandwidth,
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/keys"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/staging"
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -86,8 +86,8 @@ func (c *cloud) keepKeys(state func() *fsm.State, logger hclog.Logger) {
 }
 
 // forDrivers returns what the members need of the cloud.
-func (c *cloud) forDrivers(cfg config.Config, sourcePeers driverhost.SourcePeers, logger hclog.Logger) driverhost.Config {
-	around := driverhost.Config{Images: c.images(cfg, logger), SourcePeers: sourcePeers}
+func (c *cloud) forDrivers(cfg config.Config, sourcePeers worker.SourcePeers, logger hclog.Logger) worker.Config {
+	around := worker.Config{Images: c.images(cfg, logger), SourcePeers: sourcePeers}
 	if c.keys != nil {
 		around.Key = c.keys.Key
 		around.CheckSpareKey = c.keys.CheckSpare
@@ -103,7 +103,7 @@ func endpoint(configured string) string {
 }
 
 // images empties the staging folder, so the node must hold the lock of its data directory.
-func (c *cloud) images(cfg config.Config, logger hclog.Logger) driverhost.ImageService {
+func (c *cloud) images(cfg config.Config, logger hclog.Logger) worker.ImageService {
 	if c.glance == nil {
 		return nil
 	}

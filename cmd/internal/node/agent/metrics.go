@@ -5,11 +5,12 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/metric"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
 // driverCollector exports the state of the drivers, and their last measurements of the
 // backends. Package api exports what they measured of the replication targets.
-type driverCollector struct{ hosts *driverhost.Host }
+type driverCollector struct{ hosts *worker.Host }
 
 var _ prometheus.Collector = (*driverCollector)(nil)
 

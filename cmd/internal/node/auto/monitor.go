@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -34,7 +34,7 @@ const (
 // leads, it also evaluates the policies, and commits what they decide.
 type Monitor struct {
 	Raft    *raftnode.Process
-	Hosts   *driverhost.Host
+	Hosts   *worker.Host
 	Compute instances.Compute // nil without Nova
 	Logger  hclog.Logger
 

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -30,11 +31,11 @@ const (
 	commitTimeout = time.Minute
 )
 
-// Storage makes the calls of a drill. [driverhost.Host] is one.
+// Storage makes the calls of a drill. [worker.Host] is one.
 type Storage interface {
-	BeginDrill(ctx context.Context, d driverhost.Drill) ([]driverhost.DrillCopy, error)
-	ConnectDrill(ctx context.Context, d driverhost.Drill) ([]json.RawMessage, error)
-	EndDrill(ctx context.Context, d driverhost.Drill) error
+	BeginDrill(ctx context.Context, d worker.Drill) ([]driverhost.DrillCopy, error)
+	ConnectDrill(ctx context.Context, d worker.Drill) ([]json.RawMessage, error)
+	EndDrill(ctx context.Context, d worker.Drill) error
 }
 
 // Copy is what an operator's program gets to know of the copy of a volume.
@@ -53,7 +54,7 @@ type Runner struct {
 	Nova    Nova              // likewise
 	Program func(context.Context, fsm.StepTask, []Copy) (steps.Result, error)
 
-	// CheckBackup is that of [driverhost.Host].
+	// CheckBackup is that of [worker.Host].
 	CheckBackup func(ctx context.Context, id string) error
 
 	// Keys finds out which keys a failover would lack. It is asked only if there are encrypted volumes.
@@ -117,8 +118,8 @@ func (a *attempt) test(ctx context.Context) (result steps.Result, err error) {
 	return result, err
 }
 
-func (a *attempt) call(volumes []string, within time.Duration) driverhost.Drill {
-	return driverhost.Drill{ID: a.run.ID, Cluster: a.run.Cluster, Target: a.run.Target, Volumes: volumes, Within: within}
+func (a *attempt) call(volumes []string, within time.Duration) worker.Drill {
+	return worker.Drill{ID: a.run.ID, Cluster: a.run.Cluster, Target: a.run.Target, Volumes: volumes, Within: within}
 }
 
 func (a *attempt) program(ctx context.Context) (steps.Result, error) {

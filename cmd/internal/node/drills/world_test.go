@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -118,7 +119,7 @@ func (w *world) finish() fsm.Run {
 	return r
 }
 
-func (w *world) BeginDrill(ctx context.Context, d driverhost.Drill) (all []driverhost.DrillCopy, err error) {
+func (w *world) BeginDrill(ctx context.Context, d worker.Drill) (all []driverhost.DrillCopy, err error) {
 	if w.before != nil {
 		if err := w.before(ctx); err != nil {
 			return nil, err
@@ -135,14 +136,14 @@ func (w *world) BeginDrill(ctx context.Context, d driverhost.Drill) (all []drive
 	return all, nil
 }
 
-func (*world) ConnectDrill(_ context.Context, d driverhost.Drill) (all []json.RawMessage, err error) {
+func (*world) ConnectDrill(_ context.Context, d worker.Drill) (all []json.RawMessage, err error) {
 	for _, id := range d.Volumes {
 		all = append(all, json.RawMessage(strconv.Quote(id)))
 	}
 	return all, nil
 }
 
-func (w *world) EndDrill(context.Context, driverhost.Drill) error {
+func (w *world) EndDrill(context.Context, worker.Drill) error {
 	w.copies = nil
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -46,7 +47,7 @@ func New(barbican Barbican, state func() *fsm.State, logger hclog.Logger) *Keepe
 	return &Keeper{Barbican: barbican, state: state, logger: logger, released: make(chan release, maxReleased), read: map[string]time.Time{}}
 }
 
-// Key is [driverhost.Config].Key. Its error ends with the remedy.
+// Key is [worker.Config].Key. Its error ends with the remedy.
 func (k *Keeper) Key(ctx context.Context, id string) ([]byte, error) {
 	key, err := k.Secret(ctx, "", id)
 	switch refusal, refused := errors.AsType[*api.BarbicanRefusal](err); {
@@ -58,7 +59,7 @@ func (k *Keeper) Key(ctx context.Context, id string) ([]byte, error) {
 		user, _ := k.User(ctx) // it has just logged in
 		return nil, fmt.Errorf("the nodes may not read its key: as its owner, run `openstack acl user add --user %s /secrets/%s`", user, id)
 	case refusal.Status == http.StatusNotFound:
-		return nil, fmt.Errorf("its key %s is %w: bring it there, or restore a backup with another key", id, driverhost.ErrKeyMissing)
+		return nil, fmt.Errorf("its key %s is %w: bring it there, or restore a backup with another key", id, worker.ErrKeyMissing)
 	}
 	return nil, fmt.Errorf("its key %s: %w", id, err)
 }

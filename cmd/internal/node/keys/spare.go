@@ -42,7 +42,7 @@ func (k *Keeper) Spare(ctx context.Context, key string) ([]byte, error) {
 	return k.Secret(ctx, "", spares[0])
 }
 
-// CheckSpare is [driverhost.Config].CheckSpareKey.
+// CheckSpare is [worker.Config].CheckSpareKey.
 func (k *Keeper) CheckSpare(ctx context.Context, key string) error {
 	_, err := k.Spare(ctx, key)
 	if err != nil && !isRefusal(err) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 // CheckBackup has this node or a member of a cluster make the quick check of a volume backup. It returns the
@@ -18,7 +18,7 @@ func (m *Members) checkBackupHere(ctx context.Context, id string) (fault string,
 	if err == nil {
 		return "", nil
 	}
-	if broken, ok := errors.AsType[*driverhost.BrokenBackupError](err); ok && ctx.Err() == nil {
+	if broken, ok := errors.AsType[*backupstore.BrokenBackupError](err); ok && ctx.Err() == nil {
 		return broken.Error(), nil
 	}
 	return "", asRefusal(err)

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
 // connectQuestion asks a node to let its driver connect a server to a volume.
@@ -21,7 +21,7 @@ func (m *Members) Connect(ctx context.Context, cluster string, c api.Connection)
 }
 
 func (m *Members) connectHere(ctx context.Context, q connectQuestion) (json.RawMessage, error) {
-	info, err := m.hosts.Connect(ctx, q.Cluster, driverhost.Connection(q.Connection))
+	info, err := m.hosts.Connect(ctx, q.Cluster, worker.Connection(q.Connection))
 	if err != nil {
 		return nil, asRefusal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/seal"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -37,7 +37,7 @@ type Members struct {
 
 	node    string
 	process deployment
-	hosts   *driverhost.Host
+	hosts   *worker.Host
 	peers   raftnode.Asker
 	logger  hclog.Logger
 
@@ -48,7 +48,7 @@ type Members struct {
 	preview     question[previewQuestion, fsm.ReportChecked]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
-	prepare     question[driverhost.Preparation, struct{}]
+	prepare     question[worker.Preparation, struct{}]
 	replication question[struct{}, measurements]
 	lags        question[string, pastLags]
 	logLevel    question[string, string]
@@ -63,7 +63,7 @@ type Members struct {
 
 // New declares the questions. Nodes of different releases ask each other, so a method and its
 // JSON must not change. The logger is the one whose level [Members.LogLevel] sets.
-func New(process *raftnode.Process, hosts *driverhost.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
+func New(process *raftnode.Process, hosts *worker.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
 	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
 	m.timeouts = map[string]time.Duration{}
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere).withTimeout(client.ManageableTime)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -30,7 +31,7 @@ const (
 	maxExtents = 16 << 10
 )
 
-// SourcePeers implements [driverhost.SourcePeers]. It is no part of [Members], because the drivers need it first.
+// SourcePeers implements [worker.SourcePeers]. It is no part of [Members], because the drivers need it first.
 type SourcePeers struct {
 	Process *raftnode.Process
 	Peers   interface {
@@ -39,22 +40,22 @@ type SourcePeers struct {
 	}
 }
 
-// Extents implements [driverhost.SourcePeers].
-func (s SourcePeers) Extents(ctx context.Context, node string, req driverhost.SourceRequest) (used []driverhost.Extent, _ error) {
+// Extents implements [worker.SourcePeers].
+func (s SourcePeers) Extents(ctx context.Context, node string, req worker.SourceRequest) (used []driverhost.Extent, _ error) {
 	err := s.askJSON(ctx, node, methodExtents, req, &used)
 	return used, err
 }
 
-// Sum implements [driverhost.SourcePeers].
-func (s SourcePeers) Sum(ctx context.Context, node string, req driverhost.SourceRequest) (sum uint64, _ error) {
+// Sum implements [worker.SourcePeers].
+func (s SourcePeers) Sum(ctx context.Context, node string, req worker.SourceRequest) (sum uint64, _ error) {
 	err := s.askJSON(ctx, node, methodSum, req, &sum)
 	return sum, err
 }
 
-// Read implements [driverhost.SourcePeers].
-func (s SourcePeers) Read(ctx context.Context, node string, req driverhost.SourceRequest, into []byte) error {
+// Read implements [worker.SourcePeers].
+func (s SourcePeers) Read(ctx context.Context, node string, req worker.SourceRequest, into []byte) error {
 	for part := range req.Split(maxSourceRead) {
-		if err := s.ask(ctx, node, driverhost.SourceRequest{Extent: part, Loan: req.Loan}, func(ctx context.Context, address string, body []byte) error {
+		if err := s.ask(ctx, node, worker.SourceRequest{Extent: part, Loan: req.Loan}, func(ctx context.Context, address string, body []byte) error {
 			return s.Peers.AskInto(ctx, node, address, methodRead, body, into[part.Offset-req.Offset:][:part.Length])
 		}); err != nil {
 			return err
@@ -63,7 +64,7 @@ func (s SourcePeers) Read(ctx context.Context, node string, req driverhost.Sourc
 	return nil
 }
 
-func (s SourcePeers) askJSON(ctx context.Context, node, method string, req driverhost.SourceRequest, into any) error {
+func (s SourcePeers) askJSON(ctx context.Context, node, method string, req worker.SourceRequest, into any) error {
 	return s.ask(ctx, node, req, func(ctx context.Context, address string, body []byte) error {
 		answer, err := s.Peers.Ask(ctx, node, address, method, body)
 		if err != nil {
@@ -74,7 +75,7 @@ func (s SourcePeers) askJSON(ctx context.Context, node, method string, req drive
 }
 
 // ask gives send the address of a node, the encoded request and a deadline.
-func (s SourcePeers) ask(ctx context.Context, node string, req driverhost.SourceRequest, send func(context.Context, string, []byte) error) error {
+func (s SourcePeers) ask(ctx context.Context, node string, req worker.SourceRequest, send func(context.Context, string, []byte) error) error {
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	peers, err := s.Process.Peers()
@@ -91,7 +92,7 @@ func (s SourcePeers) ask(ctx context.Context, node string, req driverhost.Source
 
 // answerSourceRequest gives a volume's bytes only to the node that the log has told to copy them.
 func (m *Members) answerSourceRequest(ctx context.Context, from, method string, body []byte) ([]byte, error) {
-	var req driverhost.SourceRequest
+	var req worker.SourceRequest
 	if err := json.Unmarshal(body, &req); err != nil || req.Length < 1 || (method == methodRead && req.Length > maxSourceRead) {
 		return nil, fmt.Errorf("request for blocks: %w", fsm.ErrInvalid)
 	}

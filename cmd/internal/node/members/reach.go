@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -94,7 +95,7 @@ func judgeReach(ctx context.Context, all []reacher, from, to string) error {
 // answerOf finds out which of the sites a node's error is about.
 func answerOf(node string, err error, sites ...string) preflight.Answer {
 	for _, site := range sites {
-		if driverhost.OutOfReach(err, site) {
+		if worker.OutOfReach(err, site) {
 			return preflight.Answer{Node: node, Err: err, Site: site}
 		}
 	}
@@ -105,7 +106,7 @@ func answerOf(node string, err error, sites ...string) preflight.Answer {
 // message.
 func (m *Members) reachesHere(ctx context.Context, q reachQuestion) (struct{}, error) {
 	err := m.hosts.Reaches(driverhost.WithAwaited(ctx, q.Awaited), q.Cluster, q.From, q.Site)
-	if err != nil && !driverhost.OutOfReach(err, q.Site) && !driverhost.OutOfReach(err, q.From) {
+	if err != nil && !worker.OutOfReach(err, q.Site) && !worker.OutOfReach(err, q.From) {
 		err = &fsm.Refusal{Code: fsm.ErrConflict, Message: err.Error()}
 	}
 	return struct{}{}, err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 	"github.com/lockstep-storage/lockstep/raftnode"
@@ -60,7 +60,7 @@ func (m *Members) Measured(cluster string) []api.Replication {
 	return all
 }
 
-func groupsOf(r driverhost.Replication) (all []preflight.GroupMeasurement) {
+func groupsOf(r worker.Replication) (all []preflight.GroupMeasurement) {
 	for i, t := range r.Groups {
 		all = append(all, preflight.GroupMeasurement{
 			Group: t.Group, BackendID: t.BackendID, Healthy: t.Healthy, Untold: t.Unknown && t.Error == "", Lag: t.Lag, Error: t.Error,
@@ -70,7 +70,7 @@ func groupsOf(r driverhost.Replication) (all []preflight.GroupMeasurement) {
 	return all
 }
 
-func straysOf(switched []driverhost.Switched) (first []preflight.Stray) {
+func straysOf(switched []worker.Switched) (first []preflight.Stray) {
 	for _, s := range switched[:min(len(switched), fsm.MaxSettled)] {
 		first = append(first, preflight.Stray{VolumeID: s.VolumeID, Site: s.Site, OpenAt: s.OpenAt, Twice: s.Twice})
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -42,7 +42,7 @@ func TestAWitnessBorrowsTheRecalledContactUntilTheMemberMeasures(t *testing.T) {
 	if err := n.state.Apply(fsm.Meta{Index: 1, Term: 1, At: 1}, fsm.RegisterService{Host: "node1@files", Node: "node1", Cluster: cluster, Targets: []string{"site-b"}}); err != nil {
 		t.Fatal(err)
 	}
-	m := &Members{node: "witness", process: n, hosts: &driverhost.Host{}, peers: n, handlers: map[string]handler{}}
+	m := &Members{node: "witness", process: n, hosts: &worker.Host{}, peers: n, handlers: map[string]handler{}}
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
 	m.lags = declare(m, "lags", anyNode, m.lagsHere)
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
 const (
@@ -42,11 +42,11 @@ type probeSite struct {
 }
 
 // ReplicationProbe returns a probe that runs a program for a backend, or nil if the path is empty.
-func ReplicationProbe(path, backend string) driverhost.ReplicationProbe {
+func ReplicationProbe(path, backend string) worker.ReplicationProbe {
 	if path == "" {
 		return nil
 	}
-	return func(ctx context.Context, activeSite string, targets []string) (map[string]driverhost.ProbedSite, error) {
+	return func(ctx context.Context, activeSite string, targets []string) (map[string]worker.ProbedSite, error) {
 		asked := probeInput{Backend: backend, ActiveSite: activeSite, Targets: targets}
 		input, err := json.Marshal(asked)
 		if err != nil {
@@ -80,15 +80,15 @@ func describeParseError(err error) error {
 	return errors.New("the program's output is not one JSON object")
 }
 
-func (o probeOutput) sitesFor(asked probeInput) (map[string]driverhost.ProbedSite, error) {
-	sites := map[string]driverhost.ProbedSite{}
+func (o probeOutput) sitesFor(asked probeInput) (map[string]worker.ProbedSite, error) {
+	sites := map[string]worker.ProbedSite{}
 	for _, id := range slices.Concat([]string{asked.ActiveSite}, asked.Targets) {
 		site := o.Sites[id]
 		if site.Reachable == nil {
 			return nil, fmt.Errorf("site %s: reachable is missing", id)
 		}
 		if id == asked.ActiveSite || !*site.Reachable {
-			sites[id] = driverhost.ProbedSite{Reachable: *site.Reachable, Lag: -1, Message: site.Message}
+			sites[id] = worker.ProbedSite{Reachable: *site.Reachable, Lag: -1, Message: site.Message}
 			continue
 		}
 		target, err := site.asTarget()
@@ -101,8 +101,8 @@ func (o probeOutput) sitesFor(asked probeInput) (map[string]driverhost.ProbedSit
 }
 
 // asTarget checks and converts the entry of a reachable target.
-func (s probeSite) asTarget() (driverhost.ProbedSite, error) {
-	target := driverhost.ProbedSite{Reachable: true, Lag: -1, Message: s.Message, Heartbeat: s.Heartbeat}
+func (s probeSite) asTarget() (worker.ProbedSite, error) {
+	target := worker.ProbedSite{Reachable: true, Lag: -1, Message: s.Message, Heartbeat: s.Heartbeat}
 	switch {
 	case s.Replicating == nil:
 		return target, errors.New("replicating is missing")

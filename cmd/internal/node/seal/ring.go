@@ -99,7 +99,7 @@ func (r *Ring) add(k key) error {
 	return nil
 }
 
-// Seal implements [driverhost.Sealer]. It uses a key only once a majority of the voters has
+// Seal implements [worker.Sealer]. It uses a key only once a majority of the voters has
 // stored it. So the key survives whatever the log survives.
 func (r *Ring) Seal(ctx context.Context, secret string) (string, error) {
 	for {
@@ -140,7 +140,7 @@ func (r *Ring) sealingKey(ctx context.Context) (key, error) {
 	return k, nil
 }
 
-// Unseal implements [driverhost.Sealer].
+// Unseal implements [worker.Sealer].
 func (r *Ring) Unseal(ctx context.Context, sealed string) (string, error) {
 	id := idOf(sealed)
 	k, ok := r.key(id)

@@ -19,10 +19,11 @@ import (
 	"github.com/lockstep-storage/lockstep/api/signature"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Download implements [driverhost.ImageService].
+// Download implements [worker.ImageService].
 func (s *Images) Download(ctx context.Context, image driverhost.Image, size int64, use func(path string) error) error {
 	format, err := s.allowedFormat(image)
 	if err != nil {
@@ -73,7 +74,7 @@ func (s *Images) unpack(ctx context.Context, r *room, format string, packed, siz
 
 func tooLarge(virtual, size int64) error {
 	if gib(virtual) == gib(size) && size > 1<<29 { // a header has taken the rest
-		return driverhost.WithCause(fsm.NoRoomForHeader, fmt.Errorf("the image holds a disk of %d bytes", virtual))
+		return worker.WithCause(fsm.NoRoomForHeader, fmt.Errorf("the image holds a disk of %d bytes", virtual))
 	}
 	return fmt.Errorf("the image holds a disk of %d bytes, and the volume has %d: use a volume of at least %d GiB", virtual, size, gib(virtual))
 }
@@ -109,7 +110,7 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(dri
 	if want != "" && !strings.EqualFold(hex.EncodeToString(sum.Sum(nil)), want) { //mutant:image-hash-unchecked
 		return errors.New("the data from Glance does not have the image's hash: upload the image again")
 	}
-	return driverhost.WithCause(fsm.SignatureWrong, signed.Verify())
+	return worker.WithCause(fsm.SignatureWrong, signed.Verify())
 }
 
 // receive copies data that must have a length. Unlike [io.ReadFull], it tells their end from a broken connection.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
 // pause is the time after which a copy is tried again while Glance is away.
@@ -48,7 +49,7 @@ type Images struct {
 	logger  hclog.Logger
 }
 
-var _ driverhost.ImageService = (*Images)(nil)
+var _ worker.ImageService = (*Images)(nil)
 
 // New removes what a crash has left in the folder. A folder that cannot be used fails only the
 // copies, since the node must be there for a failover.
@@ -65,7 +66,7 @@ func (s *Images) allowedFormat(image driverhost.Image) (string, error) {
 	return format, err
 }
 
-// Locations implements [driverhost.ImageService].
+// Locations implements [worker.ImageService].
 func (s *Images) Locations(ctx context.Context, image driverhost.Image) ([]string, error) {
 	if _, err := s.allowedFormat(image); err != nil {
 		return nil, err

@@ -7,18 +7,20 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/blocks"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 )
 
-var _ driverhost.ImageStreamer = (*Images)(nil)
+var _ worker.ImageStreamer = (*Images)(nil)
 
-// Streams implements [driverhost.ImageStreamer].
+// Streams implements [worker.ImageStreamer].
 func (*Images) Streams(image driverhost.Image) bool {
 	format, _ := formatOf(image)
 	return format == raw
 }
 
-// Fetch implements [driverhost.ImageStreamer].
-func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to driverhost.Disk, progress driverhost.Progress) error {
+// Fetch implements [worker.ImageStreamer].
+func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to backupstore.Disk, progress backupstore.Progress) error {
 	var end int64
 	store := func(part driverhost.Extent, buffer *blocks.Buffer) error {
 		end = part.End()
@@ -66,8 +68,8 @@ func eachPartOf(path string, use func(driverhost.Extent, *blocks.Buffer) error) 
 	})
 }
 
-// Send implements [driverhost.ImageStreamer].
-func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, from driverhost.Disk, progress driverhost.Progress) error {
+// Send implements [worker.ImageStreamer].
+func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, from backupstore.Disk, progress backupstore.Progress) error {
 	if done, err := s.uploaded(ctx, image, size); done || err != nil {
 		return err
 	}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/staging"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
 const diskSize = 3 * driverhost.MaxBlocks
 
 // disk is a volume in memory.
 type disk struct {
-	driverhost.Disk
+	backupstore.Disk
 
 	data    []byte
 	failure error
@@ -41,11 +42,11 @@ func (d disk) Zero(ctx context.Context, part driverhost.Extent) error {
 }
 
 // withoutRoom returns a service that could stage nothing.
-func (g *glance) withoutRoom(t *testing.T) (*staging.Images, driverhost.Progress) {
+func (g *glance) withoutRoom(t *testing.T) (*staging.Images, backupstore.Progress) {
 	t.Helper()
 	cfg := g.config(t)
 	cfg.Size = 0
-	return staging.New(cfg), driverhost.Progress{Reached: func(int64, int64) {}}
+	return staging.New(cfg), backupstore.Progress{Reached: func(int64, int64) {}}
 }
 
 func TestARawImageGoesStraightToItsVolume(t *testing.T) {

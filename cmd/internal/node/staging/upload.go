@@ -16,7 +16,7 @@ import (
 // and what qemu-img allocates ahead.
 func packedSize(size int64) int64 { return size + size/100 + 256<<20 }
 
-// Upload implements [driverhost.ImageService].
+// Upload implements [worker.ImageService].
 func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64, fill func(path string) error) error {
 	format, err := s.allowedFormat(image)
 	if err != nil {
@@ -111,7 +111,7 @@ func withFile(path string, read func(*io.SectionReader) error) error {
 	return read(io.NewSectionReader(f, 0, info.Size()))
 }
 
-// Abandon implements [driverhost.ImageService].
+// Abandon implements [worker.ImageService].
 func (s *Images) Abandon(ctx context.Context, image driverhost.Image) error {
 	now, err := s.glance.Describe(ctx, image.ID)
 	if err == nil && (now.Status == queued || now.Status == saving) { //mutant:whole-image-abandoned

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
@@ -30,7 +30,7 @@ func BenchmarkBesideCinder(b *testing.B) {
 			l.fill(id)
 			for b.Loop() {
 				var ours string
-				theirs := &driverhost.Backup{ID: uuid.NewString(), VolumeID: id, Size: *gib << 30}
+				theirs := &backupstore.Backup{ID: uuid.NewString(), VolumeID: id, Size: *gib << 30}
 				race(b, "backup", 1, func() { ours = l.typed("volume backup create --wait " + id) }, func() { cinder("save", compression, theirs, source) })
 				race(b, "restore", 1, func() { ours = l.typed("volume backup restore --wait " + ours) }, func() { cinder("restore", "", theirs, l.emptyFile(theirs.Size)) })
 				l.same(source, l.address(ours))
@@ -54,7 +54,7 @@ func BenchmarkIncrementBesideCinder(b *testing.B) {
 	l.put(id, random(255, 108<<10), places...)
 	cinder := l.startCinder(service)
 	for b.Loop() {
-		theirs := &driverhost.Backup{ID: uuid.NewString(), VolumeID: id, Size: full.Size, Parent: full}
+		theirs := &backupstore.Backup{ID: uuid.NewString(), VolumeID: id, Size: full.Size, Parent: full}
 		race(b, "increment", 5, func() { l.typed("volume backup create --incremental --wait " + id) }, func() { cinder("save", "zstd", theirs, l.address(id)) })
 	}
 }

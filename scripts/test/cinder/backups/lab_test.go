@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 	"github.com/lockstep-storage/lockstep/scripts/internal/freeport"
 )
@@ -141,7 +141,7 @@ func (l *lab) get(n *devcluster.Agent, path string, into any) error {
 }
 
 // exported returns a chain as its exported records describe it, and Cinder's driver for it.
-func (l *lab) exported(id string) (b *driverhost.Backup, service string) {
+func (l *lab) exported(id string) (b *backupstore.Backup, service string) {
 	var answer map[string]struct {
 		Service string `json:"backup_service"`
 		Record  []byte `json:"backup_url"`
@@ -156,7 +156,7 @@ func (l *lab) exported(id string) (b *driverhost.Backup, service string) {
 		Size      int64  `json:"size"`
 	}
 	l.Must(json.Unmarshal(answer["backup-record"].Record, &r))
-	b = &driverhost.Backup{ID: id, VolumeID: r.Volume, Account: r.Project, Size: r.Size << 30, BackupPlace: driverhost.BackupPlace{Container: r.Container, Key: r.Key}}
+	b = &backupstore.Backup{ID: id, VolumeID: r.Volume, Account: r.Project, Size: r.Size << 30, BackupPlace: backupstore.BackupPlace{Container: r.Container, Key: r.Key}}
 	if r.Parent != "" {
 		b.Parent, _ = l.exported(r.Parent)
 	}
@@ -178,9 +178,9 @@ func (l *lab) emptyFile(size int64) string {
 }
 
 // startCinder returns a function that makes one call of ask-cinder, and updates the backup.
-func (l *lab) startCinder(service string) func(verb, how string, b *driverhost.Backup, file string) {
+func (l *lab) startCinder(service string) func(verb, how string, b *backupstore.Backup, file string) {
 	calls, answers := l.script("./ask-cinder", service, l.Path("store", "cinder-"+l.kind+".conf"))
-	return func(verb, how string, b *driverhost.Backup, file string) {
+	return func(verb, how string, b *backupstore.Backup, file string) {
 		l.Must(json.NewEncoder(calls).Encode(map[string]any{"verb": verb, "how": how, "backup": b, "file": file}))
 		answer, err := answers.ReadBytes('\n')
 		l.Must(errors.Join(err, json.Unmarshal(answer, b)))

@@ -9,14 +9,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // readKey stands in for Barbican, which has every key that was neither lost nor deleted.
 func (d *simulation) readKey(_ context.Context, id string) ([]byte, error) {
 	if !d.hasKey(id) {
-		return nil, driverhost.ErrKeyMissing
+		return nil, worker.ErrKeyMissing
 	}
 	return []byte(id), nil
 }

@@ -10,9 +10,10 @@ import (
 	"sync"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 )
 
-// images is a [driverhost.ImageService] whose images hold only the number of a write.
+// images is a [worker.ImageService] whose images hold only the number of a write.
 type images struct {
 	dir     string
 	numbers sync.Map // by id
@@ -44,11 +45,11 @@ func (s *images) Upload(_ context.Context, image driverhost.Image, _ int64, fill
 
 func (*images) Streams(image driverhost.Image) bool { return image.DiskFormat == "raw" }
 
-func (s *images) Fetch(ctx context.Context, image driverhost.Image, _ int64, to driverhost.Disk, _ driverhost.Progress) error {
+func (s *images) Fetch(ctx context.Context, image driverhost.Image, _ int64, to backupstore.Disk, _ backupstore.Progress) error {
 	return to.Write(ctx, fmt.Appendf(nil, "%0*d", numberSize, s.number(image.ID)), 0)
 }
 
-func (s *images) Send(ctx context.Context, image driverhost.Image, _ int64, from driverhost.Disk, _ driverhost.Progress) error {
+func (s *images) Send(ctx context.Context, image driverhost.Image, _ int64, from backupstore.Disk, _ backupstore.Progress) error {
 	head := make([]byte, numberSize)
 	err := from.Read(ctx, head, 0)
 	number, _ := strconv.Atoi(string(head)) // zero bytes are no number

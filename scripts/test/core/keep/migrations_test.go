@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -188,17 +189,17 @@ func (d *simulation) pauseAt(index uint64) (resume func()) {
 }
 
 // sourcePeers lets the far node read from the first.
-type sourcePeers struct{ *driverhost.Host }
+type sourcePeers struct{ *worker.Host }
 
-func (l sourcePeers) Extents(ctx context.Context, _ string, req driverhost.SourceRequest) ([]driverhost.Extent, error) {
+func (l sourcePeers) Extents(ctx context.Context, _ string, req worker.SourceRequest) ([]driverhost.Extent, error) {
 	return l.SourceExtents(ctx, req)
 }
 
-func (l sourcePeers) Sum(ctx context.Context, _ string, req driverhost.SourceRequest) (uint64, error) {
+func (l sourcePeers) Sum(ctx context.Context, _ string, req worker.SourceRequest) (uint64, error) {
 	return l.ChecksumSource(ctx, req)
 }
 
-func (l sourcePeers) Read(ctx context.Context, _ string, req driverhost.SourceRequest, into []byte) error {
+func (l sourcePeers) Read(ctx context.Context, _ string, req worker.SourceRequest, into []byte) error {
 	return l.ReadSource(ctx, req, into)
 }
 

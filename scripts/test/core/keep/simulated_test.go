@@ -17,7 +17,9 @@ import (
 
 	"github.com/lockstep-storage/lockstep/cmd/agenttest"
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
 	"github.com/lockstep-storage/lockstep/driverhost/file"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -77,7 +79,7 @@ type simulation struct {
 	cfg    file.Config
 	hosts  []string
 	images *images
-	vault  driverhost.Backups
+	vault  worker.Backups
 	stop   func()
 	far    *file.Config // of a second cluster, on a node of its own
 	flaw   func(written []byte) error
@@ -85,8 +87,8 @@ type simulation struct {
 	storeDir    string
 	missingKeys sync.Map // by id
 
-	skew atomic.Int64                    // how far the leader's date is ahead, as a duration
-	host atomic.Pointer[driverhost.Host] // the last member of the first cluster
+	skew atomic.Int64                // how far the leader's date is ahead, as a duration
+	host atomic.Pointer[worker.Host] // the last member of the first cluster
 
 	mu      sync.Mutex
 	s       *fsm.State
@@ -105,7 +107,7 @@ func simulate(t *testing.T, sites *storage, members int) *simulation {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.vault = driverhost.Backups{Offered: []fsm.BackupStore{{Name: "vault"}}, Stores: map[string]driverhost.BackupStore{"vault": store}}
+	d.vault = worker.Backups{Offered: []fsm.BackupStore{{Name: "vault"}}, Stores: map[string]backupstore.Store{"vault": store}}
 	for i := range members {
 		d.hosts = append(d.hosts, fmt.Sprintf("node%d@files", i+1))
 	}
@@ -130,7 +132,7 @@ func (d *simulation) addCatalog() {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	d.vault.Catalogs = map[string]driverhost.StoreCatalog{"vault": catalog}
+	d.vault.Catalogs = map[string]worker.StoreCatalog{"vault": catalog}
 }
 
 func (d *simulation) start() {
@@ -138,7 +140,7 @@ func (d *simulation) start() {
 	var running sync.WaitGroup
 	d.stop = func() { cancel(); running.Wait() }
 	running.Go(func() { d.lead(ctx) })
-	var h *driverhost.Host
+	var h *worker.Host
 	for _, host := range d.hosts {
 		h = d.runHost(ctx, &running, host, cluster, d.cfg, nil)
 		member := agenttest.StepMember{
@@ -155,12 +157,12 @@ func (d *simulation) start() {
 	}
 }
 
-func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host, in string, cfg file.Config, others driverhost.SourcePeers) *driverhost.Host {
+func (d *simulation) runHost(ctx context.Context, running *sync.WaitGroup, host, in string, cfg file.Config, others worker.SourcePeers) *worker.Host {
 	read := file.NewReader()
-	h, err := driverhost.New(driverhost.Config{
+	h, err := worker.New(worker.Config{
 		State: d, Proposer: d, Images: d.images, Backups: d.vault, SourcePeers: others, Retry: time.Second, StatsEvery: interval, Logger: hclog.NewNullLogger(),
 		Key: d.readKey,
-		Services: []driverhost.Service{{
+		Services: []worker.Service{{
 			Host: host, Node: strings.TrimSuffix(host, "@files"), Cluster: in, Targets: cfg.Targets(), Lease: endless{ctx},
 			Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
 				return d.open(ctx, cfg, req)
@@ -213,7 +215,7 @@ func (d *simulation) lead(ctx context.Context) {
 	}
 }
 
-// ViewFor implements [driverhost.State].
+// ViewFor implements [worker.State].
 func (d *simulation) ViewFor(_ string, fn func(*fsm.State)) <-chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -221,13 +223,13 @@ func (d *simulation) ViewFor(_ string, fn func(*fsm.State)) <-chan struct{} {
 	return d.changed
 }
 
-// Applied implements [driverhost.State].
+// Applied implements [worker.State].
 func (d *simulation) Applied() (s *fsm.State) {
 	d.ViewFor("", func(now *fsm.State) { s = now.Clone() })
 	return s
 }
 
-// Propose implements [driverhost.Proposer].
+// Propose implements [worker.Proposer].
 func (d *simulation) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
 	d.mu.Lock()
 	resumed, waits := d.resumed, d.paused != 0 && d.s.Index() >= d.paused

@@ -16,7 +16,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/agenttest"
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -95,13 +96,13 @@ func (h *tenantHistory) setUp() {
 
 // addStores configures the manual's example, in which each site's backups go to the other site.
 func (h *tenantHistory) addStores() {
-	stores := driverhost.Backups{
+	stores := worker.Backups{
 		Offered: []fsm.BackupStore{
 			{Name: offSiteStore, Site: "site-b", For: []string{"default"}},
 			{Name: onSiteStore, Site: "default", For: []string{"site-b"}},
 		},
-		Stores:   map[string]driverhost.BackupStore{},
-		Catalogs: map[string]driverhost.StoreCatalog{},
+		Stores:   map[string]backupstore.Store{},
+		Catalogs: map[string]worker.StoreCatalog{},
 	}
 	for _, store := range stores.Offered {
 		var err error
@@ -115,7 +116,7 @@ func (h *tenantHistory) addStores() {
 
 func (h *tenantHistory) checkBackup(ctx context.Context, _, id string) (fault string, _ error) {
 	err := h.sim.host.Load().QuickCheckBackup(ctx, id)
-	if broken, isBroken := errors.AsType[*driverhost.BrokenBackupError](err); isBroken {
+	if broken, isBroken := errors.AsType[*backupstore.BrokenBackupError](err); isBroken {
 		return broken.Error(), nil
 	}
 	return "", err

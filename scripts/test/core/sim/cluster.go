@@ -17,7 +17,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 	"github.com/lockstep-storage/lockstep/scripts/internal/history"
@@ -113,7 +113,7 @@ type Cluster struct {
 type Member struct {
 	ID    string
 	Node  *raftnode.Node
-	Hosts *driverhost.Host
+	Hosts *worker.Host
 
 	c       *Cluster
 	in      *incarnation // whose data its disk has
@@ -254,7 +254,7 @@ func (c *Cluster) start(m *Member) {
 		c.tb.Fatal(err)
 	}
 	p.services = c.services(m, node, p)
-	hosts, err := driverhost.New(driverhost.Config{
+	hosts, err := worker.New(worker.Config{
 		State: node, Proposer: node, Retry: 20 * time.Millisecond, StatsEvery: m.in.statsEvery(), Logger: c.opts.Logger.With("node", m.ID),
 		Services: p.services,
 	})
@@ -277,10 +277,10 @@ func (c *Cluster) start(m *Member) {
 }
 
 // services returns the services of one process of a member.
-func (c *Cluster) services(m *Member, node *raftnode.Node, p *process) (all []driverhost.Service) {
+func (c *Cluster) services(m *Member, node *raftnode.Node, p *process) (all []worker.Service) {
 	for _, name := range c.opts.Clusters {
 		host := m.HostIn(name)
-		all = append(all, c.misplace(m, driverhost.Service{
+		all = append(all, c.misplace(m, worker.Service{
 			Host: host, Node: m.ID, Cluster: name, Targets: []string{"site-b", "site-c"},
 			Open: c.Arrays[name].opener(p), Sites: c.Arrays[name].Sites, Lease: node.NewLease(host, name),
 		}))

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -40,7 +41,7 @@ func (c *Cluster) Misplace(m *Member, as misplacement) {
 
 // misplace changes the service of a misplaced member, so that forbidden actions are
 // detected.
-func (c *Cluster) misplace(m *Member, svc driverhost.Service) driverhost.Service {
+func (c *Cluster) misplace(m *Member, svc worker.Service) worker.Service {
 	c.mu.Lock()
 	as := m.place
 	c.mu.Unlock()
@@ -101,11 +102,11 @@ func (c *Cluster) another(cluster string) string {
 
 // unleased is the lease of a service that must never request one.
 type unleased struct {
-	driverhost.Lease
+	worker.Lease
 	told func(what string)
 }
 
-// Run implements [driverhost.Lease].
+// Run implements [worker.Lease].
 func (l unleased) Run(ctx context.Context) {
 	if ctx.Err() == nil { // a member that is stopping sends no request
 		l.told("asks for a lease")

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
@@ -34,9 +34,9 @@ type process struct {
 	wire  *wire
 	peer  *raftnode.Node
 	raft  atomic.Pointer[raftnode.Node] // the same as peer, for the disk, which runs before peer is set
-	hosts *driverhost.Host
+	hosts *worker.Host
 
-	services []driverhost.Service
+	services []worker.Service
 
 	mu      sync.Mutex
 	dead    bool

@@ -110,22 +110,22 @@
   guarantee: G26
   rule: only a recovery point after a change confirms the replica
   new: 'if !point.IsZero() || hasWaited {'
-  tests: [./driverhost TestG26_OnlyALater]
+  tests: [./driverhost/worker TestG26_OnlyALater]
 
 - name: outage-counts-as-replication
   guarantee: G26
   rule: a driver without a lag confirms nothing while the active site is lost
   new: 'if _ = isSiteUp; !isUnreported {'
-  tests: [./driverhost TestG26_ADriverWithoutALag]
+  tests: [./driverhost/worker TestG26_ADriverWithoutALag]
 
 - name: zeroed-data-need-no-comparison
   guarantee: G26
   rule: where replication can damage changes, only a whole comparison confirms the replica
   new: 'r.comparison.isEqual = true'
-  tests: [./driverhost TestG26_AReplicaAtRisk]
+  tests: [./driverhost/worker TestG26_AReplicaAtRisk]
 
 - name: member-copies-a-blocked-volume
   guarantee: G26
   rule: a member repeats no copy from a blocked volume
   new: 'if err := refuseBlockedInput(records.State, fsm.Operation{}); err != nil {'
-  tests: [./driverhost TestG26_AMemberRepeats]
+  tests: [./driverhost/worker TestG26_AMemberRepeats]

@@ -104,7 +104,7 @@
   guarantee: G17
   rule: a resync keeps a disk until it was compared with Nova
   new: 'if false {'
-  tests: [./driverhost AResyncKeepsADisk]
+  tests: [./driverhost/worker AResyncKeepsADisk]
 
 - name: outdated-disk-follows
   guarantee: G17

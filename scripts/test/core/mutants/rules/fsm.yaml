@@ -2,25 +2,25 @@
   guarantee: G3, G10
   rule: a call is admitted only if the driver was told the committed epoch
   new: 'case told == 0:'
-  tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: gate-open-while-draining
   guarantee: G3
   rule: from the request on, no gate of the cluster is open
   new: 'if f, ok := s.unfinished(cl.Name); ok && f.Phase == Promoting {'
-  tests: [./fsm TestGroupFailover, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestGroupFailover, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: told-before-drain
   guarantee: G3
   rule: while a failover drains or promotes, a member owes only its drain or promotion
   new: 'if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching && told == cl.Epoch {'
-  tests: [./fsm TestD3_TheNextLeaderResumes, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestD3_TheNextLeaderResumes, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: not-told-after-restart
   guarantee: G10, D4
   rule: a driver that has just started is told the site, even if its predecessor was told
   new: 'case !switchReported:'
-  tests: [./fsm TestG10_LateMembersAreToldBeforeTheyServe, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestG10_LateMembersAreToldBeforeTheyServe, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: second-failover-accepted
   guarantee: G1
@@ -75,7 +75,7 @@
   guarantee: G16
   rule: an executor's report is valid only under its latest claim
   new: 'if claim == 0 || f.Ended {'
-  tests: [./fsm TestG16_ReplacedExecutorHasNoEffect, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestG16_ReplacedExecutorHasNoEffect, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: executor-not-compared
   guarantee: G16
@@ -102,7 +102,7 @@
   new: |
     }
     next.Unknown = true
-  tests: [./fsm G9, ./driverhost G9]
+  tests: [./fsm G9, ./driverhost/worker G9]
 
 - name: replaced-attempt-counts-as-not-begun
   guarantee: G9
@@ -125,7 +125,7 @@
   guarantee: G6, D6
   rule: the switch is refused while results are missing
   new: 'if results > want {'
-  tests: [./fsm TestG6_ReadersSeeNoneOfTheSwitchOrAllOfIt, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestG6_ReadersSeeNoneOfTheSwitchOrAllOfIt, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: results-after-the-switch
   guarantee: G6, D6
@@ -143,7 +143,7 @@
   guarantee: G2
   rule: every switch has an epoch of its own
   new: 'cl.Epoch = max(cl.Epoch, 2)'
-  tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: registration-rewrites-the-cluster
   guarantee: G11, D3
@@ -153,7 +153,7 @@
     started.ReplicationStatus = ReplicationEnabled
     s.putCluster(started, m)
     svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets)))
-  tests: [./fsm TestG11_StartUpChangesNothingAboutTheCluster, ./fsm, ./driverhost, ./scripts/test/core/sim]
+  tests: [./fsm TestG11_StartUpChangesNothingAboutTheCluster, ./fsm, ./driverhost/worker, ./scripts/test/core/sim]
 
 - name: freeze-forgets-members
   guarantee: G12, D5
@@ -381,13 +381,13 @@
   guarantee: trust
   rule: a cluster whose storage is ahead of the log creates no volumes
   new: 'if _, ahead := s.Ahead(cl.Name); ahead && told == 0 {'
-  tests: [./fsm Ahead, ./driverhost Ahead]
+  tests: [./fsm Ahead, ./driverhost/worker Ahead]
 
 - name: ahead-told
   guarantee: trust
   rule: no driver is told a site while the storage is ahead of the log
   new: 'case cl.Held, ahead && told != 0:'
-  tests: [./fsm Ahead, ./driverhost Ahead]
+  tests: [./fsm Ahead, ./driverhost/worker Ahead]
 
 - name: adopted-within-the-epoch
   guarantee: G2
@@ -590,7 +590,7 @@
   guarantee: CLI
   rule: the site in use is shown as the storage reports it now
   new: 'if r.Volumes = site.Seen.Volumes; site.Seen.Epoch > r.Epoch {'
-  tests: [./driverhost StateFollowsTheStorage]
+  tests: [./driverhost/worker StateFollowsTheStorage]
 
 - name: epochs-reported-without-bound
   guarantee: G2

@@ -80,55 +80,55 @@
   guarantee: G27
   rule: the lag of a disk counts from its point
   new: 'if at.IsZero() {'
-  tests: [./driverhost TestG27_DisksComeBack]
+  tests: [./driverhost/worker TestG27_DisksComeBack]
 
 - name: points-ignore-their-rate
   guarantee: G27
   rule: points keep the rate of the policy
   new: 'if false {'
-  tests: [./driverhost TestPointsKeepTheirRate]
+  tests: [./driverhost/worker TestPointsKeepTheirRate]
 
 - name: failed-point-counts
   guarantee: G27
   rule: a point that has failed is never used
   new: 'case !errors.Is(err, errNotAdmitted):'
-  tests: [./driverhost TestAFailedPoint]
+  tests: [./driverhost/worker TestAFailedPoint]
 
 - name: point-usable-before-it-arrives
   guarantee: G27
   rule: a point is usable only when the driver says so
   new: 'default:'
-  tests: [./driverhost TestG27_AnInterrupted]
+  tests: [./driverhost/worker TestG27_AnInterrupted]
 
 - name: half-rollback-counts-as-unchanged
   guarantee: G27
   rule: a rollback that has changed a volume stays open
   new: 'return keptErr == nil || hasKept, err'
-  tests: [./driverhost TestG27_AnInterrupted]
+  tests: [./driverhost/worker TestG27_AnInterrupted]
 
 - name: lagging-replicas-count-as-complete
   guarantee: G27
   rule: only replicas with all writes need no point
   new: 'case !lacksWrites || !set.Split:'
-  tests: [./driverhost TestG27_DisksComeBack]
+  tests: [./driverhost/worker TestG27_DisksComeBack]
 
 - name: two-changed-disks-stay-torn
   guarantee: G27
   rule: two changed disks return to their point
   new: 'case plan.cover.Choice == fsm.RecoverConsistent && f.replicatedEvenly(set):'
-  tests: [./driverhost TestG27_DisksComeBack]
+  tests: [./driverhost/worker TestG27_DisksComeBack]
 
 - name: lagging-disk-counts-as-idle
   guarantee: G27
   rule: a replica that lags does not count as unchanged
   new: 'return !isUneven || true'
-  tests: [./driverhost TestG27_TheNewestWrites]
+  tests: [./driverhost/worker TestG27_TheNewestWrites]
 
 - name: failed-rollback-is-staged
   guarantee: G27
   rule: only a finished rollback opens its volumes
   new: 'if false {'
-  tests: [./driverhost TestG27_AnInterrupted]
+  tests: [./driverhost/worker TestG27_AnInterrupted]
 
 - name: intact-copy-is-rolled-back
   guarantee: G27

@@ -1,0 +1,134 @@
+package worker
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// maxOfferBytes bounds a driver's offers, so that their report fits into a log entry.
+const maxOfferBytes = 32 << 10
+
+// placementReporter turns measurements into what placement needs: the abilities of the service, and the free
+// space of its pools.
+type placementReporter struct {
+	*member
+
+	status *conditionReporter
+
+	poolProblem string // as last logged; guarded by mu
+}
+
+// noteAbilities records what placement must know about this service. The problem is that of the
+// measurement. Storage that is away keeps the offers that it had.
+func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driverhost.Stats, pools []driverhost.Pool, problem error) {
+	can := driver.Capabilities()
+	now := &fsm.Abilities{
+		Capabilities:    offersOf(stats.Offers),
+		Images:          can.Images,
+		Revert:          can.Revert,
+		ManageSnapshots: can.ManageSnapshots,
+		GroupSnapshots:  can.GroupSnapshots,
+		Drill:           can.Drill,
+	}
+	for _, site := range slices.Sorted(maps.Keys(pr.svc.Zones)) {
+		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: pr.svc.Zones[site]})
+	}
+	pr.state.View(func(s *fsm.State) {
+		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
+			now.Ancestry = can.Ancestry
+			now.Owners = can.Owners
+			now.ComputeHosts = offersOf(pr.svc.ComputeHosts)
+			now.Pools = settingsOf(pools)
+			now.Blocks = can.Blocks
+			now.Stores = pr.offeredStores(s)
+			now.NameID = can.NameID
+			now.ImageCache = pr.imageCache(can)
+			now.Testify = can.Testify || pr.svc.Probe != nil
+		}
+		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
+		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
+		now.Disks = can.Disks && s.Supports(fsm.RecordDisks{}) == nil
+		now.Transfers = can.Transfer && s.Supports(fsm.TransferAtStorage{}) == nil
+		now.AtRisk = stats.AtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
+		now.FirstCopyAtRisk = stats.FirstCopyAtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
+		if can.Points && s.Supports(fsm.BeginPoints{}) == nil {
+			now.Points = true
+			now.NoPoints = sanitizeText(stats.NoPoints)
+		}
+		if svc, _ := s.Service(pr.svc.Host); problem != nil && svc.Abilities != nil {
+			now.NoPoints = svc.Abilities.NoPoints
+			now.Capabilities = svc.Abilities.Capabilities
+			now.Pools = svc.Abilities.Pools
+		}
+	})
+	pr.status.update(func(c *condition) { c.abilities = now })
+}
+
+// offeredStores returns the backup stores, without the fields that the log format lacks.
+func (pr *placementReporter) offeredStores(s *fsm.State) []fsm.BackupStore {
+	stores := slices.Clone(pr.cfg.Backups.Offered)
+	for i := range stores {
+		stores[i].Location = sanitizeLabel(stores[i].Location)
+	}
+	isSupported := func() bool { return s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Stores: stores}}) == nil }
+	if !isSupported() {
+		for i := range stores {
+			stores[i].ServiceAccount = ""
+		}
+	}
+	if !isSupported() {
+		for i := range stores {
+			stores[i].Zone = ""
+			stores[i].Location = ""
+		}
+	}
+	return stores
+}
+
+func (pr *placementReporter) imageCache(can driverhost.Capabilities) (cache fsm.ImageCache) {
+	if can.Copy && pr.svc.ImageCache.Images > 0 {
+		cache = pr.svc.ImageCache
+		cache.SkipsRaw = can.CloneImage
+	}
+	return cache
+}
+
+// offersOf returns what a driver or its sites offer in a fixed order, without those that the log cannot take.
+func offersOf(offers map[string][]string) (pairs []fsm.KeyValue) {
+	room := maxOfferBytes
+	for _, key := range slices.Sorted(maps.Keys(offers)) {
+		for _, value := range slices.Compact(slices.Sorted(slices.Values(offers[key]))) {
+			size := len(key) + len(value)
+			matchable := key != "" && value != "" && key == sanitizeLabel(key) && value == sanitizeLabel(value)
+			if matchable && size <= room && len(pairs) < fsm.MaxCapabilities {
+				pairs = append(pairs, fsm.KeyValue{Key: key, Value: value})
+				room -= size
+			}
+		}
+	}
+	return pairs
+}
+
+// owedAbilities returns a report if the state has other abilities of a service, or nil.
+func (c condition) owedAbilities(s *fsm.State, svc *fsm.Service) fsm.Command {
+	if c.abilities == nil || c.abilities.Equal(svc.Abilities) || s.Supports(fsm.ReportAbilities{}) != nil {
+		return nil
+	}
+	return fsm.ReportAbilities{Host: svc.Host, Abilities: *c.abilities}
+}
+
+// awaitAbilities waits until the state has the abilities that were noted last, so that a member
+// is not ready before placement knows it.
+func (cr *conditionReporter) awaitAbilities(ctx context.Context) {
+	cr.mu.Lock()
+	now := cr.condition
+	cr.mu.Unlock()
+	cr.state.waitUntil(ctx, func(s *fsm.State) bool {
+		svc, _ := s.Service(cr.svc.Host)
+		return now.owedAbilities(s, &svc) == nil
+	})
+}

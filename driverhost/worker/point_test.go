@@ -1,0 +1,526 @@
+package worker_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/driverhost/worker"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// database is the instance db on a member. It writes each record to its disks in their order.
+type database struct {
+	*node
+
+	storage   *pointStorage
+	attached  []string
+	last      int // record
+	failovers int
+}
+
+// runningDatabase returns an instance with the disks a and b, of which a replicates more slowly.
+func runningDatabase(t *testing.T) *database {
+	t.Helper()
+	db := &database{node: &node{world: newWorld(t), stop: func() {}}, storage: newPointStorage()}
+	db.restart()
+	db.must(fsm.FinalizeFormat{Format: fsm.Format})
+	db.attach("a")
+	db.attach("b")
+	db.delays("a", 20*time.Second)
+	return db
+}
+
+func (db *database) restart() {
+	db.stop()
+	db.node = start(db.world, db.storage.driver, func(cfg *worker.Config, svc *worker.Service) {
+		cfg.StatsEvery = 2 * time.Second
+		svc.Open = opener(db.storage.driver, db.storage)
+		svc.Targets = []string{"site-b"}
+	})
+	db.lease.grant()
+	synctest.Wait()
+}
+
+func (db *database) attach(id string) {
+	if db.volume(id).ID == "" {
+		db.must(fsm.SetClusterDisabled{Cluster: clusterName})
+		db.must(fsm.CreateVolume{Volume: fsm.Volume{ID: id, ProjectID: "p", Size: 1, Host: hostName, Replicated: true}})
+		synctest.Wait()
+	}
+	db.must(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: id, Instance: "db", Status: fsm.AttachAttached}})
+	db.attached = append(db.attached, id)
+}
+
+func (db *database) delays(id string, delay time.Duration) {
+	db.storage.locked(func() { db.storage.disks[id].delay = delay })
+}
+
+// writes writes a record each second to some disks, or to all.
+func (db *database) writes(span time.Duration, ids ...string) {
+	if len(ids) == 0 {
+		ids = db.attached
+	}
+	for range span / time.Second {
+		db.last++
+		db.storage.locked(func() {
+			for _, id := range ids {
+				db.storage.disks[id].change(func(disk *image) { disk.record = db.last })
+			}
+		})
+		time.Sleep(time.Second)
+	}
+	synctest.Wait()
+}
+
+func (db *database) disk(id string) (disk image) {
+	db.storage.locked(func() { disk = db.storage.disks[id].now() })
+	return disk
+}
+
+func (db *database) records() (a, b int) { return db.disk("a").record, db.disk("b").record }
+
+func (db *database) history() fsm.PointHistory { return db.Applied().PointHistory(clusterName, "db") }
+
+// losesSite loses the active site, and requests a forced failover.
+func (db *database) losesSite(moment fsm.RecoveryMoment) string {
+	var target string
+	db.storage.locked(func() {
+		db.storage.lostAt = time.Now()
+		target = db.storage.standby()
+	})
+	db.failovers++
+	id := fmt.Sprint("f", db.failovers)
+	db.must(fsm.RequestFailover{ID: id, Cluster: clusterName, Target: target, Mode: fsm.Forced, Moment: moment})
+	return id
+}
+
+// coordinates commits what the leader plans, until a condition holds.
+func (db *database) coordinates(until func() bool) {
+	db.tb.Helper()
+	for range 600 {
+		synctest.Wait()
+		if until() {
+			return
+		}
+		sees := fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "n1", Live: map[string]bool{hostName: true}, Limits: fsm.DefaultLimits()}
+		for _, cmd := range db.Applied().Plan(sees) {
+			_, _ = db.apply("", cmd)
+		}
+		time.Sleep(time.Second)
+	}
+	db.tb.Fatalf("gave up waiting, with the points %+v and the rollback %+v", db.history().Points, db.history().Rollback)
+}
+
+func (db *database) awaitsEnd(id string) fsm.FailoverPoints {
+	db.tb.Helper()
+	db.coordinates(func() bool { return db.failover(id).Phase.Terminal() })
+	f := db.failover(id)
+	if f.Phase != fsm.Done || f.Recovery == nil {
+		db.tb.Fatalf("the failover is %s, with %v and %+v", f.Phase, f.Error, f.Recovery)
+	}
+	f.Recovery = new(*f.Recovery)
+	f.Recovery.Points.OldestAt = 0
+	return f.Recovery.Points
+}
+
+func (db *database) awaitsRollback() {
+	db.tb.Helper()
+	db.coordinates(func() bool { return !db.history().Rollback.IsOpen() })
+}
+
+func (db *database) requestsRollback(point string) error {
+	s := db.Applied()
+	set := s.PointSets(clusterName)[0]
+	p, _ := new(db.history()).Point(point)
+	keepAs := fmt.Sprint("kept-", s.Index())
+	_, err := db.apply("", fsm.RequestRollback{Cluster: clusterName, Set: "db", Point: point, Volumes: s.ReturnableVolumes(&set, &p), KeepAs: keepAs})
+	return err
+}
+
+// interrupts makes a step of the next rollback hang until its call is cancelled, or fail. It reports when that happens.
+func (db *database) interrupts(step int32, how func(context.Context) error) (reached func() bool) {
+	var steps atomic.Int32
+	db.storage.locked(func() {
+		db.storage.step = func(ctx context.Context) error {
+			if steps.Add(1) == step {
+				return how(ctx)
+			}
+			return nil
+		}
+	})
+	return func() bool { return steps.Load() >= step }
+}
+
+func TestG27_DisksComeBackFromOneMoment(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.writes(12 * time.Minute)
+		if points := len(db.disk("a").points); points != 1 || db.storage.taken != 6 {
+			t.Errorf("the disk has %d points, after %d snapshots", points, db.storage.taken)
+		}
+		report := db.host.Replication(clusterName)[0].Replicas
+		if age := db.last - db.disk("a").points[db.history().Points[0].ID]; (report.Lag - time.Duration(age)*time.Second).Abs() > 3*time.Second {
+			t.Errorf("the lag is %v, with a point of %d s", report.Lag, age)
+		}
+		if lag := report.NewestWrites().Lag; lag != 20*time.Second {
+			t.Errorf("the lag of the newest writes is %v", lag)
+		}
+
+		counted := db.awaitsEnd(db.losesSite(fsm.RecoveryMoment{}))
+		a, b := db.records()
+		if a != b || a < 600 || counted != (fsm.FailoverPoints{Returned: 1}) {
+			t.Fatalf("the disks have the records %d and %d: %+v", a, b, counted)
+		}
+		if recovery := db.failover("f1").Recovery; recovery.RecoveryPoint != recovery.Points.OldestAt {
+			t.Errorf("the failover hides its loss: %+v", recovery)
+		}
+
+		// The later writes outlast further points, and can be rescued.
+		db.writes(12 * time.Minute)
+		kept := db.history().Rollback.KeepAs
+		db.must(fsm.RescueVolume{Volume: fsm.Volume{ID: "rescued", ProjectID: "p", Size: 1, Cluster: clusterName}, Point: fsm.PointSource{VolumeID: "b", ID: kept}})
+		synctest.Wait()
+		if got := db.disk("rescued").record; got < 719 || got > 720 {
+			t.Errorf("the rescued volume has record %d", got)
+		}
+		db.must(fsm.DiscardKeptWrites{Cluster: clusterName, Set: "db", Point: kept})
+		db.writes(5 * time.Second)
+		if points := db.disk("b").points; len(points) != 1 || len(db.history().Points) != 1 {
+			t.Errorf("after the discard, the disk has the points %v", points)
+		}
+	})
+}
+
+func TestAFailoverReturnsARecreatedInstanceToAnEarlierPoint(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.writes(3 * time.Second)
+		db.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{History: time.Hour}})
+		db.writes(6 * time.Minute)
+		earlier := fsm.RecoveryMoment{Before: fsm.TimeOf(time.Now())}
+		for _, id := range db.attached {
+			db.must(fsm.DeleteAttachments{VolumeID: id, ID: id})
+			synctest.Wait()
+			db.must(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "new-" + id, VolumeID: id, Instance: "new", Status: fsm.AttachAttached}})
+		}
+		db.writes(6 * time.Minute)
+
+		counted := db.awaitsEnd(db.losesSite(earlier))
+		if a, b := db.records(); a != b || a > 363 || counted != (fsm.FailoverPoints{Returned: 1}) {
+			t.Errorf("the disks have the records %d and %d: %+v", a, b, counted)
+		}
+	})
+}
+
+func TestG27_TheNewestWritesStayIfThatIsConsistentOrChosen(t *testing.T) {
+	t.Parallel()
+	onlyB := func(db *database) { db.writes(time.Minute, "b") }
+	both := func(db *database) { db.writes(time.Minute) }
+	for name, test := range map[string]struct {
+		before func(*database)
+		choice fsm.RecoveryChoice
+		want   fsm.FailoverPoints
+	}{
+		"one disk has changed":           {before: onlyB, want: fsm.FailoverPoints{OneChanged: 1}},
+		"the point is chosen regardless": {before: onlyB, choice: fsm.RecoverPoint, want: fsm.FailoverPoints{Returned: 1}},
+		"the operator has chosen":        {before: both, choice: fsm.RecoverNewest, want: fsm.FailoverPoints{Newest: 1}},
+		"the other replica lags": {want: fsm.FailoverPoints{Returned: 1}, before: func(db *database) {
+			db.delays("a", 70*time.Second)
+			both(db)
+		}},
+		"all writes have arrived": {want: fsm.FailoverPoints{Complete: 1}, before: func(db *database) {
+			db.storage.locked(func() { db.storage.complete = true })
+			both(db)
+		}},
+		"the owner has chosen": {want: fsm.FailoverPoints{Newest: 1}, before: func(db *database) {
+			db.must(fsm.CreateVolume{Volume: fsm.Volume{
+				ID: "c", Size: 1, Host: hostName, Replicated: true, Metadata: []fsm.KeyValue{{Key: fsm.RecoveryKey, Value: "newest"}},
+			}})
+			synctest.Wait()
+			db.attach("c")
+			both(db)
+			if points := db.disk("a").points; len(points) > 0 {
+				db.tb.Errorf("the disk keeps the points %v", points)
+			}
+		}},
+	} {
+		bubble(t, name, func(t *testing.T) {
+			db := runningDatabase(t)
+			time.Sleep(time.Minute)
+			test.before(db)
+			got := db.awaitsEnd(db.losesSite(fsm.RecoveryMoment{Choice: test.choice}))
+			if _, b := db.records(); got != test.want || (b == 0) != (got.Returned == 1) {
+				t.Errorf("disk b has record %d: got %+v, want %+v", b, got, test.want)
+			}
+		})
+	}
+}
+
+func TestG27_AnInterruptedRollbackEndsOnItsPoint(t *testing.T) {
+	t.Parallel()
+	for step := range int32(6) {
+		for _, story := range []string{"failover, crash", "failover, error", "request, crash", "request, error", "request, site loss"} {
+			bubble(t, fmt.Sprint(story, " at step ", step+1), func(t *testing.T) {
+				db := runningDatabase(t)
+				db.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{Interval: time.Minute}})
+				db.writes(110 * time.Second)
+				point := db.history().Points[0].ID
+				want := db.disk("a").points[point]
+
+				how := untilCancelled
+				if strings.HasSuffix(story, "error") {
+					how = answers(errBroken)
+				}
+				reached := db.interrupts(step+1, how)
+				if strings.HasPrefix(story, "failover") {
+					db.losesSite(fsm.RecoveryMoment{})
+				} else if err := db.requestsRollback(point); err != nil {
+					t.Fatal(err)
+				}
+				db.coordinates(reached)
+				if strings.HasSuffix(story, "crash") {
+					db.restart()
+				}
+				if strings.HasSuffix(story, "site loss") {
+					time.Sleep(5 * time.Second) // the faster replica has a part of the rollback
+					db.losesSite(fsm.RecoveryMoment{Choice: fsm.RecoverNewest})
+				}
+
+				db.coordinates(func() bool {
+					_, failsOver := db.Applied().Unfinished(clusterName)
+					return !failsOver && db.volume("a").Blocked == 0 && db.volume("b").Blocked == 0
+				})
+				if story == "request, error" && step == 0 { // it has ended, and changed nothing
+					want = db.last
+				}
+				if a, b := db.records(); a != want || b != want {
+					t.Errorf("the disks have the records %d and %d, want %d", a, b, want)
+				}
+				if kept, has := db.disk("b").points[db.history().Rollback.KeepAs]; want != db.last && (!has || kept < db.last-1) {
+					t.Errorf("the kept writes end at record %d of %d", kept, db.last)
+				}
+			})
+		}
+	}
+}
+
+func TestAFailedPointIsRemovedAndExplained(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.on("take", answers(errBroken))
+		db.writes(10 * time.Minute)
+		if h := db.history(); h.Problem != errBroken.Error() || len(h.Points)+len(db.disk("a").points) > 0 || db.count("take") > 10 {
+			t.Errorf("after %d attempts, the log has %+v, and the disk %v", db.count("take"), h, db.disk("a").points)
+		}
+		db.on("take", nil)
+		db.must(fsm.SetFrozen{Cluster: clusterName, Frozen: true, Owner: hostName})
+		db.writes(6 * time.Minute)
+		if h := db.history(); h.Problem != "" || len(h.Points) == 0 {
+			t.Errorf("a frozen cluster whose driver works again has %+v", h)
+		}
+	})
+}
+
+func TestPointsKeepTheirRateAndSpace(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		for i := range 40 {
+			id := fmt.Sprint("v", i)
+			db.must(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Size: 1, Host: hostName, Replicated: true}})
+			synctest.Wait()
+			db.must(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: id, Instance: fmt.Sprint("i", i/2)}})
+		}
+		time.Sleep(3 * time.Second)
+		db.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{Interval: 5 * time.Second, Rate: 1, History: time.Hour}})
+		db.storage.locked(func() { db.storage.taken = 0 })
+		db.writes(200 * time.Second)
+		if taken := db.storage.taken; taken < 190 || taken > 215 || len(db.history().Points) < 4 {
+			t.Errorf("%d snapshots in 200 s, and %d points of one instance", taken, len(db.history().Points))
+		}
+
+		db.storage.locked(func() { db.storage.freeGiB = 5 })
+		db.writes(time.Minute)
+		before := len(db.history().Points)
+		db.writes(5 * time.Minute)
+		if after := len(db.history().Points); after > before+1 || !db.Applied().ClusterPoints(clusterName).ShortOfSpace {
+			t.Errorf("without space, the history grows from %d to %d points", before, after)
+		}
+	})
+}
+
+// Random histories mix points with attaches, transfers, crashes, failovers, rollbacks and state restores.
+func TestG27_AnyHistory(t *testing.T) {
+	t.Parallel()
+	seeds := uint64(40)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
+		bubble(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 27))
+			h := pointHistory{database: runningDatabase(t), rng: rng}
+			h.writes(3 * time.Second)
+			h.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{Interval: 15 * time.Second, History: time.Duration(seed%2) * time.Hour}})
+			steps := []func(){h.restart, h.changesThirdDisk, h.failsOver, h.failsOver, h.rollsBack, h.restoresState, h.failsPoints, h.changesDelay}
+			for range 15 {
+				h.writes(time.Duration(1+rng.IntN(60)) * time.Second)
+				steps[rng.IntN(len(steps))]()
+				h.checkKeptWrites()
+			}
+
+			// In the end, the storage has no point that the log lacks.
+			h.restart()
+			h.must(fsm.SetPointPolicy{Cluster: clusterName})
+			h.writes(2 * time.Minute)
+			for id := range h.disk("a").points {
+				if _, known := new(h.history()).Point(id); !known {
+					t.Errorf("the point %s is left over", id)
+				}
+			}
+		})
+	}
+}
+
+type pointHistory struct {
+	*database
+
+	rng           *rand.Rand
+	transferredAt int // the last record of c's former owner
+	saved         []byte
+	torn          [][2]int // the records with which the instance has started although they differ
+}
+
+// changesThirdDisk attaches c, or detaches it and gives it to another project.
+func (h *pointHistory) changesThirdDisk() {
+	if !slices.Contains(h.attached, "c") {
+		if h.volume("c").Blocked == 0 {
+			h.attach("c")
+		}
+		return
+	}
+	h.must(fsm.DeleteAttachments{VolumeID: "c"})
+	h.attached = h.attached[:2]
+	if c := h.volume("c"); c.Blocked == 0 && h.rng.IntN(2) == 0 {
+		h.storage.locked(func() { h.storage.disks["c"].change(func(disk *image) { disk.record = 0 }) })
+		id := fmt.Sprint("t", h.last)
+		h.must(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: id, VolumeID: "c", ProjectID: c.ProjectID}}, fsm.AcceptTransfer{ID: id, ProjectID: id})
+		h.transferredAt = h.last
+	}
+}
+
+func (h *pointHistory) changesDelay() {
+	h.delays(h.attached[h.rng.IntN(len(h.attached))], time.Duration(1+h.rng.IntN(30))*time.Second)
+}
+
+func (h *pointHistory) failsPoints() {
+	h.on("take", answers(errBroken))
+	h.writes(20 * time.Second)
+	h.on("take", nil)
+}
+
+// failsOver loses the site, and perhaps crashes in the rollback. The disks are torn only if the failover says so.
+func (h *pointHistory) failsOver() {
+	reached := h.interrupts(1+h.rng.Int32N(12), untilCancelled)
+	id := h.losesSite(fsm.RecoveryMoment{Choice: fsm.RecoverPoint})
+	h.coordinates(func() bool { return reached() || h.failover(id).Phase.Terminal() })
+	h.interrupts(0, nil)
+	h.restart()
+	counted := h.awaitsEnd(id)
+	h.awaitsRollback()
+
+	for _, id := range h.attached {
+		v := h.volume(id)
+		if v.Blocked != 0 {
+			_, _ = h.apply("", fsm.AcceptVolume{ID: id, ProjectID: v.ProjectID, Causes: v.Blocked.Names()})
+			counted.Uncovered++
+		}
+	}
+	a, b := h.records()
+	if counted.Uncovered > 0 {
+		h.torn = append(h.torn, [2]int{a, b})
+	}
+	h.checkMoment()
+	h.checkOwner()
+	time.Sleep(31 * time.Second) // the former primary follows again
+}
+
+// rollsBack returns the stopped instance to any of its points.
+func (h *pointHistory) rollsBack() {
+	points := h.history().Points
+	if len(points) == 0 {
+		return
+	}
+	p := points[h.rng.IntN(len(points))]
+	want := h.disk("a").points[p.ID]
+	before := h.disk("a").record
+	if h.requestsRollback(p.ID) != nil {
+		return
+	}
+	h.awaitsRollback()
+	r := h.history().Rollback
+	a, b := h.records()
+	if r.Problem == "" && (a != want || h.disk("a").points[r.KeepAs] != before) {
+		h.tb.Fatalf("disk a has record %d, want %d; kept: %v", a, want, h.disk("a").points)
+	}
+	if p.Kept {
+		h.torn = append(h.torn, [2]int{a, b})
+	}
+	h.checkMoment()
+	h.checkOwner()
+}
+
+// checkMoment checks that the disks are in a state in which the instance has been.
+func (h *pointHistory) checkMoment() {
+	h.tb.Helper()
+	if a, b := h.records(); a != b && !slices.Contains(h.torn, [2]int{a, b}) {
+		h.tb.Fatalf("the disks have the records %d and %d", a, b)
+	}
+}
+
+func (h *pointHistory) checkOwner() {
+	if h.transferredAt == 0 || h.volume("c").Blocked != 0 {
+		return
+	}
+	if record := h.disk("c").record; record > 0 && record <= h.transferredAt {
+		h.tb.Fatalf("c has record %d of its former owner", record)
+	}
+}
+
+// restoresState saves the state, or restores what was saved in this epoch.
+func (h *pointHistory) restoresState() {
+	s := h.Applied()
+	if h.saved == nil {
+		var file strings.Builder
+		if err := fsm.WriteBackup(&file, fsm.Backup{Deployment: "east"}, s); err != nil {
+			h.tb.Fatal(err)
+		}
+		h.saved = []byte(file.String())
+		return
+	}
+	_, backup, _ := fsm.ReadBackup(strings.NewReader(string(h.saved)))
+	if !fsm.SwitchedSince(backup, s, clusterName) {
+		h.must(fsm.BackupPart{Restore: "r", Part: h.saved}, fsm.RestoreBackup{Restore: "r", Size: uint64(len(h.saved)), Deployment: "east", Node: "n1"})
+		h.coordinates(h.serves)
+	}
+	h.saved = nil
+}
+
+// checkKeptWrites checks that the storage has all writes that the log has kept at the active site.
+func (h *pointHistory) checkKeptWrites() {
+	for _, p := range h.history().Points {
+		if _, has := h.disk("a").points[p.ID]; p.Kept && p.UsableAt(h.cluster(clusterName).ActiveBackendID) && !has {
+			h.tb.Fatalf("the kept writes %s are gone", p.ID)
+		}
+	}
+}
