@@ -25,10 +25,10 @@ type cloud struct {
 	t      *testing.T
 	mu     sync.Mutex
 	state  *fsm.State
-	view   *fsm.State                                              // the copy of state that readers share; nil after a command
-	crash  context.CancelFunc                                      // ends the member's attempt
+	view   *fsm.State                                                // the copy of state that readers share; nil after a command
+	crash  context.CancelFunc                                        // ends the member's attempt
 	onAct  func(action instances.Action, deliver func() error) error // stands between the member and Nova
-	reject func(fsm.Command) bool                                  // answers Nova with 503
+	reject func(fsm.Command) bool                                    // answers Nova with 503
 
 	oldSite fsm.OldSiteState // as a failover finds it
 
@@ -109,7 +109,9 @@ func (c *cloud) add(all ...instances.Server) {
 	c.t.Helper()
 	for _, s := range all {
 		s.Project = s.ID
-		s.State, s.Host, s.Volumes = cmp.Or(s.State, instances.Active), cmp.Or(s.Host, "b"), append(s.Volumes, s.ID)
+		s.State = cmp.Or(s.State, instances.Active)
+		s.Host = cmp.Or(s.Host, "b")
+		s.Volumes = append(s.Volumes, s.ID)
 		for _, id := range s.Volumes {
 			c.do(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: member, ProjectID: s.Project, Size: 1, Replicated: id == s.ID}})
 			c.do(fsm.EndOperation{Operation: c.Applied().Owed(member, 1)[0].ID, Host: member, Epoch: 1})

@@ -186,7 +186,10 @@ func TestAMigratedServerThatOnlySeemsActiveGetsItsPowerStateBack(t *testing.T) {
 				if action != instances.Confirm {
 					return deliver()
 				}
-				c.Edit("s", func(g *novatest.Guest) { g.State, g.PoweredOn = instances.Active, false })
+				c.Edit("s", func(g *novatest.Guest) {
+					g.State = instances.Active
+					g.PoweredOn = false
+				})
 				return nil
 			}
 			c.run(fsm.RunDone, losing())
@@ -204,7 +207,10 @@ func TestAServerWithoutAGuestFailsByNameAndALaterRunStartsIt(t *testing.T) {
 		c.want("s", "failed shelved_offloaded [shelve unshelve unshelve unshelve]", "failed 3 times")
 		c.want("stuck", "failed active []", "--state error stuck")
 		c.reject = nil
-		c.Edit("stuck", func(g *novatest.Guest) { g.State, g.Task = instances.Broken, "" })
+		c.Edit("stuck", func(g *novatest.Guest) {
+			g.State = instances.Broken
+			g.Task = ""
+		})
 		c.run(fsm.RunDone, fsm.FollowServers{ID: "again", Cluster: cluster})
 		c.want("s", "followed active [shelve unshelve unshelve unshelve unshelve]")
 		c.want("stuck", "followed active [os-stop shelve unshelve]")

@@ -101,7 +101,7 @@ func (s *Sites) Place(ctx context.Context, id string, action instances.Action, t
 		g.Pin = to.Zone
 	}
 	switch {
-	case fits && (g.Pin == "" || g.Pin == s.Zones[h.name] || action == instances.Evacuate && to.Force):
+	case fits && (g.Pin == "" || g.Pin == s.Zones[h.name] || (action == instances.Evacuate && to.Force)):
 		g.worker = h
 	case action == instances.Evacuate:
 		g.worker = &host{}

@@ -96,6 +96,7 @@ func (n *Nova) act(ctx context.Context, server string, action instances.Action, 
 }
 
 func serverAction(server string, action instances.Action, version string, fields any) request {
-	path, body := "/servers/"+url.PathEscape(server)+"/action", map[instances.Action]any{action: fields}
+	path := "/servers/" + url.PathEscape(server) + "/action"
+	body := map[instances.Action]any{action: fields}
 	return request{method: http.MethodPost, path: path, microversion: version, json: body}
 }

@@ -92,7 +92,7 @@ func (r *runStory) noneInSilence() {
 				wrong = final && record.State == fsm.ServerFollowed && !current(state, g)
 			default:
 				r.stats.Add("checked: servers", 1)
-				wrong = g.State != s.State || g.PoweredOn != (s.State == instances.Active) || final && !current(state, g)
+				wrong = g.State != s.State || g.PoweredOn != (s.State == instances.Active) || (final && !current(state, g))
 			}
 			if wrong {
 				r.t.Errorf("runs: %s was %s; run %s has %+v, and Nova %+v", s.ID, s.State, last.ID, record, *g)
