@@ -96,7 +96,7 @@ func BenchmarkWriterDuringVerification(b *testing.B) {
 		rounds = 5
 	)
 	l := newBusyLab(b, "lockstep", busyProgram(b), 1)
-	l.succeeds("verification", "set", clusterName, "--off")
+	l.succeeds("cluster", "verification", "set", clusterName, "--off")
 	l.createTracked(2)
 	full := l.tracked[0]
 	written := l.tracked[1]
@@ -108,11 +108,11 @@ func BenchmarkWriterDuringVerification(b *testing.B) {
 
 	var with, without, took []time.Duration
 	for range rounds {
-		l.succeeds("verification", "set", clusterName, "--on")
+		l.succeeds("cluster", "verification", "set", clusterName, "--on")
 		began := time.Now()
-		latency := l.meanWriteLatency(image, func() { l.succeeds("verification", "start", clusterName, full.id, "--wait") })
+		latency := l.meanWriteLatency(image, func() { l.succeeds("cluster", "verification", "start", clusterName, full.id, "--wait") })
 		elapsed := time.Since(began)
-		l.succeeds("verification", "set", clusterName, "--off")
+		l.succeeds("cluster", "verification", "set", clusterName, "--off")
 		baseline := l.meanWriteLatency(image, func() { time.Sleep(elapsed) })
 		l.progressf("a write takes %v during a verification of %v, and %v without", latency, elapsed.Round(time.Second), baseline)
 		with = append(with, latency)

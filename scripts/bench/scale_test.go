@@ -97,7 +97,7 @@ func (d *deployment) restoreBackup(b *testing.B, backup []byte) {
 	path := d.Path("backup")
 	must(b, os.WriteFile(path, backup, 0o600))
 	d.Lose(d.Nodes...)
-	d.Run(d.Nodes[0], "snapshot", "restore", path, d.Nodes[0].Config, "--yes", "--reason", "benchmark")
+	d.Run(d.Nodes[0], "state", "restore", path, d.Nodes[0].Config, "--yes", "--reason", "benchmark")
 	d.Start(d.Nodes...)
 	for _, n := range d.Nodes {
 		d.awaitStatus(n, func(s client.Status) bool { return s.FailureTolerance > 0 }) // all three vote

@@ -42,10 +42,10 @@ func found(t *testing.T) *deployment {
 	for _, site := range []string{"north", "south", "west"} {
 		d.Add(site)
 	}
-	d.Run(d.Nodes[0], "tls", "ca", "create", "--deployment", "east", "--dir", d.Path("tls"))
-	d.Run(d.Nodes[0], "tls", "gossip-key", "create", "--dir", d.Path("tls"))
+	d.Run(d.Nodes[0], "security", "tls", "ca", "create", "--deployment", "east", "--dir", d.Path("tls"))
+	d.Run(d.Nodes[0], "security", "tls", "gossip-key", "create", "--dir", d.Path("tls"))
 	for _, n := range d.Nodes {
-		d.Run(n, "tls", "cert", "create", n.Name, "--host", "127.0.0.1", "--dir", d.Path("tls"))
+		d.Run(n, "security", "tls", "cert", "create", n.Name, "--host", "127.0.0.1", "--dir", d.Path("tls"))
 		d.Configure(n, fmt.Sprintf(`  key_file: %[1]s/tls/gossip.key
 deployment: east
 bootstrap_expect: 3

@@ -50,10 +50,10 @@ func TestRestoreIsRefusedBeforeItAsks(t *testing.T) {
 		return server.URL
 	}
 	file := t.TempDir() + "/east.snapshot"
-	if code, _, stderr := run(t, serving(earlier), "snapshot", "save", file); code != term.ExitDone {
+	if code, _, stderr := run(t, serving(earlier), "state", "save", file); code != term.ExitDone {
 		t.Fatal(stderr)
 	}
-	code, _, stderr := run(t, serving(now), "snapshot", "restore", file)
+	code, _, stderr := run(t, serving(now), "state", "restore", file)
 	if code != term.ExitRefused || !strings.Contains(stderr, "lockstep state restore FILE CONFIG") || strings.Contains(stderr, "come back") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}

@@ -45,29 +45,29 @@ func TestWrongCommandLines(t *testing.T) {
 		{[]string{"failover", "--site", "default", "--group", "g", "--yes"}, "--site and --group: must not be both"},
 		{[]string{"failover", "dev@files", "--priority", "dev@files", "--yes"}, "need --site"},
 		{[]string{"failback", "dev@files", "--forced", "--mode", "planned", "--yes"}, "must not be both"},
-		{[]string{"quorum", "simulate", "--lose", "default", "--lose", "berlin"}, `--lose "berlin": the flag takes one value, and has "default" already`},
+		{[]string{"node", "quorum", "simulate", "--lose", "default", "--lose", "berlin"}, `--lose "berlin": the flag takes one value, and has "default" already`},
 		{[]string{"failover", "--site", "default", "--site", "site-b", "--yes"}, "the flag takes one value"},
-		{[]string{"audit", "tail", dir, "-n", "1", "-n", "2"}, "the flag takes one value"},
-		{[]string{"backup", "save", cfg}, "lockstep.yaml exists: choose another name, or add --replace"},
+		{[]string{"security", "audit", "tail", dir, "-n", "1", "-n", "2"}, "the flag takes one value"},
+		{[]string{"state", "save", cfg}, "lockstep.yaml exists: choose another name, or add --replace"},
 		{[]string{"cluster", "remove"}, "CLUSTER is missing: lockstep cluster remove CLUSTER"},
 		{[]string{"cluster", "show", ""}, `CLUSTER "": must not be empty`},
 		{[]string{"volume", "extend", "db"}, "GIB is missing"},
 		{[]string{"volume", "create", "--size", "abc"}, `lockstep: --size "abc": must be a whole number`},
-		{[]string{"tls", "renew", "prod", "--within", "60d"}, `lockstep: --within "60d": must be in hours: type 1440h`},
+		{[]string{"security", "tls", "renew", "prod", "--within", "60d"}, `lockstep: --within "60d": must be in hours: type 1440h`},
 		{[]string{"status", "--timeout", "5"}, `lockstep: --timeout "5": must be a duration such as 10s`},
-		{[]string{"failovers", "list", "--limit", "0"}, "--limit 0: must be at least 1"},
-		{[]string{"failovers", "list", "--cluster", ""}, `--cluster "": must not be empty`},
+		{[]string{"history", "failovers", "list", "--limit", "0"}, "--limit 0: must be at least 1"},
+		{[]string{"history", "failovers", "list", "--cluster", ""}, `--cluster "": must not be empty`},
 		{[]string{"node", "remove", "node1", "--confirm", "node2"}, `the name is "node1"`},
-		{[]string{"log-level", "set", "loud"}, "debug, info, warning, error"},
+		{[]string{"node", "log-level", "set", "loud"}, "debug, info, warning, error"},
 		{[]string{"status", "--token-file", "/nope"}, "--token-file"},
 		{[]string{"status", "--cacert", "/nope"}, "--cacert"},
-		{[]string{"tls", "ca", "create", "--dir", dir, "--deployment", "a b"}, "--deployment"},
-		{[]string{"tls", "ca", "create", "--dir", dir, "--deployment", "a", "--days", "-3"}, "--days -3"},
-		{[]string{"tls", "cert", "create", "a b", "--dir", dir}, "NODE"},
-		{[]string{"tls", "cert", "create", "n9", "--dir", dir, "--days", "0"}, "--days 0"},
+		{[]string{"security", "tls", "ca", "create", "--dir", dir, "--deployment", "a b"}, "--deployment"},
+		{[]string{"security", "tls", "ca", "create", "--dir", dir, "--deployment", "a", "--days", "-3"}, "--days -3"},
+		{[]string{"security", "tls", "cert", "create", "a b", "--dir", dir}, "NODE"},
+		{[]string{"security", "tls", "cert", "create", "n9", "--dir", dir, "--days", "0"}, "--days 0"},
 		{[]string{"driver", "verify", cfg, "--backend", "array"}, `--backend "array": must be one of ["files"]`},
 		{[]string{"driver", "verify", cfg, "--target", "site-c"}, `--target "site-c": must be one of ["site-b"]`},
-		{[]string{"token", "create", "--user", "u", "--role", "reader", "--days", "-1"}, "--days -1"},
+		{[]string{"security", "token", "create", "--user", "u", "--role", "reader", "--days", "-1"}, "--days -1"},
 	} {
 		t.Run(strings.ReplaceAll(strings.Join(tc.line, " "), dir, "DIR"), func(t *testing.T) {
 			t.Parallel()
@@ -93,14 +93,14 @@ func TestAnEmptyReasonIsAReason(t *testing.T) {
 func TestWrongHostOfACertificate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if code, _, stderr := run(t, "h:1", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != term.ExitDone {
+	if code, _, stderr := run(t, "h:1", "security", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != term.ExitDone {
 		t.Fatal(stderr)
 	}
-	code, _, stderr := run(t, "h:1", "tls", "cert", "create", "n1", "--dir", dir, "--host", "b d")
+	code, _, stderr := run(t, "h:1", "security", "tls", "cert", "create", "n1", "--dir", dir, "--host", "b d")
 	if code != term.ExitUsage || !strings.Contains(stderr, "--host") {
 		t.Errorf("exit code %d: %s", code, stderr)
 	}
-	if code, _, stderr := run(t, "h:1", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != term.ExitError {
+	if code, _, stderr := run(t, "h:1", "security", "tls", "ca", "create", "--dir", dir, "--deployment", "a"); code != term.ExitError {
 		t.Errorf("with an existing file: exit code %d: %s", code, stderr)
 	}
 }
@@ -110,14 +110,14 @@ func TestUnknownNameGetsAHint(t *testing.T) {
 	t.Parallel()
 	addr := node(t)
 	for line, says := range map[string]string{
-		"volume create --size 1 --type nope": "lockstep volume type list",
-		"volume show nope":                   "lockstep volume list",
-		"site forget nope x -y":              "lockstep cluster list",
-		"site forget dev@files nope -y":      "lockstep cluster site list",
-		"node remove nope --yes":             "lockstep node list",
-		"freeze nope@x":                      "lockstep cluster list",
-		"failovers list --cluster nope":      "lockstep cluster list",
-		"cluster adopt dev@files":            "nothing to adopt",
+		"volume create --size 1 --type nope":    "lockstep volume type list",
+		"volume show nope":                      "lockstep volume list",
+		"cluster site forget nope x -y":         "lockstep cluster list",
+		"cluster site forget dev@files nope -y": "lockstep cluster site list",
+		"node remove nope --yes":                "lockstep node list",
+		"cluster freeze nope@x":                 "lockstep cluster list",
+		"history failovers list --cluster nope": "lockstep cluster list",
+		"cluster adopt dev@files":               "nothing to adopt",
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
@@ -133,11 +133,11 @@ func TestUnknownNameGetsAHint(t *testing.T) {
 // now.
 func TestWatchingAFinishedFailover(t *testing.T) {
 	t.Parallel()
-	_, stdout, _ := run(t, node(t), "failovers", "watch", "f1")
+	_, stdout, _ := run(t, node(t), "history", "failovers", "watch", "f1")
 	if strings.Contains(stdout, "is on") || !strings.Contains(stdout, "switched to site-b, epoch 2, at 2026-11-22 12:00:01Z") {
 		t.Error(stdout)
 	}
-	if _, _, stderr := run(t, node(t), "failovers", "watch", "old"); !strings.Contains(stderr, "stayed at the primary site") {
+	if _, _, stderr := run(t, node(t), "history", "failovers", "watch", "old"); !strings.Contains(stderr, "stayed at the primary site") {
 		t.Error(stderr)
 	}
 }

@@ -28,7 +28,7 @@ func TestOneLostConnectionHidesNoOther(t *testing.T) {
 		}
 	}))
 	t.Cleanup(s.Close)
-	code, out, errs := run(t, s.URL, "attachment", "list", "--stale", "-o", "json")
+	code, out, errs := run(t, s.URL, "volume", "attachment", "list", "--stale", "-o", "json")
 	if code != term.ExitDone || !strings.Contains(out, `"rbd"`) || !strings.Contains(out, "out of reach") {
 		t.Errorf("exit code %d, %s%s", code, out, errs)
 	}

@@ -43,7 +43,7 @@ func TestAnExportIsCheckedAgainstTheAuditFiles(t *testing.T) {
 	dir := audited(state)
 	const noNode = "127.0.0.1:1"
 	for _, format := range []string{"table", "json"} {
-		_, text, _ := run(t, noNode, "failovers", "export", "f1", "--backup", snapshot, "-o", format)
+		_, text, _ := run(t, noNode, "history", "failovers", "export", "f1", "--backup", snapshot, "-o", format)
 		if strings.ContainsAny(text, "\x1b\u009b\u202e") {
 			t.Errorf("the reason steers the terminal: %q", text)
 		}
@@ -58,12 +58,12 @@ func TestAnExportIsCheckedAgainstTheAuditFiles(t *testing.T) {
 			if err := os.WriteFile(export, []byte(strings.ReplaceAll(text, try.old, try.new)), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if code, stdout, stderr := run(t, noNode, "audit", "verify", try.dir, "--export", export); code != try.code || !strings.Contains(stdout+stderr, try.says) {
+			if code, stdout, stderr := run(t, noNode, "security", "audit", "verify", try.dir, "--export", export); code != try.code || !strings.Contains(stdout+stderr, try.says) {
 				t.Errorf("%s with %s for %s: exit code %d\n%s%s", format, try.new, try.old, code, stdout, stderr)
 			}
 		}
 	}
-	if code, stdout, _ := run(t, noNode, "audit", "tail", dir); code != term.ExitDone || !strings.Contains(stdout, "end of failover f1") || !strings.Contains(stdout, "aborted") {
+	if code, stdout, _ := run(t, noNode, "security", "audit", "tail", dir); code != term.ExitDone || !strings.Contains(stdout, "end of failover f1") || !strings.Contains(stdout, "aborted") {
 		t.Errorf("tail: exit code %d\n%s", code, stdout)
 	}
 }
@@ -139,14 +139,14 @@ func TestAuditFilesAreReadWithoutANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	const noNode = "127.0.0.1:1"
-	code, stdout, stderr := run(t, noNode, "audit", "tail", dir, "-n", "2")
+	code, stdout, stderr := run(t, noNode, "security", "audit", "tail", dir, "-n", "2")
 	if code != term.ExitDone || strings.Contains(stdout, "alice") || !strings.Contains(stdout, "POST /v1/failovers backend_id=site-b  fire") || strings.Contains(stdout, "\x1b") {
 		t.Errorf("tail: exit code %d\n%q%s", code, stdout, stderr)
 	}
-	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != term.ExitDone || !strings.Contains(stdout, "3 records in 1 file: 1 to 3") {
+	if code, stdout, stderr = run(t, noNode, "security", "audit", "verify", dir); code != term.ExitDone || !strings.Contains(stdout, "3 records in 1 file: 1 to 3") {
 		t.Errorf("verify: exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if code, _, stderr = run(t, noNode, "audit", "tail", "audit_test.go"); code != term.ExitError || !strings.Contains(stderr, "has no audit records") {
+	if code, _, stderr = run(t, noNode, "security", "audit", "tail", "audit_test.go"); code != term.ExitError || !strings.Contains(stderr, "has no audit records") {
 		t.Errorf("tail of another file: exit code %d\n%s", code, stderr)
 	}
 	files, err := audit.Files(dir)
@@ -160,7 +160,7 @@ func TestAuditFilesAreReadWithoutANode(t *testing.T) {
 	if err := os.WriteFile(files[0], bytes.Replace(text, []byte("bob"), []byte("eve"), 1), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, stdout, stderr = run(t, noNode, "audit", "verify", dir); code != term.ExitError || !strings.Contains(stdout, "audit-000000000001.jsonl:2: record 2 was changed") {
+	if code, stdout, stderr = run(t, noNode, "security", "audit", "verify", dir); code != term.ExitError || !strings.Contains(stdout, "audit-000000000001.jsonl:2: record 2 was changed") {
 		t.Errorf("verify after an edit: exit code %d\n%s%s", code, stdout, stderr)
 	}
 }

@@ -55,7 +55,7 @@ func TestTheRunsOfAnExportAreProved(t *testing.T) {
 	backup, dir := auditedRuns(t)
 	const noNode = "127.0.0.1:1"
 	exported := func(id, format string) string {
-		_, text, _ := run(t, noNode, "failovers", "export", id, "--backup", backup, "-o", format)
+		_, text, _ := run(t, noNode, "history", "failovers", "export", id, "--backup", backup, "-o", format)
 		return text
 	}
 	page, data, file := exported("f1", "table"), exported("f1", "json"), filepath.Join(t.TempDir(), "export")
@@ -75,11 +75,11 @@ func TestTheRunsOfAnExportAreProved(t *testing.T) {
 		if err := os.WriteFile(file, []byte(try.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code, stdout, stderr := run(t, noNode, "audit", "verify", dir, "--export", file); code != try.code || !strings.Contains(stdout+stderr, try.says) {
+		if code, stdout, stderr := run(t, noNode, "security", "audit", "verify", dir, "--export", file); code != try.code || !strings.Contains(stdout+stderr, try.says) {
 			t.Errorf("export %d: got exit code %d, want %d and %q\n%s%s", i, code, try.code, try.says, stdout, stderr)
 		}
 	}
-	_, tail, _ := run(t, noNode, "audit", "tail", dir)
+	_, tail, _ := run(t, noNode, "security", "audit", "tail", dir)
 	for _, once := range []string{"step list, attempt 1 on node1@files", `server s1 (<web>\u202e`, "end of run f1", "end of run f2"} {
 		if strings.Count(tail, once) != 1 {
 			t.Errorf("want %q once in:\n%s", once, tail)

@@ -22,7 +22,7 @@ func TestScreensNameABlockedVolumeWithItsCauseAndCommand(t *testing.T) {
 	named := map[string]int{"may be from before its transfer": 1, "lockstep volume accept " + id: 1}
 	s.expect("status", 0, named)
 	s.expect("history failovers show f1", 0, named)
-	s.expect("failovers watch f1", term.ExitPartly, named)
+	s.expect("history failovers watch f1", term.ExitPartly, named)
 
 	consent := map[string]int{"from project new, and returns them to project old": 1, "lockstep lost-writes list c": 1, "is usable": 0}
 	s.expect("volume accept "+id, term.ExitUsage, consent)

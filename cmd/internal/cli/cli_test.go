@@ -261,15 +261,15 @@ func TestGolden(t *testing.T) {
 	addr := node(t)
 	for _, line := range []string{
 		"cluster list", "cluster list -o json", "cluster show dev@files", "cluster show dev@files -o json", "cluster show dev@files -o yaml",
-		"cluster enable dev@files", "member list", "member list -o json", "node list", "node list -o json", "node add node4", "node add node4 -o json", "quorum show", "quorum show -o json",
-		"site list", "site list -o json", "type list", "type list -o json", "type create gold --replicated", "log-level list", "log-level set debug",
-		"failovers list", "failovers list -o json", "failovers show f1", "failovers show f1 -o json", "failovers watch f1", "failovers watch f1 -o json",
-		"failover done@b site-b --yes", "failover done@b site-b --yes -o json", "freeze dev@files",
+		"cluster enable dev@files", "node member list", "node member list -o json", "node list", "node list -o json", "node add node4", "node add node4 -o json", "node quorum show", "node quorum show -o json",
+		"cluster site list", "cluster site list -o json", "volume type list", "volume type list -o json", "volume type create gold --replicated", "node log-level list", "node log-level set debug",
+		"history failovers list", "history failovers list -o json", "history failovers show f1", "history failovers show f1 -o json", "history failovers watch f1", "history failovers watch f1 -o json",
+		"failover done@b site-b --yes", "failover done@b site-b --yes -o json", "cluster freeze dev@files",
 		"volume list", "volume list -o json", "volume show db", "volume show db -o json", "volume create --size 2 --wait", "volume delete db",
 		"volume extend db 3", "volume snapshot list", "volume snapshot list -o json", "volume snapshot create db --name x",
 		"status", "status --verbose", "status -o json", "help", "help all", "upgrade status", "upgrade status -o json",
-		"operator autopilot get", "operator autopilot get -o json",
-		"operator autopilot set --voters 1 --remove-node-after default --reason x", "operator autopilot set --voters 2", "failover --help", "quota show shop", "quota show shop -o json", "quota set shop volumes=50",
+		"node autopilot get", "node autopilot get -o json",
+		"node autopilot set --voters 1 --remove-node-after default --reason x", "node autopilot set --voters 2", "failover --help", "volume quota show shop", "volume quota show shop -o json", "volume quota set shop volumes=50",
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
@@ -287,10 +287,10 @@ func TestChangesAreDocuments(t *testing.T) {
 	t.Parallel()
 	addr := node(t)
 	for _, line := range []string{
-		"freeze dev@files", "cluster enable dev@files", "cluster remove dev@files -y", "member enable node2@files", "member disable node2@files",
-		"member remove node2@files -y", "node add h:3", "node remove node2 -y", "node promote node2", "node demote node2", "node transfer node2",
-		"site forget dev@files site-c -y", "log-level set debug", "volume snapshot delete s1",
-		"volume delete db", "volume extend db 3", "volume forget db default -y", "config example", "quota reset shop",
+		"cluster freeze dev@files", "cluster enable dev@files", "cluster remove dev@files -y", "node member enable node2@files", "node member disable node2@files",
+		"node member remove node2@files -y", "node add h:3", "node remove node2 -y", "node promote node2", "node demote node2", "node transfer node2",
+		"cluster site forget dev@files site-c -y", "node log-level set debug", "volume snapshot delete s1",
+		"volume delete db", "volume extend db 3", "volume forget db default -y", "config example", "volume quota reset shop",
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()

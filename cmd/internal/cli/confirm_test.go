@@ -18,8 +18,8 @@ import (
 func TestEveryConfirmationIsSkippedWithYes(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{
-		"cluster adopt", "cluster remove", "cluster settle", "driver verify", "failback", "failover", "node remove", "node revoke", "state confirm", "recover", "reprotect",
-		"member remove", "site forget", "backup restore", "upgrade finalize", "volume forget", "import finish", "import correct", "export", "export cancel",
+		"cluster adopt", "cluster remove", "cluster settle", "driver verify", "failback", "failover", "node remove", "node revoke", "state confirm", "state recover", "reprotect",
+		"node member remove", "cluster site forget", "state restore", "upgrade finalize", "volume forget", "import finish", "import correct", "export", "export cancel",
 	} {
 		cmd, _, err := cli.Commands().Find(strings.Fields(path))
 		if err != nil || cmd.Flags().ShorthandLookup("y") == nil || cmd.Flags().Lookup("yes") == nil {

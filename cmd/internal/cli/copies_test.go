@@ -35,7 +35,7 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) {
 		must(json.Unmarshal([]byte(shown), &v))
 		return "volume-" + v.ID
 	}
-	says("", "type create replicated --replicated")
+	says("", "volume type create replicated --replicated")
 	db := fileOf(says("available", "volume create --size 1 --type replicated --name db --wait -o json"))
 	says("", "drill prod@files --yes --wait")
 	home, other := filepath.Join(dir, "site-a/volumes"), filepath.Join(dir, "site-b/volumes")

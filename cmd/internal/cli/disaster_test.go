@@ -44,7 +44,7 @@ func TestStatusAndQuorumShowAgreeOnAnEmptiedVoter(t *testing.T) {
 	if got := show("status --verbose"); !strings.Contains(got, "n3 voter emptied") {
 		t.Errorf("the table hides that n3 has no vote: %s", got)
 	}
-	for _, line := range []string{"status", "quorum show"} {
+	for _, line := range []string{"status", "node quorum show"} {
 		got := show(line)
 		for _, want := range []string{"1 of 3 voters can vote", "n3 answers, but its data directory was emptied", "next: start the agent of n2"} {
 			if !strings.Contains(got, want) || strings.Contains(got, "continue") {
@@ -91,9 +91,9 @@ func TestALostSiteLooksLost(t *testing.T) {
 	whole := []string{next, raw, "None of the 3 members can reach the primary site.", "default - lost", "site-b forced only standby 2s", "site-b: a forced failover loses the writes of the last 2s"}
 	for line, wants := range map[string][]string{
 		"status --verbose": whole, "cluster show c": whole,
-		"status":      {next, raw, whole[2], whole[5], "lag ! site-b was 2s behind"},
-		"site list":   {"default yes - - lost", "site-b no - - standby forced only"},
-		"quorum show": {next, "n1 2 of 3 c: is down already"},
+		"status":            {next, raw, whole[2], whole[5], "lag ! site-b was 2s behind"},
+		"cluster site list": {"default yes - - lost", "site-b no - - standby forced only"},
+		"node quorum show":  {next, "n1 2 of 3 c: is down already"},
 	} {
 		got := show(line)
 		for _, want := range wants {

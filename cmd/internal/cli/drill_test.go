@@ -35,13 +35,13 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 		"drill dev@files -y --wait --boot db,web --boot-network n --boot-expect a,b --boot-timeout 1m": {
 			"t1 db compute3 ready 4s 31s", "Warning: the fence cannot start: mend it", "2 of 435 volumes, but the fence cannot start.", "All test instances, copies",
 		},
-		"drill dev@files -y --boot-expect a":                  {"name one with --boot"},
-		"drills export --cluster dev@files":                   {"# Drills of dev@files", "1 passed", "| passed with warnings | 2 of 435 |"},
-		"drills export --since 2999-01-01 --until 2999-01-01": {"from 2999-01-01 until 2999-01-01", "No drill of this period"},
-		"drills export latest --since 2026-01-01":             {"name either a DRILL"},
-		"drills list --since May":                             {"must be a day such as"},
-		"drills list --since 2026-02-01 --until 2026-01-31":   {"must not be before --since"},
-		"drills list": {"passed with warnings", "the fence cannot start"},
+		"drill dev@files -y --boot-expect a":                          {"name one with --boot"},
+		"history drills export --cluster dev@files":                   {"# Drills of dev@files", "1 passed", "| passed with warnings | 2 of 435 |"},
+		"history drills export --since 2999-01-01 --until 2999-01-01": {"from 2999-01-01 until 2999-01-01", "No drill of this period"},
+		"history drills export latest --since 2026-01-01":             {"name either a DRILL"},
+		"history drills list --since May":                             {"must be a day such as"},
+		"history drills list --since 2026-02-01 --until 2026-01-31":   {"must not be before --since"},
+		"history drills list":                                         {"passed with warnings", "the fence cannot start"},
 	} {
 		_, stdout, stderr := run(t, s.URL, strings.Fields(line)...)
 		for _, want := range wants {
@@ -80,7 +80,7 @@ func TestOnlyTheTableOfDrillsIsCutUnasked(t *testing.T) {
 	}))
 	defer s.Close()
 	for flags, want := range map[string]int{"": 50, "-o json": 60, "--limit 60": 60, "-o json --limit 2": 2} {
-		_, stdout, stderr := run(t, s.URL, strings.Fields("drills list "+flags)...)
+		_, stdout, stderr := run(t, s.URL, strings.Fields("history drills list "+flags)...)
 		if got := strings.Count(stdout, "passed"); got != want || strings.Contains(stderr, "older drills") != (want < 60) {
 			t.Errorf("%q: got %d drills and %q, want %d", flags, got, stderr, want)
 		}

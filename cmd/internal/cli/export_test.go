@@ -49,17 +49,17 @@ func saved(t *testing.T, state *fsm.State) string {
 func TestAFailoverIsExportedFromANodeOrASnapshot(t *testing.T) {
 	t.Parallel()
 	path := saved(t, promoting(t))
-	code, stdout, stderr := run(t, node(t), "failovers", "export", "f1")
+	code, stdout, stderr := run(t, node(t), "history", "failovers", "export", "f1")
 	if code != term.ExitDone || !strings.Contains(stdout, "node2@files promoted site-b in attempt 2") {
 		t.Errorf("from a node: exit code %d\n%s%s", code, stdout, stderr)
 	}
 	const noNode = "127.0.0.1:1"
-	code, stdout, stderr = run(t, noNode, "failovers", "export", "f1", "--backup", path)
+	code, stdout, stderr = run(t, noNode, "history", "failovers", "export", "f1", "--backup", path)
 	if code != term.ExitDone || !strings.Contains(stdout, "alice requested a forced failover of dev@files from the primary site to site-b") ||
 		!strings.Contains(stdout, "attempt 1: node1@files is to promote site-b") {
 		t.Errorf("exit code %d\n%s%s", code, stdout, stderr)
 	}
-	if code, _, stderr = run(t, noNode, "failovers", "export", "f2", "--backup", path); code != term.ExitError || !strings.Contains(stderr, `failover "f2" could not be found`) {
+	if code, _, stderr = run(t, noNode, "history", "failovers", "export", "f2", "--backup", path); code != term.ExitError || !strings.Contains(stderr, `failover "f2" could not be found`) {
 		t.Errorf("an unknown failover: exit code %d\n%s", code, stderr)
 	}
 }

@@ -37,14 +37,14 @@ func TestFreezeAndThawAgain(t *testing.T) {
 		code int
 		says string
 	}{
-		{"thaw dev@files", term.ExitDone, "dev@files is thawed already: nothing had to change"},
-		{"freeze dev@files", term.ExitDone, "frozen dev@files"},
-		{"freeze dev@files", term.ExitDone, "dev@files is frozen already"},
-		{"freeze node1@files", term.ExitDone, "dev@files (the cluster of node1@files) is frozen already"},
-		{"freeze node1@files -o json", term.ExitDone, `"changed": false`},
-		{"thaw dev@files -o json", term.ExitDone, `"changed": true`},
+		{"cluster thaw dev@files", term.ExitDone, "dev@files is thawed already: nothing had to change"},
+		{"cluster freeze dev@files", term.ExitDone, "frozen dev@files"},
+		{"cluster freeze dev@files", term.ExitDone, "dev@files is frozen already"},
+		{"cluster freeze node1@files", term.ExitDone, "dev@files (the cluster of node1@files) is frozen already"},
+		{"cluster freeze node1@files -o json", term.ExitDone, `"changed": false`},
+		{"cluster thaw dev@files -o json", term.ExitDone, `"changed": true`},
 		{"busy", 0, ""},
-		{"freeze dev@files", term.ExitRefused, "Invalid input"},
+		{"cluster freeze dev@files", term.ExitRefused, "Invalid input"},
 	} {
 		if step.line == "busy" {
 			busy.Store(true)

@@ -41,7 +41,7 @@ func TestGuardCommandsSayWhatGuardsCannotDo(t *testing.T) {
 		"a leaderless list":          {"guard list", client.Status{}, covered, term.ExitNoLeader, "#guests-are-paused", "can fence"},
 		"a leaderless order":         {"guard enforce c1", client.Status{}, covered, term.ExitDone, "Waiting for a leader", "warning"},
 		"a failover to fenced hosts": {
-			"failovers watch f1",
+			"history failovers watch f1",
 			client.Status{Leader: "node1", Guards: client.GuardCounts{Fenced: 1}},
 			fenced, term.ExitDone, "lockstep guard readmit --all", "pause",
 		},

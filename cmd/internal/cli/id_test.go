@@ -28,9 +28,9 @@ func TestIDsMayBeShortened(t *testing.T) {
 		"volume delete cafe":                {refusal: "if you mean volume " + third},
 		"volume snapshot delete db01bbbb":   {asks: "DELETE /v3/snapshots/" + second},
 		"volume snapshot delete db01b":      {refusal: "too short"},
-		"failovers show db01b":              {asks: "GET /v1/failovers/" + second},
-		"failovers abort db01aaaa":          {asks: "POST /v1/failovers/" + first},
-		"failovers abort cafe":              {refusal: "too short"},
+		"history failovers show db01b":      {asks: "GET /v1/failovers/" + second},
+		"history failovers abort db01aaaa":  {asks: "POST /v1/failovers/" + first},
+		"history failovers abort cafe":      {refusal: "too short"},
 		"failover c --yes --group db01aaaa": {asks: first},
 	} {
 		var asked strings.Builder

@@ -32,10 +32,10 @@ func TestRestoreNamesAMissingKey(t *testing.T) {
 		}))
 		t.Cleanup(server.Close)
 		file := t.TempDir() + "/east.backup"
-		if _, stdout, stderr := run(t, server.URL, "backup", "save", file); !strings.Contains(stdout, "0123.key") {
+		if _, stdout, stderr := run(t, server.URL, "state", "save", file); !strings.Contains(stdout, "0123.key") {
 			t.Errorf("save:\n%s%s", stdout, stderr)
 		}
-		if _, _, stderr := run(t, server.URL, "backup", "restore", file); strings.Contains(stderr, "is missing: 0123.key") != missing {
+		if _, _, stderr := run(t, server.URL, "state", "restore", file); strings.Contains(stderr, "is missing: 0123.key") != missing {
 			t.Errorf("restore with the key %s:\n%s", key, stderr)
 		}
 	}

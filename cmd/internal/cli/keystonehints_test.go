@@ -33,7 +33,7 @@ func TestKeystoneUsersAreToldAboutProjectNamesAndLeftoverTokens(t *testing.T) {
 	} {
 		t.Setenv("OS_AUTH_URL", tt.keystone)
 		t.Setenv("LOCKSTEP_TOKEN", tt.token)
-		_, _, stderr := runs(t, "quota", "show", tt.project)
+		_, _, stderr := runs(t, "volume", "quota", "show", tt.project)
 		if strings.Contains(stderr, tt.text) != tt.shown {
 			t.Errorf("%+v: got %q", tt, stderr)
 		}

@@ -129,7 +129,7 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.want("import finish --yes "+c.dump("ours", 1, "v1:a"), term.ExitRefused, "over an hour old")
 	c.want("import "+last, term.ExitDone, "volume 1 1 1 0")
 	c.want("import "+early, term.ExitRefused, "is older")
-	c.want("type create gold", term.ExitRefused, "shows the migration")
+	c.want("volume type create gold", term.ExitRefused, "shows the migration")
 	c.want("export --dry-run "+last, term.ExitRefused, "has not served")
 
 	c.want("import finish "+last, term.ExitUsage, "needs --yes")
@@ -154,13 +154,13 @@ func TestACloudMovesInAndOut(t *testing.T) {
 	c.want(export+" --yes --sql "+sql+"/x", term.ExitUsage, "choose a directory")
 	c.want("export --yes "+last+" --sql "+last, term.ExitUsage, "no earlier export")
 	c.want("export --yes "+other+" --sql "+sql, term.ExitRefused, "another")
-	c.want("type create gold", term.ExitDone, "") // none of these has paused
+	c.want("volume type create gold", term.ExitDone, "") // none of these has paused
 
 	c.want(export+" --yes --sql "+sql, term.ExitDone, "volume_types 1 0 0")
 	if info, err := os.Stat(sql); err != nil || info.Mode() != 0o600 {
 		t.Errorf("the SQL is %v, %v", info, err)
 	}
-	c.want("type create silver", term.ExitRefused, "shows the migration")
+	c.want("volume type create silver", term.ExitRefused, "shows the migration")
 	c.want("export cancel", term.ExitUsage, "needs --yes")
 	c.once("release", func() { c.want("export cancel --yes", term.ExitDone, "serves again") })
 	c.want(export+" --yes --sql "+sql, term.ExitError, "no SQL was written")

@@ -40,7 +40,7 @@ func TestPlannedFailoverNeedsItsTarget(t *testing.T) {
 			t.Errorf("exit code %d, want an error with %q: %s", code, part, said)
 		}
 	}
-	if _, all, _ := runs(t, "failovers", "list", "-o", "json", "--addr", addr); strings.Contains(all, "prod@files") {
+	if _, all, _ := runs(t, "history", "failovers", "list", "-o", "json", "--addr", addr); strings.Contains(all, "prod@files") {
 		t.Errorf("the rejected failover began: %s", all)
 	}
 	if code, shown, _ := runs(t, append(planned, "--dry-run")...); code != 3 || !strings.Contains(shown, "no member reaches site") {
@@ -54,7 +54,7 @@ func TestPlannedFailoverNeedsItsTarget(t *testing.T) {
 		t.Errorf("after the directory returned: exit code %d: %s", code, said)
 	}
 	tellsOfChanges(t, addr)
-	if code, last, said := runs(t, "failovers", "show", "latest", "--addr", addr); code != 0 || !strings.Contains(last, "planned") {
+	if code, last, said := runs(t, "history", "failovers", "show", "latest", "--addr", addr); code != 0 || !strings.Contains(last, "planned") {
 		t.Errorf("the latest failover: exit code %d: %s%s", code, last, said)
 	}
 }
@@ -72,7 +72,7 @@ func tellsOfChanges(t *testing.T, addr string) {
 	ended := make(chan int)
 	go func() {
 		ended <- cli.Main(ctx, cli.Process{Out: in, Err: io.Discard, Args: []string{
-			"events", "--addr", addr, "--position", position, "--exec", "if [ -e " + told + " ]; then cat; else touch " + told + "; exit 3; fi",
+			"history", "events", "--addr", addr, "--position", position, "--exec", "if [ -e " + told + " ]; then cat; else touch " + told + "; exit 3; fi",
 		}})
 	}()
 	defer func() {

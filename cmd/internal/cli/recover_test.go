@@ -21,7 +21,7 @@ func TestRecoveringTheDirectoryOfAnotherUserIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	code, _, stderr := run(t, "127.0.0.1:1", "recover", configured(t, dir), "--yes")
+	code, _, stderr := run(t, "127.0.0.1:1", "state", "recover", configured(t, dir), "--yes")
 	if code != term.ExitRefused || !strings.Contains(stderr, "belongs to user "+owner+": run this command as that user") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
@@ -34,7 +34,7 @@ func TestRecoveringTheDirectoryOfAnotherUserIsRefused(t *testing.T) {
 func TestRecoveringWithoutDataCreatesNothing(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "typo")
-	code, _, stderr := run(t, "127.0.0.1:1", "recover", configured(t, dir), "--yes")
+	code, _, stderr := run(t, "127.0.0.1:1", "state", "recover", configured(t, dir), "--yes")
 	if code != term.ExitError || !strings.Contains(stderr, "holds no deployment") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
@@ -61,7 +61,7 @@ func TestUnreadableSnapshotFileHasTheExitCodeOfData(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"inspect", path}, {"restore", path, "--yes"}, {"restore", path, configured(t, t.TempDir()), "--yes"}} {
-		code, _, stderr := run(t, "127.0.0.1:1", append([]string{"snapshot"}, args...)...)
+		code, _, stderr := run(t, "127.0.0.1:1", append([]string{"state"}, args...)...)
 		if code != term.ExitData || !strings.Contains(stderr, "not a backup") || !strings.Contains(stderr, "use another backup") {
 			t.Errorf("%v: exit code %d\n%s", args, code, stderr)
 		}

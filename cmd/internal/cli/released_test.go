@@ -44,11 +44,11 @@ func TestAScriptRemovesOnlyANodeThatIsDownWithoutYes(t *testing.T) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	for _, id := range []string{"stopped", "down"} {
-		if code, stdout, stderr := run(t, s.URL, "peers", "remove", id); code != term.ExitDone || stdout != "removed "+id+"\n" {
+		if code, stdout, stderr := run(t, s.URL, "node", "remove", id); code != term.ExitDone || stdout != "removed "+id+"\n" {
 			t.Errorf("%s: exit code %d: %s%s", id, code, stdout, stderr)
 		}
 	}
-	if code, _, stderr := run(t, s.URL, "peers", "remove", "up", "--timeout", "4s"); code != term.ExitUsage || !strings.Contains(stderr, "needs --yes") {
+	if code, _, stderr := run(t, s.URL, "node", "remove", "up", "--timeout", "4s"); code != term.ExitUsage || !strings.Contains(stderr, "needs --yes") {
 		t.Errorf("up: exit code %d: %s", code, stderr)
 	}
 	if got := removals.Load(); got != 2 {

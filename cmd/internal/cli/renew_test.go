@@ -59,21 +59,21 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 	t.Parallel()
 	dir, kept := t.TempDir(), t.TempDir()
 	admin := startedByInit(t, dir, func() {
-		untilPrints(t, term.ExitDone, `a +yes.*had a longer certificate`, "tls", "renew", dir, "--files-only", "--days", "20")
+		untilPrints(t, term.ExitDone, `a +yes.*had a longer certificate`, "security", "tls", "renew", dir, "--files-only", "--days", "20")
 		// As on a real machine, the operator's folder is not the one that the agent reads.
 		if err := os.CopyFS(kept, os.DirFS(dir)); err != nil {
 			t.Fatal(err)
 		}
 	})
 	untilPrints(t, term.ExitDone, `expires in 19 days.*next: lockstep security tls renew DIR`, append(admin, "status")...)
-	untilPrints(t, term.ExitError, `as an administrator`, "tls", "renew", kept)
-	untilPrints(t, term.ExitDone, `a +no +\S+ +yes`, append(admin, "tls", "renew", kept, "--within", "720h", "--reason", "yearly")...)
+	untilPrints(t, term.ExitError, `as an administrator`, "security", "tls", "renew", kept)
+	untilPrints(t, term.ExitDone, `a +no +\S+ +yes`, append(admin, "security", "tls", "renew", kept, "--within", "720h", "--reason", "yearly")...)
 	if out := untilPrints(t, term.ExitDone, "", append(admin, "status")...); strings.Contains(out, "certificate") {
 		t.Error(out)
 	}
-	untilPrints(t, term.ExitDone, `PUT /v1/certificate +yearly`, "audit", "tail", filepath.Join(dir, "a", "data", "audit"))
+	untilPrints(t, term.ExitDone, `PUT /v1/certificate +yearly`, "security", "audit", "tail", filepath.Join(dir, "a", "data", "audit"))
 	long := textOf(t, filepath.Join(kept, "a"), "a.pem")
-	untilPrints(t, term.ExitDone, `a +no +\S+ +yes.*keeps its certificate`, append(admin, "tls", "renew", kept, "--days", "2")...)
+	untilPrints(t, term.ExitDone, `a +no +\S+ +yes.*keeps its certificate`, append(admin, "security", "tls", "renew", kept, "--days", "2")...)
 	if textOf(t, filepath.Join(kept, "a"), "a.pem") != long {
 		t.Error("the folder has another certificate than the node")
 	}
@@ -81,7 +81,7 @@ func TestARenewalEndsTheWarningAndNamesWhatItMissed(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(kept, "a", "lockstep.yaml"), []byte("node: ${ONLY_AT_THE_NODE}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	untilPrints(t, term.ExitError, `a +yes +\S+ +yes.*b: .*when its agent runs.*missed: b`, append(admin, "tls", "renew", kept, "--days", "400")...)
+	untilPrints(t, term.ExitError, `a +yes +\S+ +yes.*b: .*when its agent runs.*missed: b`, append(admin, "security", "tls", "renew", kept, "--days", "400")...)
 }
 
 func TestDoctorReadsItsOwnNodeWithoutAToken(t *testing.T) {

@@ -21,7 +21,7 @@ func TestAnRPOTargetThatTheStorageMayMissGetsAWarning(t *testing.T) {
 			}
 			_ = json.NewEncoder(w).Encode(cl)
 		}))
-		_, stdout, stderr := run(t, s.URL, "promise", "set", "prod@ceph", "--rpo", target)
+		_, stdout, stderr := run(t, s.URL, "rpo", "set", "prod@ceph", "--rpo", target)
 		s.Close()
 		if strings.Contains(stderr, "cannot meet") != wantsNote || !strings.Contains(stdout, "snapshots are too rare") {
 			t.Errorf("--rpo %s: got %s%s", target, stdout, stderr)

@@ -84,7 +84,7 @@ func TestTheExitCodeCoversTheWholeRun(t *testing.T) {
 		{runOf("superseded", "failover:done move:cancelled"), term.ExitError},
 	} {
 		addr, _ := nodeWithRun(t, try.run)
-		for _, line := range []string{"failover dev@files -y --wait", "failback dev@files --instances --wait", "failover --site default --instances -y --wait", "run watch latest"} {
+		for _, line := range []string{"failover dev@files -y --wait", "failback dev@files --instances --wait", "failover --site default --instances -y --wait", "history runs watch latest"} {
 			if code, stdout, stderr := run(t, addr, strings.Fields(line)...); code != try.code {
 				t.Errorf("%s: exit code %d, want %d\n%s%s", line, code, try.code, stdout, stderr)
 			}
@@ -103,18 +103,18 @@ func TestCommandsAskForWhatWasTypedAndConfirmed(t *testing.T) {
 		{ended, "failover dev@files -y --instances --enable --lost-host a,b --lost-host c --leave s -o json", `"servers":true,"enable":true,"lost_hosts":["a","b","c"],"leave":["s"]`, `"steps"`, 0},
 		{ended, "failover dev@files -y --wait -o json", "/v1/failovers", `"phase": "done"`, 0},
 		{ended, "failover dev@files -y --lost-host a", "", "need --instances", term.ExitUsage},
-		{ended, "servers follow dev@files", "", "needs --yes", term.ExitUsage},
-		{ended, "servers follow dev@files -y --lost-host a --leave s", `"lost_hosts":["a"],"leave":["s"]`, "finished in", 0},
+		{ended, "instances recover dev@files", "", "needs --yes", term.ExitUsage},
+		{ended, "instances recover dev@files -y --lost-host a --leave s", `"lost_hosts":["a"],"leave":["s"]`, "finished in", 0},
 		{stopped, "status", "", "next: fix the cause, then try again: lockstep history runs retry f1 --wait", 0},
 		{runOf("running", "failover:done move:running"), "status", "", "is at step move\nnext: lockstep history runs watch f1", 0},
-		{stopped, "run retry f1", "/f1/retry", "", 0},
-		{stopped, "run skip f1", "", "needs --yes", term.ExitUsage},
-		{stopped, "run skip f1 -y", "/f1/skip", "", 0},
-		{stopped, "run cancel f1", "", "needs --yes", term.ExitUsage},
-		{stopped, "run cancel latest -y", "", "needs the id", term.ExitUsage},
-		{runOf("cancelled", "stop:failed failover:cancelled", "restarted"), "run cancel f1 -y --wait", "/f1/cancel", "was cancelled", 0},
-		{runOf("cancelled", "stop:failed failover:cancelled", "stopped"), "run cancel f1 -y --wait", "/f1/cancel", "1 instance may not work", term.ExitError},
-		{unswitched, "failovers watch f1", "", "without a switch to site-b", term.ExitError},
+		{stopped, "history runs retry f1", "/f1/retry", "", 0},
+		{stopped, "history runs skip f1", "", "needs --yes", term.ExitUsage},
+		{stopped, "history runs skip f1 -y", "/f1/skip", "", 0},
+		{stopped, "history runs cancel f1", "", "needs --yes", term.ExitUsage},
+		{stopped, "history runs cancel latest -y", "", "needs the id", term.ExitUsage},
+		{runOf("cancelled", "stop:failed failover:cancelled", "restarted"), "history runs cancel f1 -y --wait", "/f1/cancel", "was cancelled", 0},
+		{runOf("cancelled", "stop:failed failover:cancelled", "stopped"), "history runs cancel f1 -y --wait", "/f1/cancel", "1 instance may not work", term.ExitError},
+		{unswitched, "history failovers watch f1", "", "without a switch to site-b", term.ExitError},
 		{stopped, "failover --site default -y --instances --wait", "", "lockstep history runs show f1", term.ExitPartly},
 		{runOf("running", "failover:done move:running"), "failover --site default -y --instances --hosts-off", "", "keeps its own flags", 0},
 		{stopped, "failover --site default -y", "", "only shows why; to try again: lockstep history runs retry f1", 0},
@@ -139,7 +139,7 @@ func TestGoldenScreensOfAStoppedRun(t *testing.T) {
 	r := runOf("stopped", "failover:done list:done move:failed", "followed", "blocked", "blocked", "left")
 	r.Asked.Leave = []string{"web3", "it's $(mine)"}
 	addr, _ := nodeWithRun(t, r)
-	for _, line := range []string{"run list", "run show f1", "run watch f1", "servers list dev@files site-b"} {
+	for _, line := range []string{"history runs list", "history runs show f1", "history runs watch f1", "instances list dev@files site-b"} {
 		_, stdout, stderr := run(t, addr, strings.Fields(line)...)
 		golden(t, line, stdout+progressOnly(stderr))
 	}

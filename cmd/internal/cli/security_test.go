@@ -84,20 +84,20 @@ func TestDocumentedCommandsSecureADeployment(t *testing.T) {
 func TestCommandsThatMakeFilesRefuseMistakes(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "tls")
-	code, stdout, _ := runs(t, "tls", "ca", "create", "--deployment", "d", "--dir", dir, "-o", "json")
+	code, stdout, _ := runs(t, "security", "tls", "ca", "create", "--deployment", "d", "--dir", dir, "-o", "json")
 	var made tlsfiles.Created
 	if err := json.Unmarshal([]byte(stdout), &made); code != 0 || err != nil || made.Cert != filepath.Join(dir, "ca.pem") || made.Until == nil {
 		t.Errorf("%d %s %v", code, stdout, err)
 	}
 	for want, args := range map[string][]string{
-		"this command never overwrites": {"tls", "ca", "create", "--deployment", "d", "--dir", dir},
-		`required flag(s) "deployment"`: {"tls", "ca", "create", "--dir", dir},
-		`--host "a b"`:                  {"tls", "cert", "create", "n", "--host", "a b", "--dir", dir},
-		`roles: "king" is not known`:    {"token", "create", "--user", "u", "--role", "king"},
-		"--role member needs --project": {"token", "create", "--user", "u", "--role", "member"},
-		"reader,viewer needs --project": {"token", "create", "--user", "u", "--role", "reader,viewer"},
-		`user "a:b"`:                    {"token", "create", "--user", "a:b", "--role", "admin"},
-		"--days -1":                     {"token", "create", "--user", "u", "--role", "admin", "--days", "-1"},
+		"this command never overwrites": {"security", "tls", "ca", "create", "--deployment", "d", "--dir", dir},
+		`required flag(s) "deployment"`: {"security", "tls", "ca", "create", "--dir", dir},
+		`--host "a b"`:                  {"security", "tls", "cert", "create", "n", "--host", "a b", "--dir", dir},
+		`roles: "king" is not known`:    {"security", "token", "create", "--user", "u", "--role", "king"},
+		"--role member needs --project": {"security", "token", "create", "--user", "u", "--role", "member"},
+		"reader,viewer needs --project": {"security", "token", "create", "--user", "u", "--role", "reader,viewer"},
+		`user "a:b"`:                    {"security", "token", "create", "--user", "a:b", "--role", "admin"},
+		"--days -1":                     {"security", "token", "create", "--user", "u", "--role", "admin", "--days", "-1"},
 		"--cacert: open /none":          {"status", "--cacert", "/none"},
 		"--token-file: open /none":      {"status", "--token-file", "/none"},
 	} {
@@ -105,7 +105,7 @@ func TestCommandsThatMakeFilesRefuseMistakes(t *testing.T) {
 			t.Errorf("%v: exit code %d, %s", args, code, stderr)
 		}
 	}
-	if code, stdout, _ := runs(t, "policy", "list"); code != 0 || !strings.Contains(stdout, "volume:failover_host") {
+	if code, stdout, _ := runs(t, "security", "policy", "list"); code != 0 || !strings.Contains(stdout, "volume:failover_host") {
 		t.Errorf("policy list: %d %s", code, stdout)
 	}
 }

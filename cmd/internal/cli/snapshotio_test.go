@@ -32,12 +32,12 @@ func TestADashIsStandardOutputAndInput(t *testing.T) {
 	}
 	whole := serving(backup.Bytes())
 	for _, format := range []string{"table", "json"} {
-		code, stdout, stderr := run(t, whole, "backup", "save", "-", "-o", format)
+		code, stdout, stderr := run(t, whole, "state", "save", "-", "-o", format)
 		if code != term.ExitDone || stdout != backup.String() || !strings.Contains(stderr, "east") {
 			t.Errorf("%s: exit code %d, %d of %d bytes\n%s", format, code, len(stdout), backup.Len(), stderr)
 		}
 	}
-	if code, stdout, _ := run(t, serving(backup.Bytes()[:backup.Len()-1]), "backup", "save", "-"); code == term.ExitDone || stdout != "" {
+	if code, stdout, _ := run(t, serving(backup.Bytes()[:backup.Len()-1]), "state", "save", "-"); code == term.ExitDone || stdout != "" {
 		t.Errorf("torn: exit code %d, %d bytes", code, len(stdout))
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
@@ -45,7 +45,7 @@ func TestADashIsStandardOutputAndInput(t *testing.T) {
 	}
 	for command, want := range map[string]string{"inspect": "east", "restore": "needs --yes"} {
 		var out bytes.Buffer
-		cli.Main(t.Context(), cli.Process{Args: []string{"snapshot", command, "-", "--addr", whole}, In: bytes.NewReader(backup.Bytes()), Out: &out, Err: &out})
+		cli.Main(t.Context(), cli.Process{Args: []string{"state", command, "-", "--addr", whole}, In: bytes.NewReader(backup.Bytes()), Out: &out, Err: &out})
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%s: got\n%s", command, &out)
 		}
@@ -53,7 +53,7 @@ func TestADashIsStandardOutputAndInput(t *testing.T) {
 	if err := syscall.Mkfifo("pipe", 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, stderr := run(t, whole, "backup", "save", "pipe"); code != term.ExitUsage || !strings.Contains(stderr, "not a regular file") {
+	if code, _, stderr := run(t, whole, "state", "save", "pipe"); code != term.ExitUsage || !strings.Contains(stderr, "not a regular file") {
 		t.Errorf("a named pipe: exit code %d\n%s", code, stderr)
 	}
 }
@@ -72,7 +72,7 @@ func TestASnapshotBeyondTheLimitIsNotRead(t *testing.T) {
 	t.Cleanup(server.Close)
 	for path, name := range map[string]string{file.Name(): file.Name(), "-": "standard input"} {
 		var out bytes.Buffer
-		cli.Main(t.Context(), cli.Process{Args: []string{"backup", "restore", path, "--yes", "--addr", server.URL}, In: file, Out: &out, Err: &out})
+		cli.Main(t.Context(), cli.Process{Args: []string{"state", "restore", path, "--yes", "--addr", server.URL}, In: file, Out: &out, Err: &out})
 		if !strings.Contains(out.String(), name+": larger than") {
 			t.Errorf("%s: got\n%s", path, &out)
 		}

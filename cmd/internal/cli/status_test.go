@@ -146,7 +146,7 @@ func TestEveryCommandOfANodeThatReachesNoLeader(t *testing.T) {
 			[]string{"node node3 answers, but the other nodes refuse it (not ready: it was removed: empty its directory)", "ask another node"},
 		},
 	} {
-		for _, line := range []string{"cluster list", "cluster show dev@files", "volume create --size 1", "failover dev@files site-b --yes", "node remove node1 --yes", "failovers list"} {
+		for _, line := range []string{"cluster list", "cluster show dev@files", "volume create --size 1", "failover dev@files site-b --yes", "node remove node1 --yes", "history failovers list"} {
 			t.Run(name+": "+line, func(t *testing.T) {
 				t.Parallel()
 				code, _, stderr := run(t, cutOff(t, tc.status), append(strings.Fields(line), "--timeout", "600ms")...)
@@ -202,7 +202,7 @@ func TestASlowAnswer(t *testing.T) {
 func TestReadersShowWhatANodeWithoutALeaderKnew(t *testing.T) {
 	t.Parallel()
 	addr := cutOff(t, client.Status{Node: "node3", NotReady: "there is no leader"})
-	code, stdout, stderr := run(t, addr, "site", "list")
+	code, stdout, stderr := run(t, addr, "cluster", "site", "list")
 	if code != term.ExitNoLeader || !strings.Contains(stdout, truth.Name) || !strings.Contains(stderr, "the output may be old") {
 		t.Errorf("exit code %d, shown: %s%s", code, stdout, stderr)
 	}

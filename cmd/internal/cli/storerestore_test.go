@@ -89,7 +89,7 @@ func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) {
 	const restore = "volume backup store restore vault prod@files"
 	n := startVaultNode(t)
 	var gold struct{ ID string }
-	n.must(json.Unmarshal([]byte(n.expect("type create gold -o json", term.ExitDone)), &gold))
+	n.must(json.Unmarshal([]byte(n.expect("volume type create gold -o json", term.ExitDone)), &gold))
 	data := filepath.Join(n.dir, "site-a/volumes/volume-"+n.create("volume create --size 1 --name logs --type gold"))
 	n.write(data, 0, "monday")
 	older := n.create("volume backup create logs")
@@ -106,8 +106,8 @@ func TestAStoreRestoreFallsBackToAnOlderBackup(t *testing.T) {
 
 	n.deleteType(gold.ID)
 	n.expect(restore+" --dry-run", term.ExitRefused, `had the type "gold"`)
-	n.expect("type create gold", term.ExitDone)
-	n.expect(restore+" --plan", term.ExitDone, newest)
+	n.expect("volume type create gold", term.ExitDone)
+	n.expect(restore+" --dry-run", term.ExitDone, newest)
 
 	// A missing chunk is found before any volume is created.
 	chunks, err := filepath.Glob(filepath.Join(n.dir, "vault/*/*", newest, "*-00001"))
@@ -140,10 +140,10 @@ func TestRestoringADeletedVolumeWarnsOfADuplicateName(t *testing.T) {
 	n.expect("volume retention set --scope all --period 720h", term.ExitDone)
 	n.expect("volume delete db --wait", term.ExitDone, "is retained until")
 	n.expect("volume show db", term.ExitRefused, "lockstep volume undelete")
-	if strings.Contains(n.expect("volume deleted restore db", term.ExitDone), "warning") {
+	if strings.Contains(n.expect("volume undelete db", term.ExitDone), "warning") {
 		t.Error("want no warning about a unique name")
 	}
 	n.expect("volume delete db --wait", term.ExitDone)
 	live := n.create("volume create --size 1 --name db")
-	n.expect("volume deleted restore db", term.ExitDone, `already has a volume named "db": `+live)
+	n.expect("volume undelete db", term.ExitDone, `already has a volume named "db": `+live)
 }

@@ -27,11 +27,11 @@ func TestTokensOfAFile(t *testing.T) {
 	if err := writeWithMode(path, text, 0o640); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs := run(t, "h:1", "token", "list", path); code != term.ExitDone || !strings.Contains(out, ids[0]+"  alice") || strings.Contains(out, "argon") {
+	if code, out, errs := run(t, "h:1", "security", "token", "list", path); code != term.ExitDone || !strings.Contains(out, ids[0]+"  alice") || strings.Contains(out, "argon") {
 		t.Errorf("list: exit code %d\n%s%s", code, out, errs)
 	}
 	for _, want := range []int{term.ExitDone, term.ExitRefused} {
-		if code, out, errs := run(t, "h:1", "token", "revoke", path, ids[0]); code != want {
+		if code, out, errs := run(t, "h:1", "security", "token", "revoke", path, ids[0]); code != want {
 			t.Errorf("revoke: exit code %d, want %d\n%s%s", code, want, out, errs)
 		}
 	}

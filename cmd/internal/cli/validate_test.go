@@ -110,7 +110,7 @@ func TestValidateAndPolicyListShowACloudsRules(t *testing.T) {
 	}
 	write(node, "node: a\ndeployment: b\ndata_dir: data\nbootstrap_expect: 1\nauth: {policies: "+file+"}\n")
 	write(file, "group:update_group_snapshot: '!'\nvolume:delete: role:storage\n")
-	for command, want := range map[string]string{"config validate": "digest", "policy list --config": "role:storage", "policy list --rules --config": file + ":2"} {
+	for command, want := range map[string]string{"config validate": "digest", "security policy list --config": "role:storage", "security policy list --rules --config": file + ":2"} {
 		code, stdout, stderr := run(t, "h:1", append(strings.Fields(command), node)...)
 		if code != term.ExitDone || !strings.Contains(stdout, want) || !strings.Contains(stderr, file+":1: group:update_group_snapshot has no effect") {
 			t.Errorf("%s: exit code %d: %.300s %s", command, code, stdout, stderr)
@@ -128,7 +128,7 @@ func TestACloudsPolicyFileIsTriedWhereItIs(t *testing.T) {
 	if err := writeWithMode(file, `"volume:extend": "role:storage"`, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if code, stdout, stderr := runs(t, "policy", "list", "--file", file); code != 0 || !strings.Contains(stdout, "role:storage") {
+	if code, stdout, stderr := runs(t, "security", "policy", "list", "--file", file); code != 0 || !strings.Contains(stdout, "role:storage") {
 		t.Errorf("exit code %d: %s%s", code, stdout, stderr)
 	}
 }

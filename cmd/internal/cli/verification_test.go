@@ -34,19 +34,19 @@ func TestAPlantedDifferenceIsFoundAndRepaired(t *testing.T) { //nolint:parallelt
 		t.Helper()
 		return untilItSays(t, want, line+" --addr "+addr)
 	}
-	says("", "type create replicated --replicated")
+	says("", "volume type create replicated --replicated")
 	var v client.Volume
 	must(json.Unmarshal([]byte(says("available", "volume create --size 1 --type replicated --name db --wait -o json")), &v))
-	says("0 of 1 replicated volume verified within 7 days, 1 pending", "verification show prod@files")
-	says("1 of 1 replicated volume verified", "verification start prod@files db --wait")
+	says("0 of 1 replicated volume verified within 7 days, 1 pending", "cluster verification show prod@files")
+	says("1 of 1 replicated volume verified", "cluster verification start prod@files db --wait")
 
 	replica := filepath.Join(dir, "site-b/replicas/volume-"+v.ID)
 	before, err := os.Stat(replica)
 	must(err)
 	overwrite(replica, "x")
 	must(os.Chtimes(replica, before.ModTime(), before.ModTime()))
-	says("repaired the replica of volume "+v.ID+" at site-b", "verification start prod@files --wait")
-	says(`"repairs": 1,`, "verification show prod@files -o json")
+	says("repaired the replica of volume "+v.ID+" at site-b", "cluster verification start prod@files --wait")
+	says(`"repairs": 1,`, "cluster verification show prod@files -o json")
 	f, err := os.Open(replica)
 	must(err)
 	first := make([]byte, 1)
@@ -59,6 +59,6 @@ func TestAPlantedDifferenceIsFoundAndRepaired(t *testing.T) { //nolint:parallelt
 	if !strings.Contains(stdout, "m ago") {
 		t.Errorf("protection does not say when the volume was verified:\n%s", stdout)
 	}
-	says("64 MiB/s", "verification set prod@files --period 14d --rate 64")
-	says("turned off", "verification set prod@files --off")
+	says("64 MiB/s", "cluster verification set prod@files --period 14d --rate 64")
+	says("turned off", "cluster verification set prod@files --off")
 }

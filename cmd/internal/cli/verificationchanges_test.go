@@ -17,7 +17,7 @@ func TestScreensShowTheAgeOfTheLastPassOverTheChanges(t *testing.T) {
 
 	fresh := with(client.ComparedChanges{State: "on", Compared: 2, Age: "2m", AtRisk: 2, AtRiskAge: "2m", Interval: "1h0m0s", AtRiskInterval: "3m0s"})
 	fresh.expect("status", term.ExitDone, map[string]int{"verification ok changes compared 2m ago": 1, show: 0})
-	fresh.expect("verification show c", term.ExitDone, map[string]int{"changes compared 2m ago": 1, "every 3m": 1})
+	fresh.expect("cluster verification show c", term.ExitDone, map[string]int{"changes compared 2m ago": 1, "every 3m": 1})
 
 	with(client.ComparedChanges{State: "on", Pending: 2}).
 		expect("status", term.ExitDone, map[string]int{"changes not compared yet": 1, "verification ok": 0})
@@ -32,5 +32,5 @@ func TestScreensShowTheAgeOfTheLastPassOverTheChanges(t *testing.T) {
 		State: "on", Compared: 1, Late: 1, Age: "42m", LateReplicas: []client.LateReplica{{VolumeID: "v1", Site: "default", ComparedAt: at}},
 	})
 	late.expect("status", term.ExitDone, map[string]int{"verification ! changes compared 42m ago": 1, show: 1})
-	late.expect("verification show c", term.ExitDone, map[string]int{"late for 1 replica": 1, "v1 default": 1})
+	late.expect("cluster verification show c", term.ExitDone, map[string]int{"late for 1 replica": 1, "v1 default": 1})
 }

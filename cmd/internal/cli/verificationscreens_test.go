@@ -80,7 +80,7 @@ func TestPossibleDamageIsShownUntilTheFormerPrimaryIsOverwritten(t *testing.T) {
 	}}
 	s := newScreens(t, jsonObject{"old_sites": []jsonObject{{"backend_id": "default", "state": "closed", "damage_risk": risk}}}, answers)
 
-	for _, line := range []string{"failovers watch f1", "failovers show f1", "status", "lost-writes list c default", "reprotect c --yes"} {
+	for _, line := range []string{"history failovers watch f1", "history failovers show f1", "status", "lost-writes list c default", "reprotect c --yes"} {
 		s.expect(line, term.ExitDone, map[string]int{
 			"may have damaged up to 6 replicas": 1, "2026-11-22 12:00:00 UTC": 1, "rescue the volumes that you doubt": 1,
 		})
@@ -110,7 +110,7 @@ func TestVerificationSaysWhatItHasRepairedAndWhatItCannot(t *testing.T) {
 	withSnapshot := func(c client.ChangedSnapshot) screens {
 		return verified(jsonObject{"changed_snapshot_count": 1, "changed_snapshots": []client.ChangedSnapshot{c}})
 	}
-	const start = "verification start c --wait"
+	const start = "cluster verification start c --wait"
 
 	verified(nil).expect(start, term.ExitDone, map[string]int{"repaired nothing": 1})
 	verified(jsonObject{"repaired": []jsonObject{{"volume_id": "v1", "site": "default", "bytes": 4096}}}).
@@ -120,16 +120,16 @@ func TestVerificationSaysWhatItHasRepairedAndWhatItCannot(t *testing.T) {
 	withSnapshot(client.ChangedSnapshot{ID: "s1", VolumeID: "v1", Promoted: true}).
 		expect(start, term.ExitDone, map[string]int{"create a volume from": 0, "A failback": 1})
 	verified(jsonObject{"verified": 0}).
-		expect("verification show c", term.ExitDone, map[string]int{"0 of 0": 0, "once it is reprotected": 1})
+		expect("cluster verification show c", term.ExitDone, map[string]int{"0 of 0": 0, "once it is reprotected": 1})
 }
 
 func TestMistakesInVerificationSettingsAreExplainedWithFlags(t *testing.T) {
 	t.Parallel()
 	s := newScreens(t, nil, nil)
 	for _, period := range []string{"0", "0s", "0d"} {
-		s.expect("verification set c --period "+period, term.ExitUsage, map[string]int{"pass --off": 1})
+		s.expect("cluster verification set c --period "+period, term.ExitUsage, map[string]int{"pass --off": 1})
 	}
-	s.expect("verification set c --on --off", term.ExitUsage, map[string]int{"either --on or --off": 1})
+	s.expect("cluster verification set c --on --off", term.ExitUsage, map[string]int{"either --on or --off": 1})
 }
 
 func TestAPartialFailoverGivesItsReasonOnce(t *testing.T) {
@@ -137,7 +137,7 @@ func TestAPartialFailoverGivesItsReasonOnce(t *testing.T) {
 	sick := []client.FailedVolume{{ID: "v1", Reason: "placement group 2.1f does not answer"}}
 	s := newScreens(t, jsonObject{"pending": []client.PendingVolumes{{Site: "site-b", Count: 1, Volumes: sick}}},
 		forcedFailover(jsonObject{"results": client.FailoverResults{Failed: 1, Volumes: sick}}))
-	s.expect("failovers watch f1", term.ExitPartly, map[string]int{sick[0].Reason: 1, "lockstep failover c site-b --wait": 1})
+	s.expect("history failovers watch f1", term.ExitPartly, map[string]int{sick[0].Reason: 1, "lockstep failover c site-b --wait": 1})
 	s.expect("status", term.ExitDone, map[string]int{sick[0].Reason: 1})
 }
 
@@ -145,7 +145,7 @@ func TestACompletionSaysWhatItsVolumesMayHaveLost(t *testing.T) {
 	t.Parallel()
 	recovery := client.FailoverRecovery{ExceptionCount: 2, Exceptions: []client.RecoveryException{{ID: "v1", Cause: "unmeasured"}}}
 	s := newScreens(t, nil, forcedFailover(jsonObject{"from": "site-b", "completes": true, "recovery": recovery}))
-	s.expect("failovers watch f1", term.ExitDone, map[string]int{"lost more": 0, "may have lost writes that had not been replicated": 2})
+	s.expect("history failovers watch f1", term.ExitDone, map[string]int{"lost more": 0, "may have lost writes that had not been replicated": 2})
 }
 
 func TestAFormerPrimaryThatAnswersIsNotCalledUnreachable(t *testing.T) {
@@ -162,7 +162,7 @@ func TestAFailoverAdvisesToReadmitFencedHostsAsStatusDoes(t *testing.T) {
 	answers := forcedFailover(nil)
 	answers["/v1/status"] = client.Status{Node: "n1", Leader: "n1", Guards: client.GuardCounts{Fenced: 2}}
 	s := newScreens(t, nil, answers)
-	for _, line := range []string{"failovers watch f1", "status"} {
+	for _, line := range []string{"history failovers watch f1", "status"} {
 		s.expect(line, term.ExitDone, map[string]int{"readmit the hosts: lockstep guard readmit --all": 1})
 	}
 }

@@ -43,7 +43,7 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) {
 	says(newest, "volume backup store import vault")
 	says("No volume to restore", "volume backup store restore vault prod@files")
 
-	says("", "type create replicated --replicated")
+	says("", "volume type create replicated --replicated")
 	holds("site-a", idOf("volume backup restore tuesday --type replicated --name copy --wait"), "tuesday")
 	says("checked 1 backup of 1 GiB: "+newest, "drill prod@files --backups 3 --yes --wait")
 	says("logs stays, and has backup "+newest, "failover prod@files site-b --dry-run")

@@ -62,7 +62,7 @@ func TestWaitingContinuesThroughARestart(t *testing.T) {
 	t.Parallel()
 	for command, tc := range map[string]struct{ name string }{
 		"failover dev@files site-b -y --wait": {"failover f4"},
-		"failovers watch f4":                  {"failover f4"},
+		"history failovers watch f4":          {"failover f4"},
 		"volume create --size 1 --wait":       {"volume " + volume.ID},
 		"volume extend db 2 --wait":           {""},
 		"volume snapshot create db --wait":    {"snapshot s1"},
@@ -72,7 +72,7 @@ func TestWaitingContinuesThroughARestart(t *testing.T) {
 			if code, out, errs := run(t, restarting(t, 5), strings.Fields(command+" --timeout 1m")...); code != term.ExitDone {
 				t.Errorf("exit code %d\n%s%s", code, out, errs)
 			}
-			if tc.name == "" || strings.HasPrefix(command, "failovers") {
+			if tc.name == "" || strings.HasPrefix(command, "history") {
 				return
 			}
 			code, out, errs := run(t, restarting(t, 1<<30), strings.Fields(command+" --timeout 1s")...)
@@ -104,7 +104,7 @@ func TestWatchOutlastsASlowKeystone(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(r)
 	}))
 	defer s.Close()
-	code, _, errs := run(t, s.URL, "drills", "watch", "r1")
+	code, _, errs := run(t, s.URL, "history", "drills", "watch", "r1")
 	if !strings.Contains(errs, "step clean: done") || !strings.Contains(errs, "emergency token") {
 		t.Errorf("exit code %d\n%s", code, errs)
 	}
@@ -156,7 +156,7 @@ func TestFailedFailoverSaysWhatToDo(t *testing.T) {
 			}
 			_ = json.NewEncoder(w).Encode(body)
 		}))
-		code, _, errs := run(t, s.URL, "failovers", "watch", "f5")
+		code, _, errs := run(t, s.URL, "history", "failovers", "watch", "f5")
 		if s.Close(); code != term.ExitError || !strings.Contains(errs, tc.says) || strings.Contains(errs, tc.silent) {
 			t.Errorf("%+v: exit code %d\n%s", tc, code, errs)
 		}

@@ -16,7 +16,7 @@ func TestJobsOutliveTheirMemberAndTheirSite(t *testing.T) {
 	for kind, starter := range map[string]string{"directory": "", "swift": "./start-swift", "s3": "./start-ceph", "ceph": "./start-ceph"} {
 		t.Run(kind, func(t *testing.T) {
 			l := newLab(t, setup{kind: kind, starter: starter, bandwidth: 1}) // so that a job has a middle
-			l.typed("type create replicated --replicated")
+			l.typed("volume type create replicated --replicated")
 			db := l.typed("volume create --size 1 --type replicated --name db --wait")
 			copied := l.typed("volume create --size 1 --type replicated --name copy --wait")
 			l.write(db, 1, 0, 1)

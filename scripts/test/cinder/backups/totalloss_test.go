@@ -19,7 +19,7 @@ func TestANewDeploymentRestoresFromTheStoreAlone(t *testing.T) {
 			store := stores[0].Name
 
 			// The administrator backs up the volumes of two other projects.
-			l.typed("type create replicated --replicated")
+			l.typed("volume type create replicated --replicated")
 			orders := l.createFor("shop", client.VolumeRequest{Name: "orders", Size: 1, VolumeType: "replicated"})
 			logs := l.createFor("farm", client.VolumeRequest{Name: "logs", Size: 1})
 			l.write(orders, 1, 0, 2)
@@ -36,7 +36,7 @@ func TestANewDeploymentRestoresFromTheStoreAlone(t *testing.T) {
 			l.expectRefusal(restore, "is not imported")
 			l.runLine("volume backup store import " + store)
 			l.expectRefusal(restore, `had the type "replicated"`)
-			l.typed("type create replicated --replicated")
+			l.typed("volume type create replicated --replicated")
 			for range 2 {
 				l.runLine("volume backup store import " + store)
 				l.runLine(restore)

@@ -57,7 +57,7 @@ class ProbeTest(unittest.TestCase):
         volume = self.node.create_volume(self.node.create_type("plain", {}))
         wait("the driver has created the mirror", lambda: self.model.protected(volume))
         mirror = self.model.machines[SECONDARY].mirrors[POOL]
-        self.lockstep(f"promise set {cluster} --max-loss 10m")
+        self.lockstep(f"rpo set {cluster} --rpo 10m")
         self.expect("protection -o json", '"verdict": "protected"')
 
         mirror["lag-time"] = 7200

@@ -34,7 +34,7 @@ def run(cloud: Cloud, volumes: int) -> None:
     read = f"python3 read-cinder.py --config-file {cloud.cinder.config} --output cinder.dump"
     first = [measure(cloud, "read", read), measure(cloud, "first pass", "lockstep import cinder.dump")]
     compare_assessment(cloud, first)
-    plan = measure(cloud, "plan", "lockstep import cinder.dump --plan")
+    plan = measure(cloud, "plan", "lockstep import cinder.dump --dry-run")
     with cloud.database() as database:
         database.execute("UPDATE volumes SET display_name = 'changed' WHERE rowid % 100 = 0")
     pause = [measure(cloud, "read again", read), measure(cloud, "second pass (1% changed) and finish", "lockstep import finish cinder.dump --yes")]

@@ -25,7 +25,7 @@ def run(cloud: Cloud) -> None:
     failover = cloud.node.fail_over("site-b")
     assert failover["phase"] == "done", failover
     cloud.deployment.await_serving()
-    cloud.operator.line("lockstep volume deleted restore restored")
+    cloud.operator.line("lockstep volume undelete restored")
     User(cloud.node.url, A).expect(restored, b"restored", "site-b")
     say("a retained volume fails over, and is restored")
 

@@ -161,9 +161,9 @@ func (d *deployment) certificate(ctx context.Context, node string) (tls.Certific
 	dir := filepath.Join(d.dir, "tls")
 	cert, key := filepath.Join(dir, node+".pem"), filepath.Join(dir, node+"-key.pem")
 	if _, err := os.Stat(cert); err != nil {
-		out, err := exec.CommandContext(ctx, *program, "tls", "cert", "create", node, "--dir", dir).CombinedOutput()
+		out, err := exec.CommandContext(ctx, *program, "security", "tls", "cert", "create", node, "--dir", dir).CombinedOutput()
 		if err != nil {
-			return tls.Certificate{}, fmt.Errorf("tls cert create: %w: %s", err, out)
+			return tls.Certificate{}, fmt.Errorf("security tls cert create: %w: %s", err, out)
 		}
 	}
 	return tls.LoadX509KeyPair(cert, key)

@@ -91,7 +91,7 @@ func (d *day) judge() client.Failover {
 	}
 	d.awaitCurrent(target, member)
 	var all []client.Failover
-	d.slowly("the failovers are listed", func() error { return d.ask(&all, "failovers", "list") })
+	d.slowly("the failovers are listed", func() error { return d.ask(&all, "history", "failovers", "list") })
 	if len(all) != 1 || all[0].Phase != client.PhaseDone || all[0].Partial() {
 		d.Fatalf("got the failovers %+v, want one that is done, with all volumes", all)
 	}

@@ -108,7 +108,7 @@ func (d *day) awaitCurrent(site string, nodes ...string) {
 // fill creates volumes, writes to them, and waits until the target has the data.
 func (d *day) fill() {
 	const volumes, size = 3, 256 << 10
-	d.Run(d.Node(member), "type", "create", "replicated", "--replicated")
+	d.Run(d.Node(member), "volume", "type", "create", "replicated", "--replicated")
 	d.data = map[string][]byte{}
 	for range volumes {
 		var v client.Volume

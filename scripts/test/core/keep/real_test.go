@@ -304,7 +304,7 @@ func (a *agent) restore(backup []byte) error {
 func (a *agent) refound(backup []byte) {
 	a.kill()
 	a.must(errors.Join(os.RemoveAll(a.file("data")), os.Mkdir(a.file("data"), 0o700), os.WriteFile(a.file("backup"), backup, 0o600)))
-	if out, err := exec.CommandContext(a.t.Context(), *bin, "snapshot", "restore", a.file("backup"), a.file("config"), "--yes").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(a.t.Context(), *bin, "state", "restore", a.file("backup"), a.file("config"), "--yes").CombinedOutput(); err != nil {
 		a.must(fmt.Errorf("%w: %s", err, out))
 	}
 	a.restart()

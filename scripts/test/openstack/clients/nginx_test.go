@@ -37,7 +37,7 @@ backends: [{name: files, cluster: prod@files, driver: file, options: {sites: {de
 	follow(t, base+"/ui")(`data-stream="/volume/ui/live"`)
 	events, page := follow(t, base+"/v1/events"), follow(t, base+"/ui/live/clusters/prod@files")
 	page(`href="/volume/ui/nodes"`)
-	d.Run(n, "--addr", base, "freeze", "prod@files")
+	d.Run(n, "--addr", base, "cluster", "freeze", "prod@files")
 	events(`"frozen":true`)
 	page("lockstep cluster thaw")
 }

@@ -65,7 +65,7 @@ func releasePromotions() step {
 
 // findFailover saves the id of the running failover.
 func findFailover(target string) []step {
-	s := lockstep("failovers list -o json").has(row{"target": target, "phase": "promoting"}).until()
+	s := lockstep("history failovers list -o json").has(row{"target": target, "phase": "promoting"}).until()
 	return []step{s.and(func(o output, known *memory) error {
 		rows, err := o.rows()
 		if err == nil {

@@ -17,10 +17,10 @@ def codes(notes: Any) -> list[str]:
 
 class Forecast:
     def __init__(self, cloud: Cloud, instances: Sequence[Instance], *arguments: str, warnings: Sequence[str] = ()) -> None:
-        """Makes a dry run with the arguments of lockstep servers list. It must have just these warnings."""
+        """Makes a dry run with the arguments of lockstep instances list. It must have just these warnings."""
         self.cloud = cloud
         self.instances = instances
-        _, plan = cloud.console.type("servers", "list", cloud.console.name, *arguments)
+        _, plan = cloud.console.type("instances", "list", cloud.console.name, *arguments)
         expect(not plan.get("others") and codes(plan.get("warnings")) == list(warnings), f"the dry run is {plan}")
         self.verdicts = {server["name"]: server for server in plan["servers"]}
         self.actions = {instance.name: instance.actions() for instance in instances}

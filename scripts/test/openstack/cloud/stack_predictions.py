@@ -105,7 +105,7 @@ class Predictions:
         for original in originals:
             expect(any(original.records["vda"][-1] in each for each in words), f"no test instance has the data of {original.name}: {words}")
 
-        cloud.console.type("drills", "cancel", run["id"], "--yes")
+        cloud.console.type("history", "drills", "cancel", run["id"], "--yes")
         until("the drill to end", lambda: cloud.console.get(f"/v1/runs/{run['id']}")["state"] != "running")
         for twin in twins:
             expect(not cloud.admin.get("neutron", f"/ports?device_id={twin['id']}")["ports"], "the drill has left a port")
@@ -123,7 +123,7 @@ class Predictions:
         console = self.cloud.console
         forecast = self.forecast(warning)
         forecast.expect_problems(**{name: [code] for name in self.instances})
-        console.type("failover", console.name, *PLANNED, "--servers", "--yes", "--wait", codes=(REFUSED,))
+        console.type("failover", console.name, *PLANNED, "--instances", "--yes", "--wait", codes=(REFUSED,))
         forecast.expect_untouched(*self.instances.values())
 
     def check_dead_agent(self) -> None:

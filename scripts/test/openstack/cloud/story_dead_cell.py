@@ -24,7 +24,7 @@ def tell(lab: Lab, _: argparse.Namespace) -> None:
         rows.execute("LOCK TABLES " + ", ".join(f"`{table}` WRITE" for table, in rows.fetchall()))
         began = time.monotonic()
         console.lose(host)
-        console.type("failover", console.name, nodes.TARGET, "--servers", "--lost-host", host, "--yes", "--wait", "--timeout", "20m")
+        console.type("failover", console.name, nodes.TARGET, "--instances", "--lost-host", host, "--yes", "--wait", "--timeout", "20m")
         took = time.monotonic() - began
 
     expect(took > 60, f"the recovery has taken only {took:.0f} s, so Nova has not waited for the cell")

@@ -68,7 +68,7 @@ class DrillStory:
         expect(opened == [(TARGET, f"drill-{run['id']}-{volume}") for volume in (self.root, self.data)], f"the twin has opened {opened}")
         until("the twin to find the blocks of its original", lambda: self.boot_of(list(copies)[1]).found >= BLOCKS)
         self.is_apart(twin["id"], list(copies)[1])
-        self.console.type("drills", "cancel", run["id"], "--yes")
+        self.console.type("history", "drills", "cancel", run["id"], "--yes")
         self.has_passed(run)
 
     def is_apart(self, twin: str, copy: str) -> None:

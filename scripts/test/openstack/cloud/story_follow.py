@@ -56,7 +56,7 @@ class Story:
 
     def nothing_is_left(self) -> None:
         before = [len(self.fleet.boots(volume)) for volume in self.fleet.volumes]
-        _, run = self.console.type("servers", "follow", self.console.name, "--yes", "--wait")
+        _, run = self.console.type("instances", "recover", self.console.name, "--yes", "--wait")
         expect(all(s["state"] == "current" for s in run.get("servers", [])), f"a second run has found work: {run}")
         expect([len(self.fleet.boots(volume)) for volume in self.fleet.volumes] == before, "a second run has restarted a guest")
         say("ok   a second run touches no server")
@@ -79,7 +79,7 @@ class Story:
         """Types the one command, and expects that the servers work at the site. Only a forced failover has stranded ones. Returns the runs."""
         interrupted = stranded if self.strikes and self.strikes.kills_nova else set()  # Lockstep resets these itself
         earlier, began = self.fleet.evacuations(self.reset | interrupted), time.monotonic()
-        command += "--servers", "--enable", "--yes", "--wait"
+        command += "--instances", "--enable", "--yes", "--wait"
         if self.strikes:
             runs = self.under_kills(self.strikes, site, len(stranded), *command)
         else:
@@ -127,7 +127,7 @@ class Story:
     def resuming(self, run: Any) -> tuple[str, ...]:
         """Returns the command for a run that had stopped. The retry of another may just have continued it."""
         stopped = self.console.get(f"/v1/runs/{run['id']}")["state"] == "stopped"
-        return ("run", "retry", run["id"], "--wait") if stopped else ("run", "watch", run["id"])
+        return ("history", "runs", "retry", run["id"], "--wait") if stopped else ("history", "runs", "watch", run["id"])
 
     def to_halt(self, run: Any) -> set[str]:
         return {s["id"] for s in run["servers"] if "openstack server stop" in s["problem"]} & (self.reset - self.halted)

@@ -24,16 +24,16 @@ def tell(lab: Lab, _: argparse.Namespace) -> None:
     until("the replicas", lambda: all(map(backend.replicated, volumes)))
     console.ready(TARGET)
 
-    for command in ("failover", console.name, TARGET, "--plan"), ("drill", console.name, "--yes", "--wait"):
+    for command in ("failover", console.name, TARGET, "--dry-run"), ("drill", console.name, "--yes", "--wait"):
         said = json.dumps(console.type(*command, codes=(0, 1, PARTLY))[1])
         expect(k.of(volumes[2]) in said and k.of(volumes[0]) not in said, f"lockstep {command[0]} does not name the one key: {said}")
     say("ok   the plan and a drill name the volume whose key is out of reach")
 
     console.lose("compute2")
-    console.type("failover", console.name, TARGET, "--servers", "--lost-host", "compute2", "--yes", "--wait", codes=(PARTLY,))
+    console.type("failover", console.name, TARGET, "--instances", "--lost-host", "compute2", "--yes", "--wait", codes=(PARTLY,))
     t.server_is(servers[2], "ACTIVE")
     k.share(volumes[2])
-    console.type("servers", "follow", console.name, "--yes", "--wait")
+    console.type("instances", "recover", console.name, "--yes", "--wait")
     for server, volume in zip(servers, volumes):
         t.server_is(server, "ACTIVE")
         expect(backend.site(t.disks(server)[volume]["data"]) == TARGET and t.guest(server)["keys"] == [k.of(volume)], f"the guest is {t.guest(server)}")

@@ -42,7 +42,7 @@ class Retention:
     def terraform_deletes(self) -> None:
         until("the replicas", lambda: all(map(self.backend.replicated, self.volumes)))
         self.console.ready(TARGET)
-        self.console.type("failover", self.console.name, TARGET, "--mode", "planned", "--servers", "--enable", "--yes", "--wait")
+        self.console.type("failover", self.console.name, TARGET, "--mode", "planned", "--instances", "--enable", "--yes", "--wait")
         self.terraform.expect_changes("server.availability_zone", "root.availability_zone", "data.availability_zone")
         self.terraform.run("destroy")
 
@@ -59,7 +59,7 @@ class Retention:
         self.expect_intact(self.terraform.data, TARGET)
         self.console.ready(HOME)
         self.console.type("failback", self.console.name, "--yes", "--wait")
-        self.console.type("volume", "deleted", "restore", self.terraform.root)
+        self.console.type("volume", "undelete", self.terraform.root)
         self.expect_intact(self.terraform.root, HOME)
         self.tenant.server(disk(self.terraform.root, 0))
         say("ok   both are restored byte for byte, and a new server boots from the root volume")

@@ -46,7 +46,7 @@ class SiteStory(Story):
         self.sites.set_room(*CRAMPED)
         self.protected(TARGET)
         before = self.actions(self.fleet.servers)
-        _, answer = self.console.type(*PLANNED, "--servers", "--yes", "--wait", codes=(REFUSED,))
+        _, answer = self.console.type(*PLANNED, "--instances", "--yes", "--wait", codes=(REFUSED,))
         expect(all(move["result"] == "refused" and "cannot be recovered" in move["why"] for move in answer["clusters"]), f"the answer is {answer}")
         expect(self.actions(self.fleet.servers) == before, "a refused failover has touched a server")
         self.sites.set_room(*ROOMY)
@@ -67,7 +67,7 @@ class SiteStory(Story):
 
     def planned(self, old: str, new: str, *command: str) -> None:
         self.protected(new)
-        _, answer = self.console.type(*command, "--servers", "--plan")
+        _, answer = self.console.type(*command, "--instances", "--dry-run")
         with self.as_forecast(new, [move["plan"]["servers"] for move in answer["clusters"]], {}):
             self.switch(new, set(), *command)
         until(f"Placement to show {old} as empty", lambda: self.sites.used(old) == 0)
@@ -79,7 +79,7 @@ class SiteStory(Story):
         self.fleet.await_replicas()
         self.sites.ready(TARGET)
         (self.lab.dir / "powered-off").write_text("".join(host + "\n" for host in HOSTS[HOME] if fence))
-        plans = [console.type("servers", "list", console.name, TARGET)[1] for console in self.sites.consoles]
+        plans = [console.type("instances", "list", console.name, TARGET)[1] for console in self.sites.consoles]
         with self.as_forecast(TARGET, plans, ON_LOST_HOSTS | (WHEN_CRAMPED if cramped else {})):
             self.sites.lose()
             runs = self.switch(TARGET, {s.id for s in self.following()}, "failover", "--site", HOME, *([] if fence else ["--hosts-off"]))
@@ -92,11 +92,11 @@ class SiteStory(Story):
         self.together, waiting, began = "", self.blocked, time.monotonic()
         self.block(LOCAL)
         with self.moving(TARGET, waiting - self.blocked):
-            runs = [self.console.type("run", "retry", run["id"], "--wait", codes=(0, PARTLY))[1] for run in runs]
+            runs = [self.console.type("history", "runs", "retry", run["id"], "--wait", codes=(0, PARTLY))[1] for run in runs]
             self.have_followed(TARGET, runs, began)
         for run in runs:
             if run["state"] != "done":
-                self.console.type("run", "cancel", run["id"], "--yes")
+                self.console.type("history", "runs", "cancel", run["id"], "--yes")
 
     def block(self, obstacles: dict[str, str]) -> None:
         self.blocked = {server.id for server in self.fleet.servers if server.name in obstacles}

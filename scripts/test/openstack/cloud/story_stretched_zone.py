@@ -72,12 +72,12 @@ class StretchedZone:
         until("the replicas", lambda: all(self.backend.replicated(v["id"]) for v in t.user.get("cinder", "/volumes")["volumes"]))
         self.console.ready(TARGET)
 
-        _, plan = self.console.type("servers", "list", self.console.name, TARGET)
+        _, plan = self.console.type("instances", "list", self.console.name, TARGET)
         losses = {server["id"]: [loss["code"] for loss in server["losses"]] for server in plan["servers"]}
         expect("rebuilt" in losses[rebuilt] and losses[deleted] == ["deleted"] and not plan.get("warnings"), f"the forecast is {plan}")
 
         self.console.lose(*HOSTS[HOME])
-        self.console.type("failover", "--site", HOME, "--servers", "--hosts-off", "--enable", "--yes", "--wait")
+        self.console.type("failover", "--site", HOME, "--instances", "--hosts-off", "--enable", "--yes", "--wait")
         for server in self.terraform.server, self.mobile, rebuilt:
             self.expect_at(TARGET, server)
         self.terraform.expect_changes()
@@ -95,7 +95,7 @@ class StretchedZone:
 
     def fail_back(self) -> None:
         self.console.ready(HOME)
-        self.console.type("failback", "--site", TARGET, "--servers", "--yes", "--wait")
+        self.console.type("failback", "--site", TARGET, "--instances", "--yes", "--wait")
         self.expect_at(HOME, self.terraform.server)
         self.terraform.expect_changes()
         say("ok   Terraform sees no change after the failback")

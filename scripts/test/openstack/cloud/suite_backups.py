@@ -115,7 +115,7 @@ class Deployment:
         return printed
 
     def create_types(self) -> None:
-        self.type("lockstep type create replicated --replicated")
+        self.type("lockstep volume type create replicated --replicated")
         self.type("openstack volume type create luks --encryption-provider luks --encryption-cipher aes-xts-plain64"
                   " --encryption-key-size 256 --encryption-control-location front-end")
 
@@ -267,7 +267,7 @@ def lose_and_recover(admin: User) -> None:
         new.type(line)
     for volume in *volumes, ledger:
         new.verify(volume)
-    plan = new.type("lockstep failover prod@files site-b --mode forced --plan")
+    plan = new.type("lockstep failover prod@files site-b --mode forced --dry-run")
     expect("original" not in plan and "without a reachable backup" not in plan, "the plan warns about restored volumes")
 
     # The imported scheduled backup expires, but only with consent.

@@ -21,7 +21,7 @@ PAUSE = 3600  # each boot writes one block, so that the guests leave the process
 
 
 def by_lockstep(console: Console, host: str) -> None:
-    console.type("failover", console.name, TARGET, "--servers", "--enable", "--lost-host", host, "--yes", "--wait")
+    console.type("failover", console.name, TARGET, "--instances", "--enable", "--lost-host", host, "--yes", "--wait")
 
 
 def by_baseline(command: str, console: Console, host: str) -> None:

@@ -21,9 +21,9 @@ def arm(sites: Sites) -> None:
     """The first command is the drill, because a policy needs one."""
     for console in sites.consoles:
         console.type("drill", console.name, TARGET, "--yes", "--wait")
-        console.type("promise", "set", console.name, "--max-loss", "10m")
+        console.type("rpo", "set", console.name, "--rpo", "10m")
     console = sites.consoles[0]
-    console.type("auto", "set", "home", "--clusters", ",".join(c.name for c in sites.consoles), "--to", TARGET, "--mode", "on", "--servers", "--enable")
+    console.type("auto", "set", "home", "--clusters", ",".join(c.name for c in sites.consoles), "--to", TARGET, "--mode", "on", "--instances", "--enable")
     if console.get("/v1/status")["leader"] != NAMES[0]:
         sites.admin.must("lockstep", "POST", f"/v1/peers/{NAMES[0]}/lead")
     began = time.monotonic()

@@ -95,7 +95,7 @@ class DiskStory:
         whole.expect_unprotected()
         expect(self.pool.is_clone(HOME, whole.root) and not self.pool.is_mirrored(HOME, whole.root), "a disk has changed before the selection")
 
-        self.console.type("promise", "set", self.console.name, "--max-loss", "2m")
+        self.console.type("rpo", "set", self.console.name, "--rpo", "2m")
         self.console.type("instances", "protect", self.console.name, "--all", "--yes", "--wait")
         self.cloud.admin.must("glance", "DELETE", f"/v2/images/{self.cloud.images['deleted']}")
         for instance in self.instances.values():

@@ -84,8 +84,8 @@ class GuardedStory(Story):
         name = self.console.name
         self.await_replicas(TARGET)
         self.console.type("drill", name, TARGET, "--yes", "--wait")
-        self.console.type("promise", "set", name, "--max-loss", "10m")
-        self.console.type("auto", "set", "home", "--clusters", name, "--to", TARGET, "--site", HOME, "--mode", "on", "--servers", "--enable")
+        self.console.type("rpo", "set", name, "--rpo", "10m")
+        self.console.type("auto", "set", "home", "--clusters", name, "--to", TARGET, "--site", HOME, "--mode", "on", "--instances", "--enable")
         self.console.await_policy("ready")
 
     def isolate_site(self) -> None:
@@ -130,7 +130,7 @@ class GuardedStory(Story):
         self.cloud.ceph.control("start", HOME)
         forecast = self.forecast(HOME, "--mode", "planned")
         expect(all(forecast.problems().get(name) for name in self.instances), f"the dry run promises a fenced host: {forecast.verdicts}")
-        self.fail_over(HOME, "--servers", "--mode", "planned", codes=(REFUSED,))
+        self.fail_over(HOME, "--instances", "--mode", "planned", codes=(REFUSED,))
         forecast.expect_untouched(*self.instances.values())
         say("ok   a failback to the fenced host has stopped nothing")
 

@@ -44,7 +44,7 @@ def create_servers(sites: Sites) -> Story:
     story.fleet.await_replicas()
     sites.ready(TARGET)
     for console in sites.consoles:
-        _, forecast = console.type("servers", "list", console.name, TARGET)
+        _, forecast = console.type("instances", "list", console.name, TARGET)
         expect(all(server["outlook"] == "follows" for server in forecast["servers"]), f"the forecast is {forecast}")
     return story
 

@@ -81,7 +81,7 @@ class Story:
         self.await_replicas(TARGET)
         forecast = self.forecast(TARGET, "--mode", "planned")
         forecast.expect_problems(scratch=["ephemeral_disk"])
-        self.fail_over(TARGET, "--servers", "--mode", "planned", codes=(REFUSED,))
+        self.fail_over(TARGET, "--instances", "--mode", "planned", codes=(REFUSED,))
         forecast.expect_untouched(*self.instances.values())
         say("ok   a planned failover that would blank an ephemeral disk has stopped nothing")
         self.instances["scratch"].mark_local_disk("disposable")
@@ -94,7 +94,7 @@ class Story:
         for instance in self.instances.values():
             if forecast.verdicts[instance.name]["running"]:
                 instance.write()  # the failover must wait for this write
-        forecast.expect_outcome(self.fail_over(site, "--servers", "--mode", "planned"), site)
+        forecast.expect_outcome(self.fail_over(site, "--instances", "--mode", "planned"), site)
 
     def switch_over(self) -> None:
         self.await_replicas(TARGET)
@@ -138,7 +138,7 @@ class Story:
 
         self.cloud.hosts.power_off(HOME_HOST)
         self.console.lose("node1")
-        forecast.expect_outcome(self.fail_over(TARGET, "--servers", "--hosts-off", codes=(INCOMPLETE,)), TARGET)
+        forecast.expect_outcome(self.fail_over(TARGET, "--instances", "--hosts-off", codes=(INCOMPLETE,)), TARGET)
         expect(Gateway(self.cloud).host() == COMPUTE_HOSTS[TARGET], "the router's gateway has not followed")
         forecast.expect_untouched(self.instances["web"])
         expect(self.instances["db"].show()["locked"], "db has lost its lock")
@@ -161,7 +161,7 @@ class Story:
     def remove_old_disks(self) -> None:
         forecast = self.forecast(HOME, "--mode", "planned")
         forecast.expect_problems(db=["old_disks"], scratch=["old_disks"], sleeper=["old_disks"])
-        self.fail_over(HOME, "--servers", "--mode", "planned", codes=(REFUSED,))
+        self.fail_over(HOME, "--instances", "--mode", "planned", codes=(REFUSED,))
         forecast.expect_untouched(*self.instances.values())
 
         login = f". ./openrc && export CEPH_CONF={self.cloud.ceph.conf(HOME)}"
@@ -181,7 +181,7 @@ class Story:
         self.fail_over(TARGET)
         until("a heartbeat of the old host", lambda: not self.forecast().problems())
         forecast = self.forecast()
-        _, followed = self.console.type("servers", "follow", self.console.name, "--yes", "--wait")
+        _, followed = self.console.type("instances", "recover", self.console.name, "--yes", "--wait")
         forecast.expect_outcome(followed, TARGET)
 
     def recover_from_a_host_that_hangs(self) -> None:
@@ -196,11 +196,11 @@ class Story:
         forecast.expect_no_old_disks(TARGET)
         Gateway(self.cloud).confine(HOME)
         self.console.lose()
-        _, opened = self.console.type("failover", self.console.name, TARGET, "--servers", "--enable", "--yes")
+        _, opened = self.console.type("failover", self.console.name, TARGET, "--instances", "--enable", "--yes")
         until("the run to name the host", advised, 2 * PATIENCE)
 
         self.cloud.hosts.power_off(HOME_HOST)
-        _, amended = self.console.type("servers", "follow", self.console.name, "--lost-host", HOME_HOST, "--yes", "--wait", codes=(INCOMPLETE,))
+        _, amended = self.console.type("instances", "recover", self.console.name, "--lost-host", HOME_HOST, "--yes", "--wait", codes=(INCOMPLETE,))
         expect(amended["id"] == opened["id"], "the open run has not accepted the lost host")
         forecast.expect_outcome(self.release_gateway(opened), TARGET)
         forecast.expect_untouched(self.instances["web"])

@@ -66,12 +66,12 @@ func startGuarded(t *testing.T) *guardedSites {
 		return text
 	})
 
-	s.await("type create mirrored --replicated", "")
+	s.await("volume type create mirrored --replicated", "")
 	for range guestCount {
 		s.createBootVolume()
 	}
 	s.await("drill chaos@aa site-b --yes --wait", "")
-	s.await("promise set chaos@aa --max-loss 10m", "")
+	s.await("rpo set chaos@aa --rpo 10m", "")
 
 	// The guard is told of one node, and must find the other voters.
 	old := s.hosts[oldHost]
@@ -86,7 +86,7 @@ func startGuarded(t *testing.T) *guardedSites {
 		s.awaitWrite(disk)
 	}
 
-	const arm = "auto set berlin --clusters chaos@aa --to site-b --mode on --servers --accept-downtime"
+	const arm = "auto set berlin --clusters chaos@aa --to site-b --mode on --instances --accept-downtime"
 	s.await(arm, "would stop the writes of old")
 	s.await("guard list", "not enforcing")
 	s.await("guard enforce --all", "")
@@ -198,8 +198,8 @@ func (s *guardedSites) awaitRecovery(lostAt time.Time) time.Time {
 		RequestedAt time.Time `json:"requested_at"`
 		PromotingAt time.Time `json:"promoting_at"`
 	}
-	s.must(json.Unmarshal([]byte(s.await("failovers show latest -o json", "")), &failover))
-	s.await("run watch "+failover.ID, "")
+	s.must(json.Unmarshal([]byte(s.await("history failovers show latest -o json", "")), &failover))
+	s.await("history runs watch "+failover.ID, "")
 	took := failover.PromotingAt.Sub(lostAt)
 	s.Logf("the promotion began %v after the loss", took)
 	if took < 0 || took > 3*time.Minute {
@@ -312,7 +312,7 @@ func TestG24_OnlyTheLossOfTheMajorityPausesGuests(t *testing.T) {
 
 	// An operator's failover uses the same fence.
 	s.await("auto remove berlin", "")
-	s.await("failover chaos@aa site-b --mode forced --plan", "guards power off every instance")
+	s.await("failover chaos@aa site-b --mode forced --dry-run", "guards power off every instance")
 	s.await("failover chaos@aa site-b --mode forced --yes", "")
 	s.hosts[oldHost].awaitGuests("--all", 0)
 }

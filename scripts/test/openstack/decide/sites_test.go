@@ -155,7 +155,7 @@ func (s sites) hostIsOn() bool {
 
 func (s sites) nothingHasMoved() {
 	s.Helper()
-	if strings.Contains(s.await("failovers list", ""), lab.Cluster) || !s.hostIsOn() {
+	if strings.Contains(s.await("history failovers list", ""), lab.Cluster) || !s.hostIsOn() {
 		s.Fatal("the policy has acted")
 	}
 }
@@ -163,8 +163,8 @@ func (s sites) nothingHasMoved() {
 func TestOnlyALostSiteFailsOver(t *testing.T) {
 	s := start(t)
 	for _, command := range []string{
-		"type create mirrored --replicated", "volume create --size 1 --type mirrored --wait", "drill chaos@aa site-b --yes --wait",
-		"promise set chaos@aa --max-loss 10m", "auto set berlin --clusters chaos@aa --to site-b --mode on",
+		"volume type create mirrored --replicated", "volume create --size 1 --type mirrored --wait", "drill chaos@aa site-b --yes --wait",
+		"rpo set chaos@aa --rpo 10m", "auto set berlin --clusters chaos@aa --to site-b --mode on",
 	} {
 		s.await(command, "")
 	}
@@ -190,7 +190,7 @@ func TestOnlyALostSiteFailsOver(t *testing.T) {
 	s.await("status", "is retrying step")
 	s.nothingHasMoved()
 	s.must(os.WriteFile(s.path("bmc-password"), []byte("secret\n"), 0o600))
-	if s.await("failovers export latest", "has been unreachable from every member"); s.hostIsOn() {
+	if s.await("history failovers export latest", "has been unreachable from every member"); s.hostIsOn() {
 		t.Error("the host is on")
 	}
 	s.await("auto show", "is disarmed")

@@ -114,7 +114,7 @@ func TestG24_TheWatchdogResetsAMachineWhoseGuardHangs(t *testing.T) {
 
 	fmt.Fprintln(keyboard, "lockstep guard run &")
 	n.await("lockstep guard enforce vm")
-	n.await("lockstep tls renew " + n.dir)
+	n.await("lockstep security tls renew " + n.dir)
 	fmt.Fprintln(keyboard, "kill -KILL $!; wait; lockstep guard run & sleep 30; echo survived-a-restart")
 	awaitConsole("survived-a-restart")
 

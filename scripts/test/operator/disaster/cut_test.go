@@ -83,7 +83,7 @@ func TestNodeIsRecoveredThatWasOnlyCutOff(t *testing.T) {
 	before := d.volume(one, "before")
 	d.Stop(three)
 	cutOff(three)
-	d.Run(three, "recover", three.Config, "--yes", "--reason", "it looked like a fire")
+	d.Run(three, "state", "recover", three.Config, "--yes", "--reason", "it looked like a fire")
 	d.Start(three)
 	d.allCurrent(three)
 	d.volume(three, "after")

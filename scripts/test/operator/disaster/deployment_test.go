@@ -75,7 +75,7 @@ func (s setup) found(t *testing.T) *deployment {
 	}
 	d.Start(d.Nodes...)
 	d.allCurrent(d.Nodes...)
-	d.Run(d.Nodes[0], "type", "create", "replicated", "--replicated")
+	d.Run(d.Nodes[0], "volume", "type", "create", "replicated", "--replicated")
 	return d
 }
 

@@ -86,12 +86,12 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	at := d.Nodes[0]
 	replica := d.fill(d.replicated(at), "ledger")
 
-	d.Run(at, "promise", "set", cluster, "--rpo", "5m", "--drill-every", "24h")
-	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "drills", "show", "latest")
-	d.refused(at, 0, "it begins with ledger", "drills", "show", "latest")
+	d.Run(at, "rpo", "set", cluster, "--rpo", "5m", "--drill-every", "24h")
+	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "history", "drills", "show", "latest")
+	d.refused(at, 0, "it begins with ledger", "history", "drills", "show", "latest")
 	d.refused(at, 0, "drill passed on", "status", "--verbose")
-	d.Write("report.md", d.Run(at, "drills", "export", "latest"))
-	d.AwaitOutput(at, 0, "is as "+at.Name+" recorded it", "audit", "verify", d.Path(at.Name, "audit"), "--export", d.Path("report.md"))
+	d.Write("report.md", d.Run(at, "history", "drills", "export", "latest"))
+	d.AwaitOutput(at, 0, "is as "+at.Name+" recorded it", "security", "audit", "verify", d.Path(at.Name, "audit"), "--export", d.Path("report.md"))
 
 	d.overwrite(replica, "rotten")
 	d.refused(at, 1, "its replica is damaged", "drill", cluster, "--yes", "--wait")
@@ -110,7 +110,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	d.fill(kept, "mended")
 	d.refused(at, 0, d.Path("site-b", "drills"), "drill", cluster, "--yes", "--wait", "--keep", "2d")
 	d.Run(at, "failover", cluster, "--yes", "--wait")
-	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "drills", "show", "latest")
+	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "history", "drills", "show", "latest")
 	if left := d.copies(); len(left) > 0 {
 		t.Errorf("the failover has left %q", left)
 	}
@@ -137,7 +137,7 @@ func TestKilledDrillsLeaveNothing(t *testing.T) {
 		d.Kill(at)
 		leftovers += min(len(d.copies()), 1)
 		d.Start(at)
-		d.AwaitOutput(at, 0, "has passed with 5 of ", "drills", "watch", r.ID)
+		d.AwaitOutput(at, 0, "has passed with 5 of ", "history", "drills", "watch", r.ID)
 		if left := d.copies(); len(left) > 0 {
 			t.Fatalf("drill %s has left %q", r.ID, left)
 		}

@@ -80,7 +80,7 @@ func (s sweep) hits(kind, mode string, at int) bool {
 	}
 
 	var f client.Failover
-	s.Must(json.Unmarshal([]byte(s.Run(s.Nodes[0], "failovers", "show", "latest", "-o", "json")), &f))
+	s.Must(json.Unmarshal([]byte(s.Run(s.Nodes[0], "history", "failovers", "show", "latest", "-o", "json")), &f))
 	if f.Phase != client.PhaseDone || f.Target != s.to || f.Results.NotFollowed() > 0 {
 		s.Fatalf("the failover is %s:\n%s", f.Phase, out)
 	}

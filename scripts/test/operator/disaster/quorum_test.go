@@ -39,13 +39,13 @@ func TestTwoOfThreeNodesAreLost(t *testing.T) {
 	before := d.volume(one, "before")
 	d.Kill(two, three)
 	d.AwaitOutput(one, exitNoLeader, "lockstep state recover CONFIG", "status")
-	d.refused(one, exitData, "another process uses it", "recover", one.Config)
+	d.refused(one, exitData, "another process uses it", "state", "recover", one.Config)
 	d.Stop(one)
-	d.refused(one, 2, "--yes", "recover", one.Config)
-	if _, out := d.Try(one, "recover", one.Config); !silent.MatchString(out) {
+	d.refused(one, 2, "--yes", "state", "recover", one.Config)
+	if _, out := d.Try(one, "state", "recover", one.Config); !silent.MatchString(out) {
 		t.Errorf("recover does not say since when node2 is silent:\n%s", out)
 	}
-	d.Run(one, "recover", one.Config, "--yes", "--reason", "fire at site A")
+	d.Run(one, "state", "recover", one.Config, "--yes", "--reason", "fire at site A")
 	d.Start(one)
 	d.allCurrent(one)
 	after := d.volume(one, "after")
@@ -77,7 +77,7 @@ func TestThreeOfFiveNodesAreLost(t *testing.T) {
 	last := d.volume(two, "last")
 	d.Lose(d.Nodes[2:]...)
 	d.Await("recover names the node with newer data", func() error { // node2 may have led, and takes a moment to notice that it lacks a majority
-		code, out := d.Try(one, "recover", one.Config, "--yes")
+		code, out := d.Try(one, "state", "recover", one.Config, "--yes")
 		if code != exitRefused {
 			t.Fatalf("an older copy was recovered: exit code %d\n%s", code, out)
 		}
@@ -87,7 +87,7 @@ func TestThreeOfFiveNodesAreLost(t *testing.T) {
 		return nil
 	})
 	d.Stop(two)
-	d.Run(two, "recover", two.Config, "--yes")
+	d.Run(two, "state", "recover", two.Config, "--yes")
 	d.Start(two)
 	d.allCurrent(two)
 	d.has(two, last)

@@ -20,7 +20,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d.Run(one, "volume", "retention", "set", "--scope", "none")
 	d.volume(one, "gone")
 	file := d.Path("east.backup")
-	d.Run(one, "backup", "save", file)
+	d.Run(one, "state", "save", file)
 	d.Run(one, "volume", "delete", "gone", "--wait")
 	since := d.volume(one, "since")
 	d.Kill(last)
@@ -31,7 +31,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d.allCurrent(d.Nodes[:2]...)
 	d.refused(one, 3, "no volume has", "volume", "show", "gone")
 
-	restore := []string{"backup", "restore", file, "--yes", "--reason", "a script deleted all"}
+	restore := []string{"state", "restore", file, "--yes", "--reason", "a script deleted all"}
 	if out := d.Run(one, restore...); !strings.Contains(out, "Deleted or forgotten since: 1 volume (") || !strings.Contains(out, "restored east") {
 		t.Errorf("the command does not say what it does:\n%s", out)
 	}
@@ -46,7 +46,7 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	if out := d.Run(last, "status", "--verbose"); !strings.Contains(out, "(a script deleted all)") {
 		t.Errorf("the status does not show who restored the deployment and why:\n%s", out)
 	}
-	if out := d.Run(one, "audit", "tail", filepath.Join(one.Data, "audit")); !strings.Contains(out, "/v1/restores/") || !strings.Contains(out, "a script deleted all") {
+	if out := d.Run(one, "security", "audit", "tail", filepath.Join(one.Data, "audit")); !strings.Contains(out, "/v1/restores/") || !strings.Contains(out, "a script deleted all") {
 		t.Errorf("the audit does not show the restore:\n%s", out)
 	}
 	d.Run(one, "volume", "delete", "gone", "--wait") // its data are gone

@@ -279,10 +279,10 @@ func (d *deployment) reboot(n *devcluster.Agent) {
 func (d *deployment) forgetTheFailover() {
 	d.Helper()
 	one, backup := d.Nodes[0], d.Path("old.backup")
-	d.Run(one, "backup", "save", backup)
+	d.Run(one, "state", "save", backup)
 	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
 	d.Lose(d.Nodes...)
-	d.Run(one, "backup", "restore", backup, one.Config, "--yes")
+	d.Run(one, "state", "restore", backup, one.Config, "--yes")
 	d.Start(d.Nodes...)
 	d.AwaitOutput(one, 0, "confirmed", "state", "confirm", "--all", "--yes")
 }
@@ -298,7 +298,7 @@ func (d *deployment) loseAll() {
 	savedIn := func(later time.Duration) string { // as by another node that shares the directory
 		return filepath.Join(backups, "east@node2@"+time.Now().Add(later).UTC().Format("20060102T150405Z")+"@0.snapshot")
 	}
-	d.Run(d.Nodes[0], "backup", "save", savedIn(time.Second))
+	d.Run(d.Nodes[0], "state", "save", savedIn(time.Second))
 	d.Lose(d.Nodes...)
 	d.Start(d.Nodes...)
 	d.Await("the nodes form a new deployment", func() error {
@@ -307,6 +307,6 @@ func (d *deployment) loseAll() {
 		}
 		return nil
 	})
-	d.Run(d.Nodes[0], "backup", "save", savedIn(time.Minute)) // the restore must skip these two
+	d.Run(d.Nodes[0], "state", "save", savedIn(time.Minute)) // the restore must skip these two
 	d.Must(os.WriteFile(savedIn(time.Hour), []byte("torn"), 0o600))
 }

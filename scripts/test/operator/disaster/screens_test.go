@@ -81,9 +81,9 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 		return view{name: "lockstep " + line, text: out}
 	}
 	status := typed("status --verbose")
-	quorum := typed("quorum show")
+	quorum := typed("node quorum show")
 	show := typed("cluster show " + cluster)
-	sites := typed("site list")
+	sites := typed("cluster site list")
 	status.facts = facts{
 		votes: status.find(canVote), siteInUse: status.find(`^` + cluster + ` on (\S+), epoch`),
 		held: yes(status.has(`, epoch .*, held$`)), failingOver: yes(status.has(`^failovers +1 unfinished`)),

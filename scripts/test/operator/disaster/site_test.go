@@ -23,9 +23,9 @@ func (d *deployment) burn(nodes ...*devcluster.Agent) {
 func (d *deployment) proved(nodes ...*devcluster.Agent) {
 	d.Helper()
 	page := d.Path("postmortem.md")
-	d.Must(os.WriteFile(page, []byte(d.Run(nodes[0], "failovers", "export", "latest")), 0o600))
+	d.Must(os.WriteFile(page, []byte(d.Run(nodes[0], "history", "failovers", "export", "latest")), 0o600))
 	for _, n := range nodes {
-		d.AwaitOutput(n, 0, "", "audit", "verify", filepath.Join(n.Data, "audit"), "--export", page) // a node records the end within a second
+		d.AwaitOutput(n, 0, "", "security", "audit", "verify", filepath.Join(n.Data, "audit"), "--export", page) // a node records the end within a second
 	}
 }
 
@@ -37,11 +37,11 @@ func TestSiteIsLostWithTheMajority(t *testing.T) {
 	b := d.Nodes[2]
 	d.volume(b, kept)
 	d.AwaitOutput(b, 0, "site-b after a repair following", "cluster", "show", cluster) // no quorum would survive
-	d.refused(b, 9, "", "quorum", "simulate", "--lose", "a")
+	d.refused(b, 9, "", "node", "quorum", "simulate", "--lose", "a")
 	d.burn(d.Nodes[:2]...)
 	d.refused(b, 6, "no leader", "failover", cluster, "site-b", "--yes")
 	d.Stop(b)
-	d.Run(b, "recover", b.Config, "--yes", "--reason", "site a is lost")
+	d.Run(b, "state", "recover", b.Config, "--yes", "--reason", "site a is lost")
 	d.Start(b)
 	d.AwaitOutput(b, 0, "", "failover", cluster, "site-b", "--yes", "--wait")
 	d.has(b, kept)

@@ -17,11 +17,11 @@ func TestSnapshotIsOlderThanTheStorage(t *testing.T) {
 	one := d.Nodes[0]
 	saved := d.volume(one, "saved")
 	file := d.Path("east.backup")
-	d.Run(one, "backup", "save", file)
+	d.Run(one, "state", "save", file)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the snapshot has mode %v, %v", info, err)
 	}
-	if out := d.Run(one, "backup", "inspect", file, "-o", "json"); !strings.Contains(out, `"name": "saved"`) {
+	if out := d.Run(one, "state", "inspect", file, "-o", "json"); !strings.Contains(out, `"name": "saved"`) {
 		t.Errorf("the snapshot shows no volume:\n%s", out)
 	}
 	d.volume(one, "later")
@@ -29,7 +29,7 @@ func TestSnapshotIsOlderThanTheStorage(t *testing.T) {
 	for i, refusal := range []string{"leads: the deployment works", "node node3 has data of the deployment"} {
 		d.Lose(d.Nodes[i])
 		d.Await("the refusal says: "+refusal, func() error { // the others may still be electing a leader, or losing one
-			code, out := d.Try(one, "backup", "restore", file, one.Config, "--yes")
+			code, out := d.Try(one, "state", "restore", file, one.Config, "--yes")
 			if code != 3 {
 				t.Fatalf("a snapshot was restored beside a node with data: exit code %d\n%s", code, out)
 			}
@@ -40,8 +40,8 @@ func TestSnapshotIsOlderThanTheStorage(t *testing.T) {
 		})
 	}
 	d.Lose(d.Nodes[2])
-	d.Run(one, "backup", "restore", file, one.Config, "--yes", "--reason", "all disks are lost")
-	d.refused(one, 3, "the data directory holds a deployment", "backup", "restore", file, one.Config, "--yes")
+	d.Run(one, "state", "restore", file, one.Config, "--yes", "--reason", "all disks are lost")
+	d.refused(one, 3, "the data directory holds a deployment", "state", "restore", file, one.Config, "--yes")
 	d.Start(d.Nodes...)
 	d.AwaitOutput(one, 0, "lockstep cluster adopt", "cluster", "show", cluster)
 	if code, out := d.Try(one, "volume", "create", "--size", "1", "--wait"); code == 0 {

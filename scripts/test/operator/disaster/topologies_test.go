@@ -25,7 +25,7 @@ func TestAnySiteMayBeLost(t *testing.T) {
 			at := slices.Index(sites, "b")
 			lost, left := d.Nodes[:at], d.Nodes[at:]
 			kept := d.replicated(left[0])
-			d.AwaitOutput(left[0], 0, "", "quorum", "simulate", "--lose", "a") // the leader may not have heard from every node yet
+			d.AwaitOutput(left[0], 0, "", "node", "quorum", "simulate", "--lose", "a") // the leader may not have heard from every node yet
 			d.burn(lost...)
 			d.Run(left[0], "failover", cluster, "site-b", "--yes", "--wait")
 			d.has(left[0], kept)

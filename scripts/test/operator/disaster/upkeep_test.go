@@ -32,7 +32,7 @@ func foundByInit(t *testing.T, network string) *deployment {
 		d.startFromFolder()
 	}
 	d.allCurrent(d.Nodes...)
-	d.Run(d.Nodes[0], "type", "create", "replicated", "--replicated")
+	d.Run(d.Nodes[0], "volume", "type", "create", "replicated", "--replicated")
 	d.volume(d.Nodes[0], kept)
 	return d
 }
@@ -79,7 +79,7 @@ func TestInitReplacesANode(t *testing.T) {
 		}
 	}
 	d.works(d.Nodes[0], d.Nodes[1], d.Nodes[3])
-	d.Run(d.Nodes[0], "tls", "renew", d.Path("east"))
+	d.Run(d.Nodes[0], "security", "tls", "renew", d.Path("east"))
 }
 
 func TestInitLeavesAllThatARestoreNeeds(t *testing.T) {
@@ -115,13 +115,13 @@ func TestInitsFolderRenewsCertificatesThatHaveEnded(t *testing.T) {
 	}
 	d.Start(d.Nodes...)
 	d.AwaitOutput(one, 1, "lockstep security tls renew", "status")
-	d.Run(one, "tls", "renew", d.Path("operator"))
+	d.Run(one, "security", "tls", "renew", d.Path("operator"))
 	d.Lose(last) // its configured certificate has ended, and the renewed one goes with its data
 	d.Start(last)
 	d.worksAsBefore()
 	d.AwaitOutput(one, 0, "1 more may be lost", "status")
 	d.Run(one, "node", "demote", last.Name) // such a node passes other changes on to the leader
-	d.Run(one, "tls", "renew", d.Path("operator"), "--days", "400")
+	d.Run(one, "security", "tls", "renew", d.Path("operator"), "--days", "400")
 }
 
 // endCertificate gives the configured certificate of a node another end.

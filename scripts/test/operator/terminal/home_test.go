@@ -22,8 +22,8 @@ import (
 // choose the guided failback over the single commands.
 func TestTheFirstStepLeadsFromALostSiteToProtectedAtHome(t *testing.T) {
 	d := found(t)
-	d.lockstep("type create mirrored --replicated")
-	d.lockstep("type create local")
+	d.lockstep("volume type create mirrored --replicated")
+	d.lockstep("volume type create local")
 	db := d.fileOf("volume create --size 1 --type mirrored --name db --wait")
 	d.lockstep("volume create --size 1 --type local --name scratch --wait")
 	d.await("db has a replica", func() error { _, err := d.output("drill " + d.Name + " --yes --wait"); return err })
@@ -77,7 +77,8 @@ func TestAForcedFailoverFromAHealthySiteOffersASwitchover(t *testing.T) {
 
 // provesItsDrills exports all drills, and compares them with the audit files of a node.
 func (d *deployment) provesItsDrills() {
-	page, file := d.lockstep("drills export --since 2020-01-01"), filepath.Join(d.TempDir(), "drills.md")
+	page := d.lockstep("history drills export --since 2020-01-01")
+	file := filepath.Join(d.TempDir(), "drills.md")
 	d.Log(page)
 	if strings.Contains(page, "| default | failed") {
 		d.Error("the promise has drilled the site that was lost")
@@ -85,7 +86,7 @@ func (d *deployment) provesItsDrills() {
 	verify := func(page string) error {
 		err := os.WriteFile(file, []byte(page), 0o600)
 		if err == nil {
-			_, err = d.output("audit verify " + filepath.Join(d.Nodes[0].Dir, "data", "audit") + " --export " + file)
+			_, err = d.output("security audit verify " + filepath.Join(d.Nodes[0].Dir, "data", "audit") + " --export " + file)
 		}
 		return err
 	}

@@ -22,8 +22,8 @@ func TestNoScreenCallsANamedSiteDefault(t *testing.T) {
 	d := found(t)
 	r := reader{deployment: d, reported: &sync.Map{}}
 	r.run("cluster site name fra1")
-	r.run("type create mirrored --replicated")
-	r.run("type create local")
+	r.run("volume type create mirrored --replicated")
+	r.run("volume type create local")
 	db := d.fileOf("volume create --size 1 --type mirrored --name db --wait")
 	r.run("volume create --size 1 --type local --name scratch --wait")
 	r.run("rpo set " + d.Name + " 5m")

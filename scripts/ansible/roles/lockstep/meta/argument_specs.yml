@@ -53,7 +53,7 @@ argument_specs:
           owner: {description: By default lockstep., type: str}
           mode: {description: Octal digits in quotes. By default 0600., type: str}
       lockstep_tokens:
-        description: Further entries of the token file, as C(lockstep token create) prints them.
+        description: Further entries of the token file, as C(lockstep security token create) prints them.
         type: list
         elements: dict
       lockstep_writable:

@@ -53,7 +53,7 @@
 
 - name: Renew the certificates that are due
   ansible.builtin.command:
-    argv: "{{ [lockstep_program, 'tls', 'renew', lockstep_folder, '--files-only', '-o', 'json'] + due }}"
+    argv: "{{ [lockstep_program, 'security', 'tls', 'renew', lockstep_folder, '--files-only', '-o', 'json'] + due }}"
   vars:
     due: "{{ [] if lockstep_renew | bool else ['--within', lockstep_renew_within] }}"
   when: not ansible_check_mode

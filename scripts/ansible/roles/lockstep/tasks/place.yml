@@ -12,7 +12,7 @@
     dest: "{{ item }}{{ '.new' if item == lockstep_config_file else '' }}"
     owner: "{{ lockstep_wanted[item].state.owner }}"
     mode: "{{ lockstep_wanted[item].state.mode }}"
-    validate: "{{ '/usr/bin/lockstep token list %s' if item == lockstep_etc ~ '/tokens.yaml' and lockstep_state.running else omit }}"
+    validate: "{{ '/usr/bin/lockstep security token list %s' if item == lockstep_etc ~ '/tokens.yaml' and lockstep_state.running else omit }}"
   loop: "{{ lockstep_paths }}"
   register: lockstep_placed
   ignore_errors: true # the next task but one shows them, without the content
