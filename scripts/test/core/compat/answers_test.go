@@ -15,7 +15,7 @@ var (
 	momentary = regexp.MustCompile(`^/v1/failovers.*\.(index|members\[[^]]*\]\..*)$` +
 		`|^/v1/clusters.*\.(index|replication|sites|old_sites|not_ready|age|at|\w+_at)\b`)
 
-	// passing matches fields that a command prints only at times. The checks of routes and of Go names cover them.
+	// passing matches fields that a command prints only at times. The check of routes covers them.
 	passing = regexp.MustCompile(`\.(old_sites|not_ready|unreached|past|waits_for|last_contact|stalled_since)\b`)
 
 	elementName = regexp.MustCompile(`\[[^]]*\]`)

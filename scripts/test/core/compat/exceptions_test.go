@@ -17,7 +17,6 @@ import (
 type check string
 
 const (
-	checkGo         check = "go"
 	checkCommands   check = "commands"
 	checkExitCodes  check = "exit-codes"
 	checkRoutes     check = "routes"
@@ -42,7 +41,7 @@ type exception struct {
 type exceptions []exception
 
 func parseException(line string) (exception, error) {
-	checks := []check{checkGo, checkCommands, checkExitCodes, checkRoutes, checkOutput, checkMetrics, checkProtocol, checkPython, checkCinderHost}
+	checks := []check{checkCommands, checkExitCodes, checkRoutes, checkOutput, checkMetrics, checkProtocol, checkPython, checkCinderHost}
 	subject, step, _ := strings.Cut(line, " => ")
 	fields := strings.SplitN(subject, " ", 3)
 	if len(fields) < 3 || !slices.Contains(checks, check(fields[1])) || len(strings.Fields(step)) < minStepWords {
@@ -141,7 +140,7 @@ func TestOnlyAnExceptionWithANewStepExcusesABreak(t *testing.T) {
 		"a covered break":            {all.of("2084af5c", checkCommands).excuse(gone), false},
 		"another break":              {all.excuse(append(gone, "command lockstep y")), true},
 		"a break of another release": {all.of("ffffffff", checkCommands).excuse(gone), true},
-		"a break in another check":   {all.of("2084af5c", checkGo).excuse(gone), true},
+		"a break in another check":   {all.of("2084af5c", checkRoutes).excuse(gone), true},
 		"no break":                   {all.excuse(nil), true},
 		"a line without a step":      {withoutStep, true},
 		"a line for stored data":     {ofStoredData, true},

@@ -41,7 +41,7 @@ func (d *deployment) metrics() (offer, error) {
 }
 
 // The nodes of these tests lack some metrics. Those must at least stay on the page, which is generated from
-// the code. There, they may have become the earlier name of another.
+// the code.
 func TestDocumentedMetricsStay(t *testing.T) {
 	eachRelease(t, isDocumented, func(t *testing.T, r version) {
 		must(t, r.checkKept(checkMetrics, currentMetrics(t, r), metricsIn(metricsPage(t, tree))))

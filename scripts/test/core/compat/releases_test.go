@@ -27,8 +27,6 @@ var (
 	programs = flag.String("dir", "", "absolute path of the directory for the programs of the releases")
 )
 
-const module = "github.com/lockstep-storage/lockstep"
-
 // The ways from a release to this tree; see releases.txt.
 const (
 	withStop = "stop"
