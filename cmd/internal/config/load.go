@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -87,7 +88,6 @@ func parseTree(path string, content []byte, root ast.Node) (_ Config, err error)
 	}
 	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })
 	cfg.keepIdentity(path, root)
-	cfg.warnOfNames(path, root)
 	cfg.warnOfFunctions(path, root)
 	cfg.warnOfLimits(path, root)
 	return cfg, allLocated(path, root, cfg.problems())
@@ -322,3 +322,6 @@ func (b Backend) File() (file.Config, error) {
 	}
 	return cfg, nil
 }
+
+// Warnings returns what the operator should change in a valid file. Each names its line or its key.
+func (c Config) Warnings() []string { return slices.Concat(c.warnings, c.storeWarnings()) }

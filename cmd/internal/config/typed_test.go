@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
@@ -38,9 +37,6 @@ func TestNamesAndOptionsStayAsTheyWereTyped(t *testing.T) {
 	if err != nil || files.Sites["02"] != "/b" || files.BlockSize != 65536 {
 		t.Errorf("the file driver got %+v, %v", files, err)
 	}
-	if got := cfg.Warnings(); len(got) != 2 || !strings.Contains(got[0], `write "21913025"`) || !strings.Contains(got[1], `write "2"`) {
-		t.Errorf("got the warnings %q", got)
-	}
 }
 
 func TestAFractionIsNoWholeNumber(t *testing.T) {
@@ -56,12 +52,11 @@ func TestANodeKeepsTheNamesThatAnEarlierReleaseGaveIt(t *testing.T) {
 	for name, tc := range map[string]struct {
 		dir, stored string // of the data; empty for a new node
 		want        string
-		warnings    []string
 	}{
-		"new":       {"", "", "007 2026.10 01", []string{`otherwise write "007"`, `otherwise write "2026.10"`}},
-		"as typed":  {"01", `"node":"007","deployment":"2026.10"`, "007 2026.10 01", nil},
-		"respelled": {"1", `"node":"7","deployment":"2026.1"`, "7 2026.1 1", []string{`write data_dir: "1"`, `write node: "7"`, `write deployment: "2026.1"`}},
-		"foreign":   {"01", `"node":"8","deployment":"2026.10"`, "007 2026.10 01", []string{`otherwise write "007"`}},
+		"new":       {"", "", "007 2026.10 01"},
+		"as typed":  {"01", `"node":"007","deployment":"2026.10"`, "007 2026.10 01"},
+		"respelled": {"1", `"node":"7","deployment":"2026.1"`, "7 2026.1 1"},
+		"foreign":   {"01", `"node":"8","deployment":"2026.10"`, "007 2026.10 01"},
 	} {
 		dir := t.TempDir()
 		if tc.dir != "" {
@@ -75,9 +70,6 @@ func TestANodeKeepsTheNamesThatAnEarlierReleaseGaveIt(t *testing.T) {
 		cfg, err := config.Parse(filepath.Join(dir, "f"), []byte("node: 007\ndeployment: 2026.10\ndata_dir: 01\nbootstrap_expect: 1\n"))
 		if got := fmt.Sprint(cfg.Node, " ", cfg.Deployment, " ", filepath.Base(cfg.DataDir)); err != nil || got != tc.want {
 			t.Errorf("%s: got %s, %v, want %s", name, got, err, tc.want)
-		}
-		if !slices.EqualFunc(cfg.Warnings(), tc.warnings, strings.HasSuffix) {
-			t.Errorf("%s: got the warnings %q, want %q", name, cfg.Warnings(), tc.warnings)
 		}
 	}
 }
