@@ -88,11 +88,6 @@ type Config struct {
 	// means 4096.
 	Connections int
 
-	// Presume is ignored: every failover is checked against a state that a majority has confirmed.
-	//
-	// Deprecated: Leave it nil.
-	Presume func(context.Context) (context.Context, bool)
-
 	// Local returns the host of this node's service in a cluster, or "" if the node does
 	// not serve the cluster now. Nil means that it never does.
 	Local func(cluster string) string

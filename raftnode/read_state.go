@@ -46,12 +46,6 @@ func (n *Node) Linearize(ctx context.Context) error {
 	})
 }
 
-// Presume returns ctx and false.
-//
-// Deprecated: call [Node.Linearize] before a change. Without it, a leader that has just lost
-// its majority appends entries that may commit much later.
-func (*Node) Presume(ctx context.Context) (_ context.Context, ok bool) { return ctx, false }
-
 // askReadIndex asks the leader, which may be this node, for the index that a linearizable
 // read must wait for.
 func (n *Node) askReadIndex(ctx context.Context, _ struct{}) (uint64, error) {

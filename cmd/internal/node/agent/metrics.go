@@ -34,7 +34,6 @@ func (c *driverCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- metric.Sample("lockstep_backend_free_gib", "Free capacity of the active site.", stats.FreeCapacityGiB, "host", host)
 		at := float64(stats.At.UnixMilli()) / 1000
 		ch <- metric.Sample("lockstep_backend_measured_timestamp_seconds", "Unix time of the last measurement of the backend.", at, "host", host)
-		ch <- metric.Sample("lockstep_backend_measured_seconds", "Earlier name of lockstep_backend_measured_timestamp_seconds.", at, "host", host)
 	}
 }
 

@@ -246,9 +246,7 @@ var _ prometheus.Collector = (*security)(nil)
 
 // Describe implements [prometheus.Collector].
 func (s *security) Describe(ch chan<- *prometheus.Desc) {
-	for _, desc := range expiryDescs() {
-		ch <- desc
-	}
+	ch <- expiryDesc()
 	s.failed.Describe(ch)
 }
 
@@ -259,15 +257,10 @@ func (s *security) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	for _, e := range s.certificates.Expiries() {
-		for _, desc := range expiryDescs() {
-			ch <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(e.Until.Unix()), e.Use)
-		}
+		ch <- prometheus.MustNewConstMetric(expiryDesc(), prometheus.GaugeValue, float64(e.Until.Unix()), e.Use)
 	}
 }
 
-func expiryDescs() []*prometheus.Desc {
-	return []*prometheus.Desc{
-		prometheus.NewDesc("lockstep_tls_not_after_timestamp_seconds", "Unix time at which the certificate in use expires: ca, node or api.", []string{"use"}, nil),
-		prometheus.NewDesc("lockstep_tls_not_after_seconds", "Earlier name of lockstep_tls_not_after_timestamp_seconds.", []string{"use"}, nil),
-	}
+func expiryDesc() *prometheus.Desc {
+	return prometheus.NewDesc("lockstep_tls_not_after_timestamp_seconds", "Unix time at which the certificate in use expires: ca, node or api.", []string{"use"}, nil)
 }
