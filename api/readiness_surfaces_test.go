@@ -204,7 +204,7 @@ func (d *deployment) checkStatus(want effects) {
 		d.Errorf("status: READY is %q", word)
 	}
 
-	// Without a current answer, lockstep quorum goes by the last report.
+	// Without a current answer, lockstep node quorum goes by the last report.
 	if got.Readiness.State != client.TargetUnknown {
 		peers, err := d.client().Peers(d.Context())
 		d.must(err)

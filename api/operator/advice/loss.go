@@ -11,7 +11,7 @@ import (
 )
 
 // Loss is what the loss of one site would leave of the deployment. Its JSON is the output of
-// lockstep quorum, so its keys never change.
+// lockstep node quorum, so its keys never change.
 type Loss struct {
 	client.Naming
 

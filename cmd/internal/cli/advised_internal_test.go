@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Users type what messages, pages and alerts advise. Each such command must exist under its present name.
+// Users type what messages, pages and alerts advise. Each such command must exist.
 //
 //race:skip It only computes, on one goroutine.
 func TestEveryAdvisedCommandParses(t *testing.T) {
@@ -140,22 +140,27 @@ func checkAdvised(root *cobra.Command, line string) error {
 	cmd := root
 	words := strings.Fields(line)
 	for len(words) > 0 && cmd.HasSubCommands() && regexp.MustCompile(`^[a-z][a-z-]*$`).MatchString(words[0]) {
-		child := childNamed(cmd, words[0])
-		if child == nil {
+		i := slices.IndexFunc(cmd.Commands(), func(child *cobra.Command) bool { return child.Name() == words[0] })
+		if i < 0 {
 			return fmt.Errorf("%s has no command %s", cmd.CommandPath(), words[0])
 		}
-		cmd = child
+		cmd = cmd.Commands()[i]
 		words = words[1:]
 	}
-	if isFormer(cmd) {
-		return errors.New("this is a former name")
+	if isHidden(cmd) {
+		return errors.New("the help does not list this command")
 	}
 
 	cmd.InitDefaultHelpFlag()
 	for _, match := range regexp.MustCompile(` --([a-z][a-z-]*)`).FindAllStringSubmatch(line, -1) {
-		if flag := cmd.Flag(match[1]); flag == nil || flag.Hidden {
-			return fmt.Errorf("--%s is no flag of it, or a former one", match[1])
+		if cmd.Flag(match[1]) == nil {
+			return fmt.Errorf("--%s is no flag of it", match[1])
 		}
 	}
 	return nil
+}
+
+// isHidden reports whether the help leaves out a command, or one of its parents.
+func isHidden(cmd *cobra.Command) bool {
+	return cmd != nil && (cmd.Hidden || isHidden(cmd.Parent()))
 }

@@ -81,7 +81,6 @@ if the command only reads.`,
 	root.AddCommand(term.ExitCodesTopic())
 	shortenHelp(a, root)
 	a.Bind(root)
-	addFormerNames(root)
 	answerGuesses(root)
 	answerFlagGuesses(root)
 	return root

@@ -30,7 +30,7 @@ func TestSuggestedCommandsExist(t *testing.T) {
 			if err == nil {
 				err = cmd.ParseFlags(rest)
 			}
-			if err != nil || cmd.Flags().NArg() > 0 || isFormer(cmd) {
+			if err != nil || cmd.Flags().NArg() > 0 || isHidden(cmd) {
 				t.Errorf("%s suggests %q, which is not a command: %v", guess, command, err)
 			}
 			onlyLooks := strings.HasPrefix(command, "help ") || strings.HasSuffix(command, " --dry-run")
@@ -72,6 +72,9 @@ func TestAMistypedFlagGetsASuggestion(t *testing.T) {
 		"switchover --dryrun":    "unknown flag: --dryrun: did you mean --dry-run?",
 		"switchover --dry":       "unknown flag: --dry: did you mean --dry-run?",
 		"switchover --test":      "unknown flag: --test",
+		"failover --plan":        "unknown flag: --plan: did you mean --dry-run?",
+		"rpo set --max-loss 5m":  "unknown flag: --max-loss: did you mean --rpo?",
+		"status --plan":          "unknown flag: --plan",
 		"status --bogus":         "unknown flag: --bogus",
 		"status -Z":              "unknown shorthand flag: 'Z' in -Z",
 	} {

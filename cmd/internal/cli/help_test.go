@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 func helpOf(t *testing.T, args ...string) string {
@@ -57,5 +58,19 @@ func TestEveryCommandIsOneStepAway(t *testing.T) {
 		if cmd.IsAvailableCommand() && !strings.Contains(all, "\n  "+cmd.Name()+" ") {
 			t.Errorf("help all lacks %s", cmd.Name())
 		}
+	}
+}
+
+func TestTheEverydayCommandsAreTwelve(t *testing.T) {
+	t.Parallel()
+	var got []string
+	for _, cmd := range cli.Commands().Commands() {
+		if cmd.GroupID == term.GroupEveryday {
+			got = append(got, cmd.Name())
+		}
+	}
+	const want = "auto drill failback failover history instances protection reprotect rpo status switchover volume"
+	if strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
 	}
 }

@@ -1,7 +1,6 @@
 package cli_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,23 +10,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
-
-func TestSnapshotsOfVolumesKeepTheirFirstCommands(t *testing.T) {
-	t.Parallel()
-	addr := node(t)
-	for _, line := range []string{"snapshot create db --name s", "snapshot list -o json", "snapshot delete s1"} {
-		_, want, _ := run(t, addr, strings.Fields("volume "+line)...)
-		if code, got, stderr := run(t, addr, strings.Fields(line)...); code != term.ExitDone || got != want || got == "" {
-			t.Errorf("%s: exit code %d: got %q, want %q: %s", line, code, got, want, stderr)
-		}
-	}
-	if _, help, _ := run(t, addr, "snapshot", "--help"); !strings.Contains(help, "lockstep volume snapshot delete") {
-		t.Errorf("the help lacks their new names: %s", help)
-	}
-}
 
 func TestAScriptRemovesOnlyANodeThatIsDownWithoutYes(t *testing.T) {
 	t.Parallel()
@@ -91,64 +75,5 @@ func TestCommandThatANodeLacksLeadsToTheUpgrade(t *testing.T) {
 	defer s.Close()
 	if _, _, stderr := run(t, s.URL, "upgrade", "status"); !strings.Contains(stderr, "docs/upgrade.md") {
 		t.Errorf("got %s", stderr)
-	}
-}
-
-func TestFormerSpellingsWorkOutOfSight(t *testing.T) {
-	t.Parallel()
-	addr, file := node(t), saved(t, promoting(t))
-	for _, tt := range []struct{ before, former, now, after string }{
-		{"", "peers", "node", "list"},
-		{"", "snapshot", "state", "inspect " + file},
-		{"", "backup", "state", "inspect " + file},
-		{"", "promise", "rpo", "show dev@files"},
-		{"history failovers export", "--snapshot", "--backup", file + " f1"},
-		{"node log-level list", "--server", "--node", "node1"},
-	} {
-		_, want, _ := run(t, addr, strings.Fields(tt.before+" "+tt.now+" "+tt.after)...)
-		if code, got, stderr := run(t, addr, strings.Fields(tt.before+" "+tt.former+" "+tt.after)...); code != term.ExitDone || got != want {
-			t.Errorf("%s: exit code %d: got %q, want %q: %s", tt.former, code, got, want, stderr)
-		}
-		if _, help, _ := run(t, addr, strings.Fields("help "+cmp.Or(tt.before, "all"))...); strings.Contains(help, "  "+tt.former+" ") || !strings.Contains(help, "  "+tt.now+" ") {
-			t.Errorf("the help must list %s, and not %s:\n%s", tt.now, tt.former, help)
-		}
-	}
-}
-
-func TestFormerNamesBelowOtherParentsWork(t *testing.T) {
-	t.Parallel()
-	addr := node(t)
-	for former, now := range map[string]string{
-		"service disable node2@files": "node member disable node2@files",
-		"member list -o json":         "node member list -o json",
-		"operator autopilot get":      "node autopilot get",
-		"failovers list --limit 1":    "history failovers list --limit 1",
-		"freeze dev@files":            "cluster freeze dev@files",
-		"type list":                   "volume type list",
-	} {
-		_, want, _ := run(t, addr, strings.Fields(now)...)
-		if code, got, stderr := run(t, addr, strings.Fields(former)...); code != term.ExitDone || got != want {
-			t.Errorf("%s: exit code %d: got %q, want %q: %s", former, code, got, want, stderr)
-		}
-	}
-}
-
-func TestFormerFlagsSetThePresentOnes(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct{ line, flag, want string }{
-		{"failover --plan", "dry-run", "true"},
-		{"import --plan", "dry-run", "true"},
-		{"failback --servers", "instances", "true"},
-		{"auto set p --servers=false", "instances", "false"},
-		{"promise set c --max-loss 5m", "rpo", "5m"},
-		{"assess --max-loss 2m", "rpo", "2m0s"},
-	} {
-		cmd, rest, err := cli.Commands().Find(strings.Fields(tt.line))
-		if err == nil {
-			err = cmd.ParseFlags(rest)
-		}
-		if f := cmd.Flag(tt.flag); err != nil || !f.Changed || f.Value.String() != tt.want {
-			t.Errorf("%s: --%s is %q, given: %t, error: %v", tt.line, tt.flag, f.Value, f.Changed, err)
-		}
 	}
 }

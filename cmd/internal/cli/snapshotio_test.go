@@ -78,3 +78,20 @@ func TestASnapshotBeyondTheLimitIsNotRead(t *testing.T) {
 		}
 	}
 }
+
+// The upgrade guide of 0.6.0 shows this command line.
+func TestBackupSaveStillSavesTheState(t *testing.T) {
+	t.Parallel()
+	state := promoting(t)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = fsm.WriteBackup(w, fsm.Backup{Deployment: "east"}, state) // the command notices a failure
+	}))
+	t.Cleanup(server.Close)
+	file := filepath.Join(t.TempDir(), "before-upgrade.backup")
+	if code, _, stderr := run(t, server.URL, "backup", "save", "--replace", file); code != term.ExitDone {
+		t.Fatalf("exit code %d: %s", code, stderr)
+	}
+	if _, stdout, stderr := run(t, server.URL, "state", "inspect", file); !strings.Contains(stdout, "east") {
+		t.Errorf("got %s%s", stdout, stderr)
+	}
+}

@@ -9,7 +9,13 @@ import (
 
 // Commands returns the commands of this package, each in its group of the help.
 func Commands(a *term.App) []*cobra.Command {
-	return term.Under(term.GroupManage, term.Parent("state", "Save and restore Lockstep's own records, and recover from a lost quorum",
+	state := term.Parent("state", "Save and restore Lockstep's own records, and recover from a lost quorum",
 		saveCommand(a), inspectCommand(a), restoreCommand(a), confirmCommand(a), recoverCommand(a),
-	))
+	)
+
+	// The upgrade guide of 0.6.0 tells users to type 'backup save', so that name must keep working.
+	documented := term.Parent("backup", "See 'lockstep state' and 'lockstep volume backup'", saveCommand(a))
+	documented.Hidden = true
+
+	return append(term.Under(term.GroupManage, state), documented)
 }

@@ -47,7 +47,7 @@ nodes must rejoin with empty data directories. The user, time and reason are rec
 	return cmd
 }
 
-// recoverFlags are the flags that recover and backup restore share.
+// recoverFlags are the flags that 'state recover' and 'state restore' share.
 type recoverFlags struct {
 	reason  string
 	consent term.Consent

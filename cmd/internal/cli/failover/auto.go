@@ -78,7 +78,6 @@ consents to a failover to untested replicas.`,
 	cmd.Flags().StringVar(&asked.Mode, "mode", "", "off, advise or on; a new policy is off")
 	cmd.Flags().StringVar(&asked.After, "after", "", "detection timeout: how long the site must be unreachable (1m for a new policy)")
 	cmd.Flags().BoolVar(&asked.Servers, "instances", false, "also recover Nova instances")
-	term.FormerFlag(cmd, "servers", "instances")
 	cmd.Flags().BoolVar(&asked.Enable, "enable", false, "let the clusters take new volumes at the target")
 	cmd.Flags().StringVar(&asked.Site, "site", "", "the physical site to fence, as its nodes name it (default: inferred)")
 	cmd.Flags().StringVar(&asked.Tolerate, "tolerate", "", "late or faulty replicas to accept per cluster, such as 3 (5% for a new policy)")

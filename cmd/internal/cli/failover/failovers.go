@@ -233,7 +233,6 @@ If the last request only repeated a failover, "latest" is the failover that swit
 		},
 	}
 	cmd.Flags().StringVar(&file, "backup", "", "read the failover from this file of 'lockstep state save', without a node")
-	term.FormerFlag(cmd, "snapshot", "backup")
 	return cmd
 }
 

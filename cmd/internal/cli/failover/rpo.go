@@ -65,7 +65,6 @@ status, dry runs, metrics and webhooks.`,
 		},
 	}
 	cmd.Flags().StringVar(&asked.MaxLoss, "rpo", "", "the RPO target, instead of the argument RPO")
-	term.FormerFlag(cmd, "max-loss", "rpo")
 	cmd.Flags().StringVar(&asked.DrillEvery, "drill-every", "", "how often a drill of each standby site must pass, such as 24h")
 	cmd.Flags().IntVar(&asked.Sample, "sample", 0, "maximum number of volumes in a scheduled drill")
 	return a.TakesReason(cmd)

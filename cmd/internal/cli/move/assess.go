@@ -71,7 +71,6 @@ not protected, else 11 if any is unknown.`,
 	flags := cmd.Flags()
 	flags.StringVar(&f.html, "html", "", "also write the report as a self-contained page to this `FILE`")
 	flags.DurationVar(&f.maxLoss, "rpo", preflight.LongLag, "the RPO target")
-	term.FormerFlag(cmd, "max-loss", "rpo")
 	flags.StringArrayVar(&f.computeHosts, "compute-hosts", nil, "a Nova zone or aggregate at a site, as `SITE=NAME`; repeatable")
 	flags.StringArrayVar(&f.configFiles, "config-file", nil, "a `FILE` in place of the arguments, as for Cinder; repeatable")
 	flags.StringArrayVar(&f.novaFiles, "nova-conf", nil, "a compute host's nova.conf, to learn where Nova keeps its own disks; a `FILE` or directory, repeatable")

@@ -52,7 +52,7 @@ array. The command changes only records, and can be repeated.`,
 	cmd.Flags().StringVar(&flags.dump, "dump", "", "a dump of the database of the stopped Cinder")
 	cmd.Flags().StringSliceVar(&flags.replicated, "replicated", nil, "ids of volumes that the storage replicates")
 	cmd.Flags().StringSliceVar(&flags.unreplicated, "unreplicated", nil, "ids of volumes without a replica")
-	term.DryRunFlag(cmd, &flags.onlyPlan, "only list the corrections")
+	cmd.Flags().BoolVar(&flags.onlyPlan, "dry-run", false, "only list the corrections")
 	flags.consent.Register(cmd)
 	return a.TakesReason(cmd)
 }

@@ -50,7 +50,7 @@ until 'lockstep export cancel'. Repeat an export that was interrupted.`,
 		},
 	}
 	cmd.Flags().StringVar(&flags.sql, "sql", "", "file to write; only an earlier export is replaced")
-	term.DryRunFlag(cmd, &flags.onlyPlan, "only say what differs and what Cinder cannot take; pauses nothing")
+	cmd.Flags().BoolVar(&flags.onlyPlan, "dry-run", false, "only say what differs and what Cinder cannot take; pauses nothing")
 	takesDrop(cmd, &flags.drop, back.Droppable())
 	flags.consent.Register(cmd)
 	cmd.AddCommand(cancelCommand(a))

@@ -51,7 +51,7 @@ Then stop Cinder, and give a new dump to 'lockstep import finish'.`,
 		},
 	}
 	flags.register(cmd)
-	term.DryRunFlag(cmd, &onlyPlan, "only say whether this cloud can be migrated; needs no node, and also takes -o markdown")
+	cmd.Flags().BoolVar(&onlyPlan, "dry-run", false, "only say whether this cloud can be migrated; needs no node, and also takes -o markdown")
 	cmd.Flags().BoolVar(&flags.all, "all", false, "with --dry-run, list every affected record")
 	term.MayPrintMarkdown(cmd, "dry-run")
 	cmd.AddCommand(readerCommand(a), finishCommand(a), correctCommand(a))

@@ -36,7 +36,6 @@ configuration again.`,
 	}
 	for _, cmd := range []*cobra.Command{list, set} {
 		cmd.Flags().StringVar(&server, "node", "", "limit to one node, or to the nodes of a member or cluster (default: all)")
-		term.FormerFlag(cmd, "server", "node")
 	}
 	return term.Parent("log-level", "List and set the log levels of the nodes", list, a.TakesReason(set))
 }

@@ -40,7 +40,7 @@ command retries the backups that have failed.`,
 		shown := a.Show(entries, func(s *term.Screen) { printCatalog(s, entries) })
 		return errors.Join(shown, unreadableEntries(catalog), err)
 	})
-	term.DryRunFlag(cmd, &plan, "only list the backups in the store")
+	cmd.Flags().BoolVar(&plan, "dry-run", false, "only list the backups in the store")
 	return cmd
 }
 

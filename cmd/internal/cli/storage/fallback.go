@@ -58,7 +58,7 @@ The exit code is 4 if a volume has no restorable backup, or if a newer backup wa
 		return r.run(ctx)
 	})
 	flags := cmd.Flags()
-	term.DryRunFlag(cmd, &r.plan, "only check and list the volumes and their backups")
+	flags.BoolVar(&r.plan, "dry-run", false, "only check and list the volumes and their backups")
 	flags.BoolVar(&r.all, "all", false, "take every volume of the cluster, as when it is lost and cannot fail over")
 	flags.StringVar(&r.request.Into, "into", "", "create the volumes in this cluster")
 	flags.StringVar(&r.request.Type, "type", "", "type of the new volumes (default: that of each original)")

@@ -58,7 +58,7 @@ A damaged backup is skipped in favour of an older one, and the exit code is then
 		r.cluster = args[1]
 		return r.run(ctx)
 	})
-	term.DryRunFlag(cmd, &r.plan, "only check and list the volumes and their backups")
+	cmd.Flags().BoolVar(&r.plan, "dry-run", false, "only check and list the volumes and their backups")
 	cmd.Flags().StringSliceVar(&r.backups, "backup", nil, "restore only these backups, by `ID`")
 	return cmd
 }

@@ -145,18 +145,14 @@ func flagError(cmd *cobra.Command, err error) error {
 	return fmt.Errorf("--%s %q: must be %s", flag.Name, wrong.GetValue(), allowed)
 }
 
-// flagLike returns the listed flag of cmd that is spelled like typed, or else begins with it, or "".
+// flagLike returns the flag of cmd that is spelled like typed, or else begins with it, or "".
 func flagLike(cmd *cobra.Command, typed string) string {
 	const shortest = 3 // fewer letters are like too many flags
 	if len(typed) < shortest {
 		return ""
 	}
 	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			names = append(names, f.Name)
-		}
-	})
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	if near := spelling.Nearest(typed, names); near != "" {
 		return near
 	}
@@ -172,32 +168,4 @@ func MustHave(cmd *cobra.Command, flags ...string) {
 	for _, name := range flags {
 		cmd.Flag(name).Annotations = map[string][]string{cobra.BashCompOneRequiredFlag: {"true"}}
 	}
-}
-
-// FormerFlag lets a flag keep the name that it had in a release, out of sight.
-func FormerFlag(cmd *cobra.Command, former, now string) {
-	current := cmd.Flags().Lookup(now)
-	cmd.Flags().AddFlag(&pflag.Flag{Name: former, Value: flagAlias{current}, NoOptDefVal: current.NoOptDefVal, Hidden: true})
-}
-
-// flagAlias is the value of a former flag. Commands need to ask only whether the current one was given.
-type flagAlias struct{ current *pflag.Flag }
-
-// String implements [pflag.Value].
-func (f flagAlias) String() string { return f.current.Value.String() }
-
-// Type implements [pflag.Value].
-func (f flagAlias) Type() string { return f.current.Value.Type() }
-
-// Set implements [pflag.Value].
-func (f flagAlias) Set(text string) error {
-	err := f.current.Value.Set(text)
-	f.current.Changed = true
-	return err
-}
-
-// DryRunFlag adds --dry-run to a command, which releases up to 0.5.0 call --plan.
-func DryRunFlag(cmd *cobra.Command, value *bool, usage string) {
-	cmd.Flags().BoolVar(value, "dry-run", false, usage)
-	FormerFlag(cmd, "plan", "dry-run")
 }

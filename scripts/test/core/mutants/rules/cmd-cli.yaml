@@ -48,7 +48,7 @@
 
 - name: save-overwrites
   guarantee: survive
-  rule: backup save replaces a file only on request
+  rule: state save replaces a file only on request
   new: 'if info, err := os.Stat(args[0]); err == nil && info.Size() < 0 && !replace {'
   tests: [./cmd/internal/cli WrongCommandLines]
 
