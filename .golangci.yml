@@ -102,6 +102,13 @@ linters:
           deny:
             - {pkg: github.com/lockstep-storage/lockstep/driverhost/worker, desc: "the worker calls drivers, and no driver calls the worker"}
             - {pkg: github.com/lockstep-storage/lockstep/fsm, desc: "a driver knows storage, not the state machine"}
+        ceph-program: # lockstep-driver-rbd, with the parts of the backup store in Ceph that it runs
+          files: ["**/cmd/lockstep-driver-rbd/**", "**/backups/blocks/**", "**/backups/ceph/**", "**/backups/objects/*.go", "**/backups/record/**", "!$test"]
+          deny:
+            - {pkg: github.com/lockstep-storage/lockstep/fsm, desc: "a driver knows storage, not the state machine"}
+            - {pkg: github.com/lockstep-storage/lockstep/driverhost/worker, desc: "it imports fsm"}
+            - {pkg: github.com/lockstep-storage/lockstep/cmd/internal/backups/catalog, desc: "it imports fsm"}
+            - {pkg: github.com/lockstep-storage/lockstep/cmd/internal/network, desc: "it imports fsm"}
         raftnode:
           files: ["**/raftnode/**", "!$test"]
           deny:

@@ -29,9 +29,6 @@ const (
 	entrySuffix = ".json"
 )
 
-// MaxDocuments bounds a listing.
-const MaxDocuments = 2_000_000
-
 // Documents is the place where a store keeps its catalog. Its errors are those of [objects.Container].
 type Documents interface {
 	Read(ctx context.Context, name string) ([]byte, error)

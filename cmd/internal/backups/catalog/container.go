@@ -48,8 +48,8 @@ func (d containerDocuments) Remove(ctx context.Context, name string) error {
 // List implements [Documents].
 func (d containerDocuments) List(ctx context.Context) (names []string, err error) {
 	err = d.container.List(ctx, d.prefix, func(name string) error {
-		if len(names) == MaxDocuments {
-			return fmt.Errorf("there are more than %d documents", MaxDocuments)
+		if len(names) == objects.MaxCatalogDocuments {
+			return fmt.Errorf("there are more than %d documents", objects.MaxCatalogDocuments)
 		}
 		names = append(names, strings.TrimPrefix(name, d.prefix))
 		return nil

@@ -31,6 +31,9 @@ type Store interface {
 // CatalogName is the folder, name prefix or object that holds a store's catalog.
 const CatalogName = "lockstep-catalog"
 
+// MaxCatalogDocuments bounds the listing of a catalog.
+const MaxCatalogDocuments = 2_000_000
+
 // Container is a set of objects, safe for concurrent use. It trusts their names. A missing object
 // or container is [ErrMissing]. A call without progress ends with an error of [Unavailable].
 // A remote container sends each request through [Retry], but cannot repeat a whole Stream.

@@ -21,6 +21,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects/httpstore"
 	"github.com/lockstep-storage/lockstep/cmd/internal/files/secretfile"
 )
 
@@ -57,7 +58,7 @@ func New(c Config, stallTimeout time.Duration) (*Store, error) {
 	if secret == "" { // requests would be anonymous
 		return nil, fmt.Errorf("secret_key_file: %s is empty", c.SecretKeyFile)
 	}
-	transport, err := objects.NewTransport(c.CA, stallTimeout)
+	transport, err := httpstore.NewTransport(c.CA, stallTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +152,7 @@ func (b *bucket) Open(ctx context.Context, name string, offset int64) (io.ReadCl
 	if err != nil {
 		return nil, err
 	}
-	return objects.WrapBody(ctx, body), nil
+	return httpstore.WrapBody(ctx, body), nil
 }
 
 // pageSize is the most names that S3 lists in one response.
@@ -213,15 +214,15 @@ func classifyError(ctx context.Context, err error) error {
 	case err == nil:
 		return nil
 	case !ok || answer.StatusCode == 0:
-		return objects.TransportError(ctx, err)
+		return httpstore.TransportError(ctx, err)
 	case strings.HasSuffix(answer.Code, "QuotaExceeded"), answer.Code == "InsufficientCapacity":
 		err = objects.ErrFull
 	case answer.Code == "RequestTimeout":
-		err = objects.StatusError(http.StatusRequestTimeout)
+		err = httpstore.StatusError(http.StatusRequestTimeout)
 	case answer.Code == "InternalError", answer.Code == "SlowDown": // the end of an upload can fail with status 200
-		err = objects.StatusError(max(answer.StatusCode, http.StatusInternalServerError))
+		err = httpstore.StatusError(max(answer.StatusCode, http.StatusInternalServerError))
 	default:
-		err = objects.StatusError(answer.StatusCode)
+		err = httpstore.StatusError(answer.StatusCode)
 	}
 	return fmt.Errorf("%w: %.64q", err, answer.Code)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects/httpstore"
 )
 
 // Config configures a store in Swift.
@@ -61,7 +62,7 @@ type Store struct {
 
 // New returns a store whose requests end after stallTimeout without progress.
 func New(c Config, stallTimeout time.Duration) (*Store, error) {
-	transport, err := objects.NewTransport(c.CA, stallTimeout)
+	transport, err := httpstore.NewTransport(c.CA, stallTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -150,15 +151,15 @@ func (c container) send(ctx context.Context, method, suffix string, o gopherclou
 	if err != nil {
 		return nil, classifyError(ctx, err)
 	}
-	return objects.WrapBody(ctx, answer.Body), nil
+	return httpstore.WrapBody(ctx, answer.Body), nil
 }
 
 // classifyError keeps only the status of an answer. Its body may repeat credentials.
 func classifyError(ctx context.Context, err error) error {
 	if answer, ok := errors.AsType[gophercloud.ErrUnexpectedResponseCode](err); ok {
-		return objects.StatusError(answer.Actual)
+		return httpstore.StatusError(answer.Actual)
 	}
-	return objects.TransportError(ctx, err)
+	return httpstore.TransportError(ctx, err)
 }
 
 // Create implements [objects.Container]. It asks first, since an ACL may allow objects but no new container.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"syscall"
 
-	"github.com/lockstep-storage/lockstep/cmd/internal/backups/catalog"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 )
 
@@ -36,7 +35,7 @@ func (j *job) removeDocument() error {
 func (j *job) listDocuments() ([]byte, error) {
 	var lines []byte
 	last := ""
-	for count := 0; count <= catalog.MaxDocuments; {
+	for count := 0; count <= objects.MaxCatalogDocuments; {
 		page, err := j.pool.GetOmapValues(objects.CatalogName, last, "", documentsPerPage)
 		err = cmp.Or(catalogError(err), j.agent.Alive())
 		if err != nil || len(page) == 0 {
@@ -48,7 +47,7 @@ func (j *job) listDocuments() ([]byte, error) {
 		}
 		count += len(page)
 	}
-	return nil, fmt.Errorf("there are more than %d documents", catalog.MaxDocuments)
+	return nil, fmt.Errorf("there are more than %d documents", objects.MaxCatalogDocuments)
 }
 
 // catalogError treats a pool without the catalog's object as an empty catalog.

@@ -1,4 +1,6 @@
-package objects
+// Package httpstore has what the object stores behind HTTP share: their transport, and the translation of
+// its errors into those of package objects.
+package httpstore
 
 import (
 	"context"
@@ -12,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/objects"
 	"github.com/lockstep-storage/lockstep/cmd/internal/network/outbound"
 )
 
@@ -32,11 +35,11 @@ func StatusError(status int) error {
 	answer := fmt.Errorf("%d %s", status, http.StatusText(status))
 	switch {
 	case status == http.StatusNotFound:
-		return ErrMissing
+		return objects.ErrMissing
 	case status == http.StatusInsufficientStorage, status == http.StatusRequestEntityTooLarge: // Swift's answer over a quota
-		return fmt.Errorf("%w (%w)", ErrFull, answer)
+		return fmt.Errorf("%w (%w)", objects.ErrFull, answer)
 	case status >= 498, status == http.StatusTooManyRequests, status == http.StatusRequestTimeout: // 498 is Swift's rate limit
-		return Unavailable(answer)
+		return objects.Unavailable(answer)
 	}
 	return fmt.Errorf("the store refused the request: %w", answer)
 }
@@ -47,21 +50,21 @@ func TransportError(ctx context.Context, err error) error {
 		return context.Cause(ctx)
 	}
 	if failure := outbound.ProxyFailure(err); failure != nil {
-		return Unavailable(failure)
+		return objects.Unavailable(failure)
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
-		return Unavailable(ErrTimeout)
+		return objects.Unavailable(objects.ErrTimeout)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return errors.New("the store's certificate is not trusted")
 	}
 	if _, ok := errors.AsType[*net.DNSError](err); ok {
-		return Unavailable(errors.New("the host name does not resolve"))
+		return objects.Unavailable(errors.New("the host name does not resolve"))
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
-		return Unavailable(errno)
+		return objects.Unavailable(errno)
 	}
-	return Unavailable(errors.New("the response is incomplete or invalid"))
+	return objects.Unavailable(errors.New("the response is incomplete or invalid"))
 }
 
 // WrapBody wraps a response body, so that read errors pass through [TransportError].
