@@ -21,10 +21,13 @@ type drainer struct {
 func (dr *drainer) drain(ctx context.Context, task fsm.Task) error {
 	wanted, stop := dr.tasks.whileDue(ctx, task)
 	defer stop()
+
+	// The gate's watcher may not have seen the failover yet, so cancel the calls here too.
 	dr.gate.cancelUnwanted()
 	if err := dr.gate.awaitIdle(wanted); err != nil { //mutant:drain-does-not-wait
 		return fmt.Errorf("drain: %w", err)
 	}
+
 	return dr.report(ctx, fsm.MemberDrained{Failover: task.Failover, Attempt: task.Attempt, Host: dr.svc.Host})
 }
 

@@ -110,6 +110,7 @@ func (rs *requestServer) callDriller(ctx context.Context, d Drill, call drillCal
 	if err := rs.gate.admits(fsm.CallVolume); err != nil {
 		return fmt.Errorf("%s does not serve: %w", rs.svc.Host, err)
 	}
+
 	return rs.requestCall(ctx, fsm.CallVolume, func(ctx context.Context, driver driverhost.Driver, token driverhost.Token) error {
 		driller, ok := driver.(driverhost.Driller)
 		if !ok || !driver.Capabilities().Drill {
@@ -118,6 +119,7 @@ func (rs *requestServer) callDriller(ctx context.Context, d Drill, call drillCal
 		if len(d.Points) > 0 && !driver.Capabilities().Points {
 			return fmt.Errorf("the driver of %s cannot copy recovery points: %w", rs.svc.Host, errors.ErrUnsupported)
 		}
+
 		s := rs.cfg.State.Applied()
 		req := driverhost.DrillRequest{Token: token, ID: d.ID, Target: d.Target, Within: d.Within, Reserve: drillReserve, Points: d.Points}
 		for _, id := range d.Volumes {

@@ -61,6 +61,7 @@ func (fl *failoverLogger) logChange(last, now failoverSummary) {
 	if now == last || now.failover == "" {
 		return // no change, or the cluster is gone
 	}
+
 	args := []any{
 		"failover", now.failover, "phase", now.phase, "mode", now.mode,
 		"from", now.from, "to", now.target, "epoch", now.epoch,
@@ -74,6 +75,7 @@ func (fl *failoverLogger) logChange(last, now failoverSummary) {
 	if now.problem != "" {
 		args = append(args, "error", now.problem)
 	}
+
 	if now.held {
 		fl.logger.Error("failover outcome unknown: no site serves until another failover succeeds", args...)
 		return

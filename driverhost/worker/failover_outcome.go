@@ -34,6 +34,8 @@ func (o *outcomeReporter) reportOutcome(ctx context.Context, a claimedAttempt, o
 	case isRefusal(out.err), out.reopened:
 		return o.reportRefusal(ctx, a, out)
 	}
+
+	// The attempt has no result. The leader decides whether this member or another makes the next.
 	event := "promotion ended, outcome unknown"
 	if errors.Is(out.err, driverhost.ErrNotBegun) {
 		event = "promotion not begun"
@@ -51,6 +53,9 @@ func (o *outcomeReporter) outcomeContext(ctx context.Context, failure error) (_ 
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, driverhost.ErrDriverLost) {
 		return ctx, func() {}
 	}
+
+	// After the loss of the driver, the report gets its usual timeout. A stopping agent cuts that down to the
+	// grace period.
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -65,6 +70,7 @@ func (o *outcomeReporter) outcomeContext(ctx context.Context, failure error) (_ 
 			_ = sleep.For(longer, shutdownReportGrace)
 		}
 	})
+
 	return longer, func() {
 		cancel()
 		wg.Wait()
@@ -100,6 +106,7 @@ func (o *outcomeReporter) reportRefusal(ctx context.Context, a claimedAttempt, o
 			return err
 		}
 	}
+
 	return o.report(ctx, fsm.FailoverRefused{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
 		Refusal: refusal, Error: sanitizeText(out.err.Error()),
@@ -130,6 +137,8 @@ func (o *outcomeReporter) commitSwitch(ctx context.Context, a claimedAttempt, ou
 	if err != nil {
 		return err
 	}
+
+	// The results may not fit into one log entry. They change no volume while they are only staged.
 	for round := range slices.Chunk(results, stageConcurrency*stageChunk) {
 		if err := o.stageConcurrently(ctx, a, round); err != nil {
 			o.logger.Error("promotion results not staged", "failover", a.task.Failover, "error", err)
@@ -139,12 +148,16 @@ func (o *outcomeReporter) commitSwitch(ctx context.Context, a claimedAttempt, ou
 			return err
 		}
 	}
+
+	// This report precedes the switch, so it carries the old epoch.
 	if changed := out.result.ChangedSnapshots; len(changed) > 0 {
 		o.logger.Warn("snapshots promoted with changed data", "failover", a.task.Failover, "snapshots", changed)
 		if err := reportChangedSnapshots(ctx, o.member, a.task.Epoch-1, a.task.Target, changed); err != nil {
 			return err
 		}
 	}
+
+	// One entry changes the active site and applies all staged results (G6).
 	return o.report(ctx, fsm.FailoverCompleted{
 		Failover: a.task.Failover, Attempt: a.task.Attempt, ClaimIndex: a.claimIndex,
 		Results: uint64(len(results)), OldSite: out.oldSite, Recovery: o.recoveryOf(a, out),
@@ -198,10 +211,12 @@ func (o *outcomeReporter) resultsOf(
 		if r.RolledBack { // the failover's record names only the first ones, and none before log format 5
 			o.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
 		}
+
 		next := storableResult(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
 		if r.Failed && r.Pending && recordsPending {
 			next.PendingAt = site
 		}
+
 		if i, seen := indexByID[r.VolumeID]; seen {
 			results[i] = next
 			continue

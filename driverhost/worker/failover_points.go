@@ -79,6 +79,8 @@ func (p *promoter) returnToPoints(ctx context.Context, driver driverhost.Driver,
 	sets := s.PointSets(a.task.Cluster)
 	plans := mapConcurrently(sets, func(set fsm.PointSet) setPlan { return f.plan(calls, s, &set) })
 	outcome := f.count(s, sets, plans)
+
+	// Commit the rollbacks before the driver changes a volume, so that a later attempt continues them.
 	err := f.begin(ctx, plans)
 	if err == nil {
 		err = f.finish(ctx, calls, &outcome)
@@ -95,6 +97,7 @@ func newPointFailover(p *promoter, driver driverhost.Driver, a claimedAttempt, r
 	if keeper, ok := driver.(driverhost.PointKeeper); ok && driver.Capabilities().Points {
 		f.driver = keeper
 	}
+
 	for _, r := range result.Volumes {
 		f.results[r.VolumeID] = r
 	}
@@ -138,9 +141,11 @@ func (f *pointFailover) plan(ctx context.Context, s *fsm.State, set *fsm.PointSe
 	switch {
 	case !slices.ContainsFunc(set.Volumes, f.arrives):
 	case hasBegun:
+		// The log has this rollback already, and finish continues it.
 		plan.verdict = setReturns
 		plan.volumes = nil
 	case plan.cover.Earlier && f.driver != nil:
+		// The operator has asked for an earlier moment, so even a set that cannot tear returns.
 		plan.verdict = f.judge(ctx, set, &plan)
 	case !set.CanTear():
 	case !lacksWrites && !set.Split: //mutant:lagging-replicas-count-as-complete
@@ -148,6 +153,7 @@ func (f *pointFailover) plan(ctx context.Context, s *fsm.State, set *fsm.PointSe
 	case plan.cover.Choice == fsm.RecoverNewest:
 		plan.verdict = setNewest
 	case len(plan.volumes) < 2 || f.driver == nil:
+		// The set may be torn, but no point can align its disks.
 		plan.verdict = setUncovered
 	default:
 		plan.verdict = f.judge(ctx, set, &plan)
@@ -187,6 +193,7 @@ func (f *pointFailover) judge(ctx context.Context, set *fsm.PointSet, plan *setP
 	case changed == 0:
 		return setOneChanged
 	case changed == 1 && plan.cover.Choice == fsm.RecoverConsistent && f.replicatedEvenly(set): //mutant:two-changed-disks-stay-torn
+		// Only one disk has been written since the point, and no replica lags. So the newest data are of one moment.
 		return setOneChanged
 	}
 	return setReturns
@@ -231,6 +238,7 @@ func (f *pointFailover) count(s *fsm.State, sets []fsm.PointSet, plans []setPlan
 				outcome.OneChanged++
 			}
 		}
+
 		if isTorn {
 			outcome.inconsistentServers += uint64(len(set.Instances))
 			for _, id := range set.Groups {
@@ -251,6 +259,7 @@ func (f *pointFailover) begin(ctx context.Context, plans []setPlan) error {
 	if err := f.mayCall(ctx, f.attempt); err != nil {
 		return err // the plans may rest on cancelled calls
 	}
+
 	var rollbacks []fsm.SetRollback
 	for _, plan := range plans {
 		if plan.verdict == setReturns && len(plan.volumes) > 0 {
@@ -258,6 +267,7 @@ func (f *pointFailover) begin(ctx context.Context, plans []setPlan) error {
 			rollbacks = append(rollbacks, fsm.SetRollback{Set: plan.cover.History, Point: plan.cover.Point.ID, KeepAs: keepAs, Volumes: plan.volumes})
 		}
 	}
+
 	task := f.attempt.task
 	return reportChunks(ctx, f.member, rollbacks, func(part []fsm.SetRollback) fsm.Command {
 		return fsm.BeginRollbacks{Failover: task.Failover, Attempt: task.Attempt, ClaimIndex: f.attempt.claimIndex, Rollbacks: part}
@@ -288,6 +298,8 @@ func (f *pointFailover) finish(ctx, calls context.Context, outcome *pointOutcome
 	if err := f.mayCall(ctx, f.attempt); err != nil {
 		return err
 	}
+
+	// Stage only the rollbacks that have finished. The volumes of the others are blocked after the switch.
 	var done []fsm.SetRollback
 	for i, r := range due {
 		if errs[i] != nil { //mutant:failed-rollback-is-staged
@@ -313,12 +325,14 @@ func (f *pointFailover) returnSet(ctx context.Context, s *fsm.State, r fsm.SetRo
 	if err := f.mayCall(ctx, f.attempt); err != nil {
 		return err
 	}
+
 	req := f.request(r.Point, r.Volumes)
 	req.KeepAs = r.KeepAs
 	h := s.PointHistory(f.attempt.task.Cluster, r.Set)
 	if point, _ := h.Point(r.Point); !point.UsableAt(req.Site) {
 		return errPointUnconfirmed
 	}
+
 	if err := f.driver.ReturnToPoint(ctx, req); err != nil {
 		return err
 	}

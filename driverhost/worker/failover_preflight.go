@@ -31,6 +31,8 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	if err := cmp.Or(w.status.problem(), w.status.checkOwnership()); err != nil {
 		return err
 	}
+
+	// Read the sites now, because the last measurement may be from before an outage.
 	limit := reachTimeout
 	if from != "" {
 		limit += driverhost.SlowSite
@@ -42,6 +44,8 @@ func (h *Host) Reaches(ctx context.Context, cluster, from, to string) error {
 	if err != nil {
 		return err
 	}
+
+	// The target must be writable. The site to demote need only answer.
 	if err := w.sites.checkPromotable(found, to); err != nil {
 		return err
 	}

@@ -31,11 +31,14 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 	if !w.tasks.lastCapabilities().Prepare {
 		return nil // the failover need not wait until the driver has time
 	}
+
 	prepare := func(ctx context.Context, driver driverhost.Driver, token driverhost.Token) error {
 		preparer, ok := driver.(driverhost.Preparer)
 		if !ok || !driver.Capabilities().Prepare { // it may have been replaced meanwhile
 			return nil
 		}
+
+		// The failover has no record yet, so work out what it would demote.
 		failover := &fsm.Failover{Cluster: p.Cluster, Group: p.Group, Target: p.Target}
 		volumes, _, groups := w.records.describer(ctx, driver).failoverScope(failover)
 		active, _ := following(volumes)
@@ -49,6 +52,8 @@ func (h *Host) Prepare(ctx context.Context, p Preparation) error {
 		}
 		return nil
 	}
+
+	// The call passes the open gate, so the drain cancels it if it is still running then.
 	done, err := w.requests.submitRequest(ctx, fsm.CallLook, prepare)
 	if err != nil {
 		return err

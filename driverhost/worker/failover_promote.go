@@ -131,6 +131,8 @@ func (p *promoter) claimAttempt(ctx context.Context, driver driverhost.Driver, t
 		}
 		return a, fmt.Errorf("claim: %w", err)
 	}
+
+	// The local state includes the claim now, but perhaps also later entries that have replaced this executor.
 	s := p.records.describer(ctx, driver)
 	f, ok := s.Failover(task.Failover)
 	if ok && f.Attempt == task.Attempt && f.Executor == p.svc.Host && f.Phase == fsm.Promoting {
@@ -149,12 +151,16 @@ func (d describer) failoverScope(f *fsm.Failover) (volumes, others []driverhost.
 	target := f.Target
 	volumes, others = divide(d.State, f)
 	d.complete(volumes)
+
+	// The driver learns which replicas are suspect. The volumes are sorted by ID.
 	compareID := func(v driverhost.Volume, id string) int { return strings.Compare(v.ID, id) }
 	for suspect := range d.Suspects(cluster, group, target) {
 		if i, ok := slices.BinarySearchFunc(volumes, suspect.VolumeID, compareID); ok {
 			volumes[i].Suspect = true
 		}
 	}
+
+	// A completion moves only the groups of the volumes that it promotes.
 	for m := range d.Moves(cluster, group) {
 		if f.Completes && !slices.ContainsFunc(volumes, func(v driverhost.Volume) bool { return v.Group == m.ID }) {
 			continue
@@ -190,6 +196,8 @@ func (p *promoter) mayCall(claimed context.Context, a claimedAttempt) error {
 func (p *promoter) executeAttempt(ctx context.Context, driver driverhost.Driver, a claimedAttempt) promotionOutcome {
 	p.gate.ungated.Add(1)
 	defer p.gate.ungated.Add(-1)
+
+	// Only a forced failover can leave the replicas of one instance at different moments (G27).
 	out := p.failOver(ctx, driver, a)
 	if out.err == nil && a.task.Mode == fsm.Forced {
 		out.points, out.err = p.returnToPoints(ctx, driver, a, out.result)
@@ -244,6 +252,7 @@ func (p *promoter) failOver(ctx context.Context, driver driverhost.Driver, a cla
 	case a.task.Mode == fsm.Planned && !has.Demote: // another member may run another version of the driver
 		return promotionOutcome{err: fmt.Errorf("%w: this member's driver cannot demote the active site", driverhost.ErrNotBegun)}
 	}
+
 	req := driverhost.FailoverRequest{
 		Token: a.token, ID: a.task.Failover, From: a.task.From, Target: a.task.Target,
 		Planned: a.task.Mode == fsm.Planned, Volumes: a.volumes, Others: a.others,
@@ -266,6 +275,8 @@ func (p *promoter) switchOver(
 	if errors.Is(err, driverhost.ErrNotBegun) {
 		return promotionOutcome{err: err}
 	}
+
+	// From here on, the active site may be demoted. It must be open again before the failover may fail (G9).
 	var result driverhost.FailoverResult
 	if err == nil {
 		result, err = driver.Failover(ctx, req)
@@ -285,9 +296,14 @@ func (p *promoter) demote(ctx context.Context, driver driverhost.Driver, a claim
 		Token: req.Token, ID: req.ID, From: req.From, Target: req.Target,
 		Volumes: active, Group: req.Group, Groups: req.Groups,
 	})
+
+	// The promotion follows at once, so the claim must still hold.
 	if claimErr := p.mayCall(ctx, a); claimErr != nil {
 		return errors.Join(claimErr, err)
 	}
+
+	// Whatever has become of the demotion, the target is not promoted. So an error without a guarantee counts as a
+	// refusal.
 	if err == nil || isRefusal(err) || errors.Is(err, driverhost.ErrNotBegun) || errors.Is(err, driverhost.ErrFenced) {
 		return err
 	}

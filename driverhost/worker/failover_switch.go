@@ -99,6 +99,7 @@ func (sw *switcher) measureNewSite(ctx context.Context, driver driverhost.Driver
 	defer cancel()
 	sw.gate.ungated.Add(1) // the next drain cannot begin before the call returns
 	defer sw.gate.ungated.Add(-1)
+
 	err := sw.monitor.measureOnce(ctx, driver)
 	if ctx.Err() == nil && !errors.Is(err, driverhost.ErrLeaseEnded) {
 		sw.status.awaitAbilities(ctx)
@@ -117,15 +118,22 @@ func (sw *switcher) tellSite(
 	if f, _ := s.Unfinished(task.Cluster); f.Phase == fsm.Switching {
 		timeout = driverhost.SlowSite // after an error, the failover would end without this member
 	}
+
+	// The timeout only reports the problem. The call continues, and may still succeed.
 	call, stop := afterNoProgress(ctx, timeout, func() {
 		if err := sw.reportProblem(ctx, report, errNoAnswer); err != nil {
 			sw.logger.Debug("unresponsive storage not reported", "error", err)
 		}
 	})
 	defer stop()
+
+	// Never tell a driver to use the storage of another cluster.
 	if _, err := sw.sites.verifySites(ctx, driver); err != nil { //mutant:told-an-unknown-storage
 		return nil, err
 	}
+
+	// A driver without active/active has no such call: it has learned the site when it was opened, or has promoted
+	// that site itself.
 	if driver.Capabilities().ActiveActive {
 		sw.gate.ungated.Add(1)
 		defer sw.gate.ungated.Add(-1)
@@ -137,6 +145,8 @@ func (sw *switcher) tellSite(
 			Inherited:       s.Move().Phase == fsm.MoveChecking,
 		})
 	}
+
+	// An expired lease says nothing about the site, so it is not reported as a problem.
 	if lostOnlyLease(ctx, problem) {
 		return nil, driverhost.ErrLeaseEnded
 	}
@@ -165,6 +175,7 @@ func groupsElsewhere(s *fsm.State, task fsm.Task) *driverhost.GroupSites {
 func (sw *switcher) reportProblem(ctx context.Context, report fsm.MemberSwitched, problem error) error {
 	report.Error = sanitizeText(problem.Error())
 	report.Serving = sw.gate.lastTold() == report.Epoch
+
 	var last fsm.Report
 	sw.state.View(func(s *fsm.State) {
 		svc, _ := s.Service(sw.svc.Host)

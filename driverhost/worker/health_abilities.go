@@ -37,6 +37,7 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 	for _, site := range slices.Sorted(maps.Keys(pr.svc.Zones)) {
 		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: pr.svc.Zones[site]})
 	}
+
 	pr.state.View(func(s *fsm.State) {
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
 			now.Ancestry = can.Ancestry
@@ -65,6 +66,7 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 			now.Pools = svc.Abilities.Pools
 		}
 	})
+
 	pr.status.update(func(c *condition) { c.abilities = now })
 }
 

@@ -44,6 +44,7 @@ func (ms *measurementStore) noteStats(stats *driverhost.Stats, told uint64, prob
 	}
 	points, uneven := measurePoints(applied, ms.clusterName(applied), stats)
 	replicas := ms.tracker.reports(applied, ms.clusterName(applied), stats, points)
+
 	var contact *keptContact
 	var switched []Switched
 	ms.state.View(func(s *fsm.State) {
@@ -54,6 +55,7 @@ func (ms *measurementStore) noteStats(stats *driverhost.Stats, told uint64, prob
 	if problem == nil && told != contact.Token.Epoch {
 		contact.Token = driverhost.Token{} // the driver may have measured a site that the cluster has left
 	}
+
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	ms.contacts.noteContact(contact, problem)
@@ -62,6 +64,8 @@ func (ms *measurementStore) noteStats(stats *driverhost.Stats, told uint64, prob
 	}
 	ms.down = problem != nil
 	ms.switched = switched
+
+	// A failed measurement replaces the last one only if it has news of the targets.
 	switch {
 	case problem == nil || len(stats.Targets) > 0:
 		ms.stats = stats

@@ -151,6 +151,7 @@ func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, stats *dr
 			now.Pools = append(now.Pools, one)
 		}
 	}
+
 	pr.status.update(func(c *condition) {
 		if !stats.At.Equal(c.measured) {
 			c.space = now

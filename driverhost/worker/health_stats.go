@@ -32,6 +32,7 @@ func (sm *storageMonitor) run(ctx context.Context, driver driverhost.Driver) {
 		if err != nil && ctx.Err() == nil && !errors.Is(err, driverhost.ErrLeaseEnded) {
 			err = sm.reportUnusable(ctx, told, err)
 		}
+
 		if err == nil {
 			var found []driverhost.SiteReport
 			found, err = sm.sites.readSites(ctx, driver, (*fsm.State).SitesCurrent)
@@ -39,6 +40,7 @@ func (sm *storageMonitor) run(ctx context.Context, driver driverhost.Driver) {
 			sm.discardQuarantined(ctx, driver)
 			err = errors.Join(err, sm.reportReturned(ctx, found))
 		}
+
 		if err != nil {
 			sm.logger.Debug("storage measurement failed", "error", err)
 		}
@@ -55,9 +57,11 @@ func (sm *storageMonitor) measureOnce(ctx context.Context, driver driverhost.Dri
 	if held == nil {
 		return driverhost.ErrLeaseEnded
 	}
+
 	told := sm.gate.lastTold()
 	attempt, end := withLease(ctx, held, sm.svc.Lease)
 	defer end(context.Canceled)
+
 	// A driver that hangs in its storage ignores its context.
 	attempt, stop := afterNoProgress(attempt, 10*sm.cfg.StatsEvery, func() {
 		end(errNoAnswer)
@@ -72,6 +76,7 @@ func (sm *storageMonitor) measureOnce(ctx context.Context, driver driverhost.Dri
 	if lostOnlyLease(attempt, err) { //mutant:lapse-blames-the-site
 		return driverhost.ErrLeaseEnded
 	}
+
 	if stats.At.IsZero() { // a driver whose active site is lost may measure only the targets
 		stats.At = time.Now()
 	}
@@ -79,6 +84,8 @@ func (sm *storageMonitor) measureOnce(ctx context.Context, driver driverhost.Dri
 	if err == nil || len(stats.Targets) > 0 || storageFailed {
 		sm.measurements.noteStats(&stats, told, err)
 	}
+
+	// The abilities are reported even while the site is unusable. Its space is unknown then.
 	pools := sm.placement.poolsOf(before, &stats)
 	sm.placement.noteAbilities(driver, &stats, pools, err)
 	if err != nil {

@@ -133,6 +133,7 @@ func New(cfg Config) (*Host, error) {
 	if cfg.State == nil || cfg.Proposer == nil || cfg.Logger == nil {
 		return nil, errors.New("state, proposer and logger are required")
 	}
+
 	if cfg.Concurrency == 0 {
 		cfg.Concurrency = 16
 	}
@@ -142,6 +143,7 @@ func New(cfg Config) (*Host, error) {
 	if cfg.StatsEvery == 0 {
 		cfg.StatsEvery = 2 * time.Second
 	}
+
 	h := &Host{state: cfg.State, backups: cfg.Backups}
 	starts := newStartLimiter()
 	for _, svc := range cfg.Services {

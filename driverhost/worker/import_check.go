@@ -64,17 +64,22 @@ func (ic *importChecker) checkBatch(ctx context.Context, driver driverhost.Proce
 		return err
 	}
 	defer leave()
+
+	// The records may be newer than the state that has admitted the call, so check again that it is owed.
 	d := ic.records.describer(admitted, driver)
 	batch, owed := d.OwedCheck(ic.svc.Host, checkAtOnce)
 	if !owed || tokenOf(d.State, ic.svc.Host) != token {
 		return errSuperseded
 	}
+
 	req := d.inherited(batch)
 	req.Token = token
 	flaws, err := flawsOf(admitted, driver, batch.Site, req)
 	if err == nil {
 		err = noteFlaws(&batch.Report, req, flaws)
 	}
+
+	// A cancelled check says nothing about the storage, and is not reported.
 	switch {
 	case admitted.Err() != nil:
 		return context.Cause(admitted)
@@ -136,6 +141,7 @@ func noteFlaws(report *fsm.ReportChecked, req driverhost.InheritRequest, flaws [
 	for _, sn := range req.Snapshots {
 		asked[sn.ID] = fsm.Finding{SnapshotID: sn.ID}
 	}
+
 	var unchecked []string
 	for _, flaw := range flaws {
 		finding, known := asked[flaw.ID]
@@ -151,6 +157,7 @@ func noteFlaws(report *fsm.ReportChecked, req driverhost.InheritRequest, flaws [
 			report.Findings = append(report.Findings, finding)
 		}
 	}
+
 	slices.Sort(unchecked)
 	report.Unchecked = sanitizeText(strings.Join(slices.Compact(unchecked), "; "))
 	return nil

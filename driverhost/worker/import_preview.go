@@ -24,6 +24,8 @@ func (h *Host) PreviewImport(ctx context.Context, cluster, after string) (fsm.Re
 	if err != nil {
 		return fsm.ReportChecked{}, err
 	}
+
+	// A driver without a preview is treated like one whose preview is unsupported.
 	records := d.inherited(batch)
 	var flaws []driverhost.Flaw
 	err = errors.ErrUnsupported
@@ -36,6 +38,7 @@ func (h *Host) PreviewImport(ctx context.Context, cluster, after string) (fsm.Re
 	if errors.Is(err, errors.ErrUnsupported) {
 		return fsm.ReportChecked{Done: true, Unchecked: "the storage, which this driver reaches only after Cinder has stopped"}, nil
 	}
+
 	if err == nil {
 		err = noteFlaws(&batch.Report, records, flaws)
 	}

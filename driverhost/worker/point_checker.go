@@ -129,10 +129,12 @@ func (c *pointChecker) checkAll(ctx context.Context, points []*awaitedPoint) err
 	var failure error
 	for i, o := range outcomes {
 		p := points[i]
+		// The pause before the next check grows with the time for which the point has been awaited.
 		if o.err == nil && o.took > comparingCall {
 			p.since = time.Now()
 		}
 		p.dueAt = time.Now().Add(min(time.Since(p.since)/4, longestCheckPause))
+
 		report := fsm.PointReport{Set: p.set, ID: p.request.ID}
 		switch {
 		case errors.Is(o.err, errNotAdmitted):
@@ -146,6 +148,7 @@ func (c *pointChecker) checkAll(ctx context.Context, points []*awaitedPoint) err
 			reports = append(reports, report)
 		}
 	}
+
 	if err := c.commit(ctx, reports); err != nil {
 		return err
 	}

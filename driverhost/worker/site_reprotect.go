@@ -32,6 +32,7 @@ func (rp *reprotector) run(ctx context.Context, driver driverhost.Driver) {
 	if !driver.Capabilities().Reprotect {
 		driver = unaided{driver}
 	}
+
 	pause := newBackoff(10 * rp.cfg.Retry)
 	var last []fsm.SiteTask
 	failing := oldSiteErrors{}
@@ -47,6 +48,8 @@ func (rp *reprotector) run(ctx context.Context, driver driverhost.Driver) {
 			receive(ctx, changed)
 			continue
 		}
+
+		// A site that fails must not keep the others waiting.
 		for _, task := range tasks {
 			if err := rp.runSiteTask(ctx, driver, task); err == nil {
 				delete(failing, task.BackendID)
@@ -54,6 +57,7 @@ func (rp *reprotector) run(ctx context.Context, driver driverhost.Driver) {
 				rp.noteFailure(ctx, failing, task, err)
 			}
 		}
+
 		wanted, stop := rp.state.contextWhile(ctx, func(s *fsm.State) bool {
 			return slices.Equal(s.OwedSites(rp.svc.Host), tasks)
 		})
@@ -172,6 +176,8 @@ func (rp *reprotector) callForOldSite(
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, oldSiteTimeout)
 	defer cancel()
 	req, uncheckedDisks := rp.siteRequest(task, token)
+
+	// A resync discards what only the old site has. So until an operator asks for one, the site is only closed.
 	if task.AskedIn == 0 {
 		if err := driver.CloseSite(ctx, req); err != nil {
 			return nil, fmt.Errorf("close: %w", err)
@@ -179,6 +185,7 @@ func (rp *reprotector) callForOldSite(
 		rp.logger.Info("old site closed", "site", task.BackendID, "epoch", token.Epoch)
 		return fsm.SiteClosed{Host: rp.svc.Host, BackendID: task.BackendID, Epoch: token.Epoch}, nil
 	}
+
 	is, err := driver.ResyncSite(ctx, req)
 	if err != nil {
 		return nil, fmt.Errorf("resync: %w", err)
@@ -187,6 +194,8 @@ func (rp *reprotector) callForOldSite(
 		is.Left += uncheckedDisks
 		is.Note = "some disks of instances have yet to be compared with Nova: check that Nova answers"
 	}
+
+	// The call is repeated until nothing is left. Commit only a report that changes what the state shows.
 	report := fsm.SiteResynced{
 		Host:      rp.svc.Host,
 		BackendID: task.BackendID,
@@ -214,6 +223,9 @@ func (rp *reprotector) siteRequest(task fsm.SiteTask, token driverhost.Token) (r
 		ActiveBackendID: cl.ActiveBackendID,
 		Identity:        rp.boundIdentity(task.BackendID),
 	}
+
+	// A resync overwrites the old site's copies of req.Volumes. Each volume whose only data may be there goes into
+	// req.Others.
 	var unchecked []driverhost.Volume
 	for v := range s.ReplicatedVolumes(task.Cluster) {
 		if s.AwaitsCheck(&v) { //mutant:unchecked-disk-resynchronised

@@ -44,14 +44,18 @@ func (sv *surveyor) survey(ctx context.Context, driver driverhost.Driver, task f
 		return err
 	}
 	defer unlock()
+
 	cl, _ := sv.cfg.State.Applied().Cluster(task.Cluster)
 	if cl.Survey.AskedIn == 0 {
 		return nil // another member has made it
 	}
+
+	// Each survey that has timed out gives the next twice as long.
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, surveyWithin<<sv.slowSurveys)
 	defer cancel()
 	sv.gate.ungated.Add(1)
 	defer sv.gate.ungated.Add(-1)
+
 	report := fsm.ReportFound{Host: sv.svc.Host, Epoch: task.Epoch, Survey: cl.Survey.AskedIn}
 	if finder, ok := finderOf(driver); ok {
 		report.Unreached, err = sv.findAll(ctx, finder, task, report)
@@ -64,6 +68,7 @@ func (sv *surveyor) survey(ctx context.Context, driver driverhost.Driver, task f
 	if err != nil {
 		return fmt.Errorf("compare the records with the storage: %w", err)
 	}
+
 	sv.logger.Info("records compared with the storage", "epoch", task.Epoch)
 	report.Done = true
 	return sv.report(ctx, report)
@@ -135,6 +140,7 @@ func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, 
 	if err := sv.gate.awaitIdle(ctx); err != nil { //mutant:promoted-again-beside-a-call
 		return err
 	}
+
 	s := sv.cfg.State.Applied()
 	req := driverhost.FailoverRequest{
 		Token: driverhost.Token{Epoch: task.Epoch, Claim: task.Claim}, ID: fmt.Sprint("survey-", report.Survey),
@@ -144,6 +150,7 @@ func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, 
 	for g := range s.Moves(task.Cluster, "") {
 		req.Groups = append(req.Groups, driverhost.GroupMove{ID: g.ID, From: g.From, Target: g.From})
 	}
+
 	result, err := driver.Failover(ctx, req)
 	if isRefusal(err) {
 		sv.logger.Warn("driver does not say where the volumes are, keeping the records", "error", err)
@@ -152,6 +159,8 @@ func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, 
 	if err != nil {
 		return err
 	}
+
+	// The result says nothing about the other sites, so they count as unreached.
 	allSites := append(s.Targets(task.Cluster), fsm.DefaultBackendID)
 	found := driverhost.FindResult{Unreached: slices.DeleteFunc(allSites, func(site string) bool { return site == task.Target })}
 	for _, r := range result.Volumes {
@@ -172,6 +181,8 @@ func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver,
 	if !ok || !sv.supports(fsm.ReportFound{}) {
 		return
 	}
+
+	// Ask only for the snapshots of volumes that are now open at the target.
 	failed := map[string]bool{}
 	for _, r := range result.Volumes {
 		if r.Failed {
@@ -187,6 +198,8 @@ func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver,
 			req.Snapshots = append(req.Snapshots, one)
 		}
 	}
+
+	// The switch is not committed yet, so the report carries the old epoch.
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, snapshotsWithin)
 	defer cancel()
 	report := fsm.ReportFound{Host: sv.svc.Host, Epoch: a.task.Epoch - 1}
@@ -227,6 +240,8 @@ func (sv *surveyor) reportFound(ctx context.Context, req driverhost.FindRequest,
 			})
 		}
 	}
+
+	// An answer about a snapshot holds only for the site at which the driver was asked to look.
 	sites := make(map[string]string, len(req.Snapshots))
 	for _, sn := range req.Snapshots {
 		sites[sn.ID] = sn.Volume.Site
@@ -236,6 +251,8 @@ func (sv *surveyor) reportFound(ctx context.Context, req driverhost.FindRequest,
 			all.Snapshots = append(all.Snapshots, fsm.SnapshotFound{ID: sn.ID, Site: site, Absent: sn.Absent})
 		}
 	}
+
+	// Most findings confirm the records. Only the others go into the log.
 	news := sv.cfg.State.Applied().News(all)
 	return errors.Join(
 		reportChunks(ctx, sv.member, news.Groups, func(part []fsm.GroupFound) fsm.Command {

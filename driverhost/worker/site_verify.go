@@ -79,6 +79,7 @@ func (sc *siteChecker) reportSites(
 		})
 	}
 	slices.SortFunc(cmd.Sites, func(a, b fsm.SiteReport) int { return strings.Compare(a.BackendID, b.BackendID) })
+
 	var shown bool
 	sc.state.View(func(s *fsm.State) { shown = known(s, cmd) })
 	if !shown {
@@ -86,6 +87,8 @@ func (sc *siteChecker) reportSites(
 			return fmt.Errorf("report the sites: %w", err)
 		}
 	}
+
+	// The state has judged the report by now, and shows whose storage this is.
 	sc.logAhead()
 	return sc.status.checkOwnership()
 }

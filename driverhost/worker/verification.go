@@ -233,6 +233,7 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 	if err := v.gate.admits(fsm.CallVolume); err != nil {
 		return err
 	}
+
 	var epoch uint64
 	var settings verificationSettings
 	var failingOver bool
@@ -241,6 +242,8 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 		settings = v.settingsIn(s)
 		_, failingOver = s.Unfinished(v.cluster)
 	})
+
+	// A failover makes the whole schedule void. New settings only bring the next call and the scan forward.
 	switch {
 	case failingOver:
 		return fsm.ErrFailingOver
@@ -254,6 +257,7 @@ func (v *replicaVerifier) scanIfDue(ctx context.Context) error {
 	case time.Now().Before(v.nextScan):
 		return nil
 	}
+
 	if err := v.reports.commitIfDue(ctx); err != nil {
 		return err
 	}

@@ -108,6 +108,8 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 	if !rs.hasResult && time.Since(rs.committedAt) < progressInterval {
 		return rs.commitChangesIfDue(ctx)
 	}
+
+	// Forget each finding only after its commit, so that a later call repeats what has failed.
 	for site, ids := range rs.changedSnapshots {
 		if err := reportChangedSnapshots(ctx, rs.member, rs.epoch, site, ids); err != nil {
 			return err
@@ -131,6 +133,7 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 			return err
 		}
 	}
+
 	rs.hasResult = false
 	rs.hasNewFinding = false
 	rs.committedAt = time.Now()

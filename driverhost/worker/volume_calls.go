@@ -48,6 +48,7 @@ func callVolume(ctx context.Context, driver driverhost.Driver, s describer, op f
 	if err := s.inReach(op.VolumeID); err != nil {
 		return did, err
 	}
+
 	v, _ := s.Volume(op.VolumeID)
 	volume := driverhost.VolumeRequest{Token: token, Volume: s.volume(v)}
 	switch op.Kind {
@@ -113,6 +114,8 @@ func createVolume(ctx context.Context, driver driverhost.Driver, s describer, op
 	default:
 		return driver.CreateVolume(ctx, req)
 	}
+
+	// The new volume is a copy of a snapshot or of another volume.
 	if !driver.Capabilities().Copy {
 		return driverhost.VolumeUpdate{}, errors.New("the driver cannot copy volumes")
 	}

@@ -161,6 +161,7 @@ func (d describer) connection(token driverhost.Token, c Connection) (req driverh
 	case !c.Ends && d.RefuseUntransferred(v.ID) != nil:
 		return req, false, d.RefuseUntransferred(v.ID)
 	}
+
 	req = driverhost.ConnectionRequest{
 		Token:        token,
 		Volume:       d.volume(v),

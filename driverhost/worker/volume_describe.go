@@ -42,6 +42,7 @@ func divide(s *fsm.State, f *fsm.Failover) (volumes, others []driverhost.Volume)
 			}
 		}
 	}
+
 	for v := range s.PromotedVolumes(cluster, group) {
 		if f.Completes && !v.Missed() {
 			continue

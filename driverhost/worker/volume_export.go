@@ -23,9 +23,11 @@ func (vc *volumeConnector) export(
 		return nil, err
 	}
 	defer unlock()
+
 	if info, ok := vc.keptInfo(ctx, c); ok {
 		return info, nil
 	}
+
 	d := vc.records.describer(ctx, driver)
 	req, due, err := d.connection(token, c)
 	if !due {
@@ -38,6 +40,8 @@ func (vc *volumeConnector) export(
 	case err != nil:
 		return nil, err
 	}
+
+	// Keep what the driver has reported even after an error, because the storage may have new passwords by now.
 	made, err := exporter.Export(ctx, req)
 	err = cmp.Or(err, driverhost.CheckConnection(made.Info))
 	if err != nil {
@@ -101,6 +105,8 @@ func (vc *volumeConnector) keepExport(ctx context.Context, token driverhost.Toke
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), keepWithin)
 		defer cancel()
 	}
+
+	// The connection info and the initiator's data may hold secrets, so the log gets them sealed.
 	keep := fsm.KeepExport{Host: vc.svc.Host, Epoch: token.Epoch, VolumeID: c.VolumeID}
 	var errs [3]error
 	keep.Update, errs[0] = vc.records.updateOf(ctx, made.VolumeUpdate)
@@ -113,6 +119,7 @@ func (vc *volumeConnector) keepExport(ctx context.Context, token driverhost.Toke
 	if keep.Initiator != "" {
 		keep.InitiatorData, errs[2] = vc.records.seal(ctx, made.InitiatorData)
 	}
+
 	err := cmp.Or(errs[:]...)
 	if err == nil && (keep.Update != fsm.VolumeUpdate{} || keep.Info != "" || keep.InitiatorData != "") {
 		_, err = vc.cfg.Proposer.Propose(ctx, uuid.NewString(), keep)

@@ -42,6 +42,7 @@ type imageCopy struct {
 func (r *operationRunner) tryCopy(ctx context.Context, driver driverhost.Process, op fsm.Operation) (result, error) {
 	ctx, stop := r.state.contextWhile(ctx, r.owes(op))
 	defer stop()
+
 	s := r.cfg.State.Applied()
 	i := op.Image
 	v, _ := s.Volume(op.VolumeID)
@@ -56,12 +57,16 @@ func (r *operationRunner) tryCopy(ctx context.Context, driver driverhost.Process
 	if op.Kind == fsm.OpUploadVolume {
 		c.image.Store = imageStoreOf(s, &v)
 	}
+
+	// An unavailable image service delays the copy, and does not fail it.
 	logger := r.logger.With("volume", op.VolumeID, "image", i.ID)
 	noProgress := func() int64 { return 0 }
 	failure := retryWhileUnavailable(ctx, logger, "image service", noProgress, func() error { return c.transfer(ctx) })
 	if c.postponed || ctx.Err() != nil {
 		return result{}, errPostponed
 	}
+
+	// The image of a failed upload would never get its data.
 	if failure != nil && op.Kind == fsm.OpUploadVolume && r.cfg.Images != nil {
 		if err := r.cfg.Images.Abandon(ctx, c.image); err != nil {
 			r.logger.Warn("image of a failed upload not deleted, delete it by hand", "image", i.ID, "error", err)

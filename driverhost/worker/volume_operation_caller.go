@@ -112,15 +112,21 @@ func (oc *operationCaller) inGate(
 	if op.Long() {
 		defer oc.watchCopy(admitted, driver)()
 	}
+
+	// An operation that has ended the driver's process too often fails without another call.
 	res := result{token: token, failure: errPoison}
 	if oc.lossCount(op.ID) < maxLosses {
 		res.callOutput, res.failure = call(admitted, token)
 	}
+
+	// Read why the call has ended before leaving the gate, which cancels its context in any case.
 	cancelled := context.Cause(admitted)
 	if lostOnlyLease(admitted, res.failure) { //mutant:lapse-counts-as-a-loss
 		cancelled = driverhost.ErrLeaseEnded
 	}
 	leave()
+
+	// A call that was cancelled for another reason is not blamed for the loss of the driver.
 	if errors.Is(res.failure, driverhost.ErrDriverLost) && (cancelled == nil || errors.Is(cancelled, driverhost.ErrDriverLost)) {
 		lost()
 	}

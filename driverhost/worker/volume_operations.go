@@ -29,9 +29,13 @@ func (r *operationRunner) run(ctx context.Context, driver driverhost.Process) {
 	running := newSlots(r.cfg.Concurrency)
 	tried := map[uint64]bool{}
 	opened := r.cfg.State.Applied().Index() // an earlier driver may have tried what is older
+
 	for {
 		var ops []fsm.Operation
 		changed := r.state.View(func(s *fsm.State) { ops = running.fill(s, r.svc.Host) })
+
+		// Start the operations that have got a slot. Only a certain first try lets the driver skip its search for
+		// leftovers.
 		for _, op := range ops {
 			first := !tried[op.ID] && r.isUntried(op, opened) //mutant:second-try-looks-new
 			tried[op.ID] = true
@@ -43,6 +47,7 @@ func (r *operationRunner) run(ctx context.Context, driver driverhost.Process) {
 				}
 			})
 		}
+
 		if running.full() {
 			changed = nil // only a finished operation frees a slot
 		}
@@ -128,6 +133,8 @@ func (r *operationRunner) endOperation(ctx context.Context, op fsm.Operation, di
 	if err != nil {
 		return err
 	}
+
+	// The report carries the epoch of the call, so that the log refuses a result from before a failover.
 	end := fsm.EndOperation{Operation: op.ID, Host: r.svc.Host, Epoch: did.token.Epoch, Update: update, Size: did.SizeGiB} //mutant:operation-ends-at-a-later-epoch
 	end.Replicating = did.replicating
 	end.Restored = did.restored
@@ -140,6 +147,7 @@ func (r *operationRunner) endOperation(ctx context.Context, op fsm.Operation, di
 	if len(did.snapshots) > 0 {
 		end.Snapshots = &did.snapshots
 	}
+
 	if did.failure != nil {
 		end.Error = sanitizeText(did.failure.Error())
 		if cause := causeIn(&op, did.failure); r.supports(fsm.EndOperation{Cause: cause}) {

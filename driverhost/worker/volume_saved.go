@@ -61,8 +61,10 @@ func (rs *recordSaver) commitSave(ctx context.Context, c driverhost.Save) error 
 		Mountpoint:    c.Mountpoint,
 		AwaitAssist:   c.AwaitAssist,
 	}
+
 	// A promotion has the next epoch's token.
 	rs.state.View(func(s *fsm.State) { cmd.Epoch = min(c.Token.Epoch, tokenOf(s, rs.svc.Host).Epoch) })
+
 	var errs [3]error
 	if len(c.Info) > 0 {
 		errs[0] = driverhost.CheckConnection(c.Info)
@@ -72,6 +74,8 @@ func (rs *recordSaver) commitSave(ctx context.Context, c driverhost.Save) error 
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
+
+	// Translate a refusal into the errors that a driver knows.
 	_, err := rs.cfg.Proposer.Propose(ctx, uuid.NewString(), cmd)
 	switch {
 	case err == nil:

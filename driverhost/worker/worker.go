@@ -124,6 +124,7 @@ func (w *worker) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel()
+
 	w.outcomes.stopped = ctx.Done()
 	if w.svc.ContactFile != "" {
 		w.contacts.restoreFromFile()
@@ -135,6 +136,7 @@ func (w *worker) run(ctx context.Context) {
 	wg.Go(func() { w.registrar.run(ctx) })
 	wg.Go(func() { w.gate.watch(ctx) })
 	wg.Go(func() { w.failoverLog.run(ctx) })
+
 	// A driver may turn out to be stuck only while the worker stops, so this outlives ctx.
 	reporting, stopReporting := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopReporting()
@@ -189,6 +191,9 @@ func (w *worker) runDriver(ctx context.Context, role fsm.Role, lease driverhost.
 	if err != nil {
 		return err
 	}
+
+	// Only an open driver shows whether it supports active/active. If that contradicts the role, the state gives
+	// the member another.
 	has := driver.Capabilities()
 	if w.needsOtherRole(role, has) {
 		if err := driver.Close(); err != nil {
@@ -222,6 +227,7 @@ func (w *worker) startDriver(ctx context.Context, role fsm.Role, lease driverhos
 	if _, err := w.awaitLease(ctx); err != nil {
 		return nil, err
 	}
+
 	defer w.starts.acquire(ctx)() //mutant:drivers-start-together
 	// The lease may have ended in the meantime.
 	if _, err := w.awaitLease(ctx); err != nil {
@@ -230,10 +236,14 @@ func (w *worker) startDriver(ctx context.Context, role fsm.Role, lease driverhos
 	if w.role() != role { //mutant:standby-opens-its-driver
 		return nil, errRoleChanged
 	}
+
+	// Opening may write to the storage. So it must not happen while the storage is another cluster's, or Cinder
+	// may use it.
 	req := w.openRequest(lease)
 	if err := cmp.Or(w.status.checkOwnership(), w.checkNotPaused()); err != nil {
 		return nil, err
 	}
+
 	driver, err := w.watchdog.openDriver(ctx, req)
 	if w.refusesCluster(req, err) {
 		return nil, w.leaveRole(ctx, role)
@@ -255,6 +265,7 @@ func (w *worker) openRequest(lease driverhost.Deadline) driverhost.OpenRequest {
 	if w.cfg.OnCall != nil {
 		req.OnCall = func(c driverhost.Call) { w.cfg.OnCall(w.svc.Host, c) }
 	}
+
 	w.state.View(func(s *fsm.State) {
 		cl, _ := s.Cluster(w.clusterName(s))
 		req.Cluster = w.sharedCluster(s)
@@ -306,6 +317,8 @@ func (w *worker) serveDriver(ctx context.Context, driver driverhost.Process) err
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer cancel(context.Canceled)
+
+	// The new driver knows no site. Its gate stays closed until the switch task has told it one (G10).
 	w.gate.setTold(0)
 	w.tasks.setCapabilities(driver.Capabilities())
 	w.sites.attachDriver(driver)
@@ -355,6 +368,7 @@ func (w *worker) ready() error {
 	if err := cmp.Or(w.status.problem(), w.status.checkOwnership()); err != nil {
 		return err
 	}
+
 	var ahead, refused string
 	var behind bool
 	w.state.View(func(s *fsm.State) {
@@ -369,6 +383,8 @@ func (w *worker) ready() error {
 	if ahead != "" {
 		return fmt.Errorf("%w: %s", fsm.ErrAhead, ahead)
 	}
+
+	// A service is ready if its gate is open, or is closed for a reason that the service cannot change.
 	err := w.gate.admits(fsm.CallFreeze)
 	switch {
 	case errors.Is(err, fsm.ErrFailingOver), errors.Is(err, fsm.ErrHeld), errors.Is(err, fsm.ErrMoving):

@@ -85,6 +85,7 @@ func (g *gate) check(p purpose) (held context.Context, token driverhost.Token, e
 	if held == nil {
 		return nil, driverhost.Token{}, errNoLease //mutant:gate-ignores-the-lease
 	}
+
 	g.state.View(func(s *fsm.State) {
 		err = s.Admit(g.host, g.told, p.call) //mutant:gate-ignores-the-state
 		if err != nil {
@@ -110,6 +111,7 @@ func tokenOf(s *fsm.State, host string) driverhost.Token {
 // ends.
 func (g *gate) await(ctx context.Context, call fsm.Call, wanted func(*fsm.State) bool) {
 	for {
+		// Take the channels before the check, so that no change is missed in between.
 		g.mu.Lock()
 		toldChanged := g.changed
 		g.mu.Unlock()
@@ -119,6 +121,7 @@ func (g *gate) await(ctx context.Context, call fsm.Call, wanted func(*fsm.State)
 		if !stillWanted || g.admits(call) == nil {
 			return
 		}
+
 		select {
 		case <-stateChanged:
 		case <-leaseChanged:
@@ -139,6 +142,8 @@ func (g *gate) enter(ctx context.Context, p purpose) (admitted context.Context, 
 	if err != nil {
 		return nil, driverhost.Token{}, nil, err
 	}
+
+	// Register the call under the lock of the check. A drain then either finds the call, or the check has refused it.
 	admitted, end := withLease(ctx, held, g.lease)
 	a := &admission{purpose: p, token: token, cancel: end}
 	g.running[a] = struct{}{}

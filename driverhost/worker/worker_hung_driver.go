@@ -99,6 +99,8 @@ func (wd *watchdog) cancelHungOpen(
 	if canDrain.Load() {
 		_ = sleep.For(sameEpoch, time.Until(loadDeadline))
 	}
+
+	// The Open gets as long to return as any other call that delays a forced failover.
 	if sleep.For(ctx, hungCallTimeout) != nil {
 		return
 	}

@@ -20,11 +20,14 @@ func (cr *conditionReporter) acquireLock(ctx context.Context, name string) (unlo
 	if err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
+
 	cr.update(func(c *condition) {
 		c.alone = true // a driver that asks for a lock is running, so its predecessor is gone
 		c.locks[take.Ticket] = name
 	})
 	unlock = func() { cr.update(func(c *condition) { delete(c.locks, take.Ticket) }) }
+
+	// The ticket tells this call's grant from one for another call of the same service.
 	granted := func(s *fsm.State) bool {
 		held, _ := s.Lock(cr.clusterName(s), name)
 		return held.Host == take.Host && held.Ticket == take.Ticket //mutant:lock-of-another-call

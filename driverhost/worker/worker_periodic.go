@@ -29,17 +29,20 @@ func (pw *periodicWork) run(ctx context.Context, driver driverhost.Driver) {
 	if !ok || !driver.Capabilities().Tend {
 		return
 	}
+
 	tick := time.NewTicker(pw.cfg.StatsEvery)
 	defer tick.Stop()
 	serving := func(s *fsm.State) bool { return s.Moving() == nil }
 	var logged lastLogged
 	pending := pw.attachedVolumeIDs() // each is passed to the driver once
+
 	for receive(ctx, tick.C) {
 		// The gate keeps periodic work away from the former primary during a failover.
 		admitted, token, leave, err := pw.gate.enter(ctx, purpose{fsm.CallLook, serving})
 		if err != nil {
 			continue
 		}
+
 		batch := pending[:min(len(pending), tendBatchSize)]
 		bounded, cancel := driverhost.WithProgressTimeout(admitted, tendTimeout)
 		err = tender.Tend(bounded, driverhost.TendRequest{

@@ -52,6 +52,7 @@ func (r *registrar) run(ctx context.Context) {
 			}
 			continue
 		}
+
 		if ctx.Err() == nil && logged.changes(err.Error()) {
 			r.logger.Warn("service not registered yet", "error", err)
 			r.status.noteRefused(permanentRefusal(err))

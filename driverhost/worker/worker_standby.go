@@ -39,6 +39,7 @@ func (w *worker) runInRole(ctx context.Context) error {
 	case fsm.RoleShared:
 		err = w.runDriver(inRole, role, w.svc.Lease)
 	}
+
 	if inRole.Err() != nil || errors.Is(err, errRoleChanged) {
 		return nil
 	}

@@ -32,6 +32,8 @@ func (tr *taskRunner) run(ctx context.Context, driver driverhost.Driver) error {
 		if err := tr.status.checkOwnership(); err != nil {
 			return err
 		}
+
+		// A new task does not inherit the pause of the one that has failed.
 		if task != last {
 			pause.reset()
 			last = task
@@ -49,6 +51,7 @@ func (tr *taskRunner) run(ctx context.Context, driver driverhost.Driver) error {
 		case errors.Is(err, errForeign):
 			return err
 		}
+
 		isNew := logged.changes(err.Error())
 		if isNew {
 			tr.logger.Warn("task failed, retrying",
@@ -84,6 +87,7 @@ func (tr *taskRunner) freezeOrThaw(ctx context.Context, driver driverhost.Driver
 	if err != nil {
 		return err
 	}
+
 	frozen := task.Kind == fsm.TaskFreeze
 	call := driver.ThawBackend
 	if frozen {
@@ -94,6 +98,7 @@ func (tr *taskRunner) freezeOrThaw(ctx context.Context, driver driverhost.Driver
 	if err != nil {
 		return err
 	}
+
 	return tr.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: tr.svc.Host, Frozen: frozen})
 }
 
