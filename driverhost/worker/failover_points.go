@@ -62,7 +62,9 @@ type pointFailover struct {
 
 // returnToPoints follows the promotion of a forced failover. An error leaves the outcome of the attempt unknown.
 // A rollback that fails is no error: its volumes are blocked after the switch, until a member has finished it.
-func (p *promoter) returnToPoints(ctx context.Context, driver driverhost.Driver, a claimedAttempt, result driverhost.FailoverResult) (pointOutcome, error) {
+func (p *promoter) returnToPoints(
+	ctx context.Context, driver driverhost.Driver, a claimedAttempt, result driverhost.FailoverResult,
+) (pointOutcome, error) {
 	s := p.cfg.State.Applied()
 	if !s.MayHavePoints() {
 		return pointOutcome{}, nil

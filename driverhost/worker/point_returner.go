@@ -168,7 +168,9 @@ func inspectPoint(ctx context.Context, driver driverhost.PointKeeper, req driver
 }
 
 // copyPoint creates a volume with the data of a point.
-func copyPoint(ctx context.Context, driver driverhost.Driver, s describer, from fsm.PointSource, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
+func copyPoint(
+	ctx context.Context, driver driverhost.Driver, s describer, from fsm.PointSource, req driverhost.VolumeRequest,
+) (driverhost.VolumeUpdate, error) {
 	keeper, err := offered[driverhost.PointKeeper](driver, driver.Capabilities().Points, "points")
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err

@@ -12,7 +12,9 @@ import (
 const listTimeout = 30 * time.Second
 
 // LostWrites lists a page of the copies that only one site of a cluster has.
-func (h *Host) LostWrites(ctx context.Context, cluster string, req driverhost.LostWritesRequest) (found []driverhost.LostCopy, err error) {
+func (h *Host) LostWrites(
+	ctx context.Context, cluster string, req driverhost.LostWritesRequest,
+) (found []driverhost.LostCopy, err error) {
 	w, err := h.workerIn(cluster)
 	if err != nil {
 		return nil, err

@@ -217,7 +217,9 @@ func (a claimedAttempt) promotes(v *fsm.Volume) bool {
 }
 
 // reportFound commits the findings that differ from the records.
-func (sv *surveyor) reportFound(ctx context.Context, req driverhost.FindRequest, found driverhost.FindResult, report fsm.ReportFound) error {
+func (sv *surveyor) reportFound(
+	ctx context.Context, req driverhost.FindRequest, found driverhost.FindResult, report fsm.ReportFound,
+) error {
 	report.Unreached = found.Unreached
 	all := report
 	for _, id := range slices.Sorted(maps.Keys(found.Groups)) {

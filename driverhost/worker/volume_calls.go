@@ -19,7 +19,9 @@ type callOutput struct {
 }
 
 // callFor makes the driver call for an operation.
-func callFor(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token) (did callOutput, err error) {
+func callFor(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token,
+) (did callOutput, err error) {
 	if op.GroupSnapshotID != "" {
 		did.snapshots, err = callGroupSnapshot(ctx, driver, s, op, token)
 		return did, err
@@ -44,7 +46,9 @@ func (d describer) inReach(volume string) error {
 
 // callVolume makes the driver call for an operation on a volume or snapshot. The result has a size only for what
 // is adopted.
-func callVolume(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token) (did driverhost.ManagedVolume, err error) {
+func callVolume(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token,
+) (did driverhost.ManagedVolume, err error) {
 	if err := s.inReach(op.VolumeID); err != nil {
 		return did, err
 	}
@@ -96,7 +100,9 @@ func callVolume(ctx context.Context, driver driverhost.Driver, s describer, op f
 }
 
 // createVolume creates an empty volume or a copy.
-func createVolume(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
+func createVolume(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, req driverhost.VolumeRequest,
+) (driverhost.VolumeUpdate, error) {
 	v, _ := s.Volume(op.VolumeID)
 	from := driverhost.CopyRequest{Token: req.Token, Volume: req.Volume}
 	source := v.SourceVolumeID
@@ -129,7 +135,9 @@ func createVolume(ctx context.Context, driver driverhost.Driver, s describer, op
 var errCannotManage = errors.New("the driver cannot adopt existing data as volumes, or release volumes")
 
 // adopt adopts or releases a volume.
-func adopt(ctx context.Context, driver driverhost.Driver, kind fsm.OperationKind, v *fsm.Volume, req driverhost.VolumeRequest) (did driverhost.ManagedVolume, err error) {
+func adopt(
+	ctx context.Context, driver driverhost.Driver, kind fsm.OperationKind, v *fsm.Volume, req driverhost.VolumeRequest,
+) (did driverhost.ManagedVolume, err error) {
 	switch manages, releases := driver.Capabilities().Manage, kind == fsm.OpUnmanageVolume; {
 	case !manages && releases && v.Size == 0:
 		return did, nil // the volume was never adopted
@@ -143,7 +151,9 @@ func adopt(ctx context.Context, driver driverhost.Driver, kind fsm.OperationKind
 
 // retypeVolume tells the driver about a new type. A driver that cannot change volumes does
 // not need to know, unless the type changes whether the volume is replicated.
-func retypeVolume(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
+func retypeVolume(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, req driverhost.VolumeRequest,
+) (driverhost.VolumeUpdate, error) {
 	if !driver.Capabilities().Retype {
 		if op.Replicated == req.Volume.Replicated {
 			return driverhost.VolumeUpdate{}, nil
@@ -195,12 +205,15 @@ func recordOwner(ctx context.Context, driver driverhost.Driver, s describer, req
 		return err
 	}
 	o, _ := s.Owner(req.Volume.ID)
-	return keeper.RecordOwner(ctx, driverhost.OwnerRequest{Token: req.Token, Volume: req.Volume, Owner: driverhost.Owner{ProjectID: o.ProjectID, UserID: o.UserID, Since: int64(o.Since)}})
+	owner := driverhost.Owner{ProjectID: o.ProjectID, UserID: o.UserID, Since: int64(o.Since)}
+	return keeper.RecordOwner(ctx, driverhost.OwnerRequest{Token: req.Token, Volume: req.Volume, Owner: owner})
 }
 
 // transferVolume tells the driver of a volume's new owner. A driver without that call has no accounts to change,
 // as after the volume has migrated to other storage.
-func transferVolume(ctx context.Context, driver driverhost.Driver, s describer, v *fsm.Volume, token driverhost.Token) (driverhost.VolumeUpdate, error) {
+func transferVolume(
+	ctx context.Context, driver driverhost.Driver, s describer, v *fsm.Volume, token driverhost.Token,
+) (driverhost.VolumeUpdate, error) {
 	former, isPending := s.StorageTransfer(v.ID)
 	if !isPending || !driver.Capabilities().Transfer {
 		return driverhost.VolumeUpdate{}, nil

@@ -85,7 +85,9 @@ func (c ClusterDisks) query(ctx context.Context, req driverhost.DisksRequest, me
 	return c.call(ctx, fsm.CallLook, req, method)
 }
 
-func (c ClusterDisks) call(ctx context.Context, kind fsm.Call, req driverhost.DisksRequest, method diskMethod) (result driverhost.DisksResult, err error) {
+func (c ClusterDisks) call(
+	ctx context.Context, kind fsm.Call, req driverhost.DisksRequest, method diskMethod,
+) (result driverhost.DisksResult, err error) {
 	w, err := c.host.workerIn(c.cluster)
 	if err != nil {
 		return result, err

@@ -11,7 +11,9 @@ import (
 
 // callGroupSnapshot makes the driver calls for an operation on a group snapshot. Even after an
 // error it returns the updates so far, which the driver needs to delete those snapshots.
-func callGroupSnapshot(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token) (updates []fsm.SnapshotUpdate, err error) {
+func callGroupSnapshot(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token,
+) (updates []fsm.SnapshotUpdate, err error) {
 	record, _ := s.GroupSnapshot(op.GroupSnapshotID)
 	group, _ := s.Group(record.GroupID)
 	req := driverhost.GroupSnapshotRequest{Token: token, ID: op.GroupSnapshotID, Name: record.Name, Group: *s.anyGroup(&group), Snapshots: s.snapshots(op.Snapshots)}
@@ -38,14 +40,18 @@ func callGroupSnapshot(ctx context.Context, driver driverhost.Driver, s describe
 	return updates, err
 }
 
-func snapshotTogether(ctx context.Context, driver driverhost.Driver, req driverhost.GroupSnapshotRequest) (map[string]driverhost.SnapshotUpdate, error) {
+func snapshotTogether(
+	ctx context.Context, driver driverhost.Driver, req driverhost.GroupSnapshotRequest,
+) (map[string]driverhost.SnapshotUpdate, error) {
 	if snapshotter, ok := driver.(driverhost.GroupSnapshotter); ok && driver.Capabilities().GroupSnapshots {
 		return snapshotter.CreateGroupSnapshot(ctx, req)
 	}
 	return nil, errors.ErrUnsupported
 }
 
-func snapshotEach(ctx context.Context, driver driverhost.Driver, req driverhost.GroupSnapshotRequest) (made map[string]driverhost.SnapshotUpdate, err error) {
+func snapshotEach(
+	ctx context.Context, driver driverhost.Driver, req driverhost.GroupSnapshotRequest,
+) (made map[string]driverhost.SnapshotUpdate, err error) {
 	made = map[string]driverhost.SnapshotUpdate{}
 	for _, sn := range req.Snapshots {
 		if made[sn.ID], err = driver.CreateSnapshot(ctx, driverhost.SnapshotRequest{Token: req.Token, Snapshot: sn}); err != nil {

@@ -50,7 +50,9 @@ func (d describer) volumes(ids []string) (volumes []driverhost.Volume) {
 }
 
 // changeGroup makes the driver call for an operation on a group.
-func changeGroup(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token) (driverhost.ChangedGroup, error) {
+func changeGroup(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token,
+) (driverhost.ChangedGroup, error) {
 	keeper, ok := driver.(driverhost.GroupKeeper)
 	group := s.group(op.GroupID)
 	if !ok || !driver.Capabilities().KeepsGroups || group == nil {

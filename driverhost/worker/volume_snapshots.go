@@ -18,7 +18,9 @@ func revert(ctx context.Context, driver driverhost.Driver, req driverhost.Snapsh
 }
 
 // adoptSnapshot adopts or releases a snapshot.
-func adoptSnapshot(ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token) (did driverhost.ManagedVolume, err error) {
+func adoptSnapshot(
+	ctx context.Context, driver driverhost.Driver, s describer, op fsm.Operation, token driverhost.Token,
+) (did driverhost.ManagedVolume, err error) {
 	adopter, ok := driver.(driverhost.SnapshotAdopter)
 	sn, _ := s.Snapshot(op.SnapshotID)
 	switch manages, releases := ok && driver.Capabilities().ManageSnapshots, op.Kind == fsm.OpUnmanageSnapshot; {
