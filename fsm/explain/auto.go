@@ -55,7 +55,7 @@ var (
 		preflight.LossTooLarge:       "{target} was {span} behind {cluster} at the last contact, which exceeds the RPO target of {limit}",
 		preflight.NoNova:             "no member of {cluster} is configured for Nova: set openstack.nova, or pass --instances=false",
 		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep instances list {cluster} {target}`",
-		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `steps` in the configuration of its nodes",
+		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `hooks` in the configuration of its nodes",
 		preflight.FenceMissing:       "no live member of {first} at {target} can run the fence hook {who}: install it there",
 		preflight.Unguarded:          "{cluster} has no fence hook, and {error}",
 		preflight.FenceFailed:        "the fence has failed, so nothing was promoted: see `lockstep history runs show {who}`",

@@ -145,7 +145,7 @@ func Backups(peers []client.Peer) (steps []Step) {
 		steps = append(steps, Step{
 			Level:   Warn,
 			Problem: "no running node saves state backups",
-			Action: "add 'snapshots: {directory: /var/lib/lockstep-backups}' to each node's configuration, " +
+			Action: "add 'state_backups: {directory: /var/lib/lockstep-backups}' to each node's configuration, " +
 				"and restart the agents one by one",
 		})
 	}

@@ -172,6 +172,25 @@ func TestInitWorksWhereTheGroupMayWrite(t *testing.T) {
 	}
 }
 
+func TestInitAddsAWitnessWithoutHooks(t *testing.T) {
+	t.Parallel()
+	for _, key := range []string{"hooks", "steps"} {
+		dir := t.TempDir()
+		initIn(t, dir, "a=127.0.0.1")
+		edited := textOf(t, dir, "a", "lockstep.yaml") + key + ": [{name: dns, when: after, exec: /bin/true}]\n"
+		if err := os.WriteFile(filepath.Join(dir, "a", "lockstep.yaml"), []byte(edited), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		initIn(t, dir, "--add w=127.0.0.2 --witness w")
+		if hooks := configOf(t, dir, "w").Steps; len(hooks) > 0 {
+			t.Errorf("with the key %s, the witness has the hooks %v", key, hooks)
+		}
+		if text := textOf(t, dir, "w", "lockstep.yaml"); !strings.Contains(text, "\nstate_backups:") {
+			t.Errorf("the witness has no section state_backups:\n%s", text)
+		}
+	}
+}
+
 func TestInitAddsANodeWithTheSettingsOfAnother(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

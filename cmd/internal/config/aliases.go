@@ -10,9 +10,9 @@ import (
 // keyAliases maps top-level keys to a second name.
 type keyAliases map[string]string
 
-// aliases returns the manual's words for two keys. Lockstep writes only the keys themselves, because earlier
-// releases and existing Ansible inventories know no others.
-func aliases() keyAliases { return keyAliases{"steps": "hooks", "snapshots": "state_backups"} }
+// aliases returns the second names of two keys. The manual of 0.6.0 shows them, so existing files have them.
+// Lockstep writes only the keys themselves.
+func aliases() keyAliases { return keyAliases{"hooks": "steps", "state_backups": "snapshots"} }
 
 // resolveAliases replaces each alias in a file by its key, and returns those that the file has used.
 func resolveAliases(path string, root ast.Node) (used keyAliases, _ error) {

@@ -39,10 +39,10 @@ type Config struct {
 	Failover        FailoverLimits `yaml:"failover"`
 	Limits          Limits         `yaml:"limits"`
 	Audit           Audit          `yaml:"audit"`
-	Snapshots       Snapshots      `yaml:"snapshots"`
+	Snapshots       Snapshots      `yaml:"state_backups"`
 	OpenStack       OpenStack      `yaml:"openstack"`
 	Backends        []Backend      `yaml:"backends"`
-	Steps           []Step         `yaml:"steps"`
+	Steps           []Step         `yaml:"hooks"`
 
 	// Placement chooses the pool of a new volume. All nodes need the same.
 	Placement scheduler.Rules `yaml:"placement"`
@@ -268,7 +268,7 @@ type Audit struct {
 	Files     int    `yaml:"files"`     // number of files to keep; 0: write none
 }
 
-// Snapshots configures the snapshots of the state that the node saves by itself.
+// Snapshots configures the state backups that the node saves by itself.
 type Snapshots struct {
 	Directory string        `yaml:"directory"` // absolute after loading; empty: the node saves none
 	Every     time.Duration `yaml:"every"`     // age of the newest snapshot at which the node saves another

@@ -38,7 +38,7 @@ func (c *Config) takeEnvironment(path string) []error {
 	e.path("api.cert", &c.API.Cert)
 	e.path("api.key", &c.API.Key)
 	e.path("audit.directory", &c.Audit.Directory)
-	e.path("snapshots.directory", &c.Snapshots.Directory)
+	e.path("state_backups.directory", &c.Snapshots.Directory)
 	return e.found
 }
 

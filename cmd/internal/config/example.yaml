@@ -178,8 +178,8 @@ audit:
   files: 10                 # number of files to keep; 0 to 1000; 0: only the node's log has the records
 
 # Backups of what the nodes agree on, for 'lockstep state restore'. Each node saves
-# its own. Choose a disk or a share that survives the nodes. You may also call this key state_backups.
-snapshots:
+# its own. Choose a disk or a share that survives the nodes. This key may also be called snapshots.
+state_backups:
   directory: ""             # default: the node saves none
   every: 1h                 # 1m to 720h; the node saves nothing while nothing changes
   keep: 48                  # number of state backups of this node to keep; 1 to 10000
@@ -223,8 +223,8 @@ notifications:
 
 # Hooks are your own programs, which run in this order around each failover of a cluster. One
 # member runs each, and another repeats it if that member is lost. So give all nodes the same
-# hooks, at most 16. The end of this file has an example. You may also call this key hooks.
-steps: []
+# hooks, at most 16. The end of this file has an example. This key may also be called steps.
+hooks: []
 
 # Traces of failovers for a collector of OpenTelemetry, with one span for each phase and
 # each driver call. Give all nodes the same collector. If it wants a token, set the
@@ -272,7 +272,7 @@ backends:
   #   secrets: {password: /etc/lockstep/array}
   #   options: {address: 192.0.2.10}
 
-# An entry of steps:
+# An entry of hooks:
 #
 #   - name: power-off       # its name in runs
 #     when: fence           # before: ahead of a planned failover; fence: beside a forced one; after: following either; drill: on its copies

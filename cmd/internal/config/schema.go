@@ -19,7 +19,7 @@ func choices() map[string][]string {
 		"raft.log_store":       {"wal", "boltdb"},
 		"openstack.interface":  {"internal", "public", "admin"},
 		"openstack.nova_disks": {"unknown", "files", "rbd", "shared"},
-		"steps[0].when":        {"before", "fence", "after", "drill"},
+		"hooks[0].when":        {"before", "fence", "after", "drill"},
 	}
 }
 
@@ -46,7 +46,7 @@ func Schema() (map[string]any, error) {
 
 // withEntries moves the entries that the example shows in comments into their lists.
 func withEntries(example string) string {
-	for _, list := range []string{"steps", "stores"} {
+	for _, list := range []string{"hooks", "stores"} {
 		_, entry, _ := strings.Cut(example, "# An entry of "+list+":\n#")
 		entry, _, _ = strings.Cut(entry, "\n\n")
 		empty := regexp.MustCompile(`\b` + list + `: \[\]`)

@@ -34,22 +34,23 @@ func (c Config) StepsOf(cluster string) []Step {
 const maxSteps = 16
 
 func (v *validation) steps(c Config) {
-	v.check(len(c.Steps) <= maxSteps, "steps", fmt.Sprint(len(c.Steps), " steps"), fmt.Sprint("at most ", maxSteps))
+	v.check(len(c.Steps) <= maxSteps, "hooks", fmt.Sprint(len(c.Steps), " hooks"), fmt.Sprint("at most ", maxSteps))
 	var clusters []string
 	for _, b := range c.Backends {
 		if b.Cluster != "" {
 			clusters = append(clusters, b.Cluster)
 		}
 	}
-	seen, stages := map[string]bool{}, choices()["steps[0].when"]
+	seen := map[string]bool{}
+	stages := choices()["hooks[0].when"]
 	for i, s := range c.Steps {
-		field := fmt.Sprintf("steps[%d]", i)
-		v.name(field+".name", s.Name, "a name for the step, the same on all nodes")
-		v.check(!seen[s.Name], field+".name", s.Name, "a name that no other step has")
+		field := fmt.Sprintf("hooks[%d]", i)
+		v.name(field+".name", s.Name, "a name for the hook, the same on all nodes")
+		v.check(!seen[s.Name], field+".name", s.Name, "a name that no other hook has")
 		seen[s.Name] = s.Name != ""
 		v.check(slices.Contains(stages, s.When), field+".when", s.When, "one of "+strings.Join(stages, ", "))
 		v.check(filepath.IsAbs(s.Exec), field+".exec", s.Exec, "the absolute path of a program, without arguments")
-		v.check(!s.Repeatable || s.When == "after", field+".repeatable", "true", "false, unless the step has when: after")
+		v.check(!s.Repeatable || s.When == "after", field+".repeatable", "true", "false, unless the hook has when: after")
 		v.duration(field+".timeout", s.EndsAfter(), time.Second, time.Hour)
 		for j, name := range s.Clusters {
 			// A witness runs no step, and may share this section with the other nodes.

@@ -104,9 +104,9 @@ func (v *validation) autopilot(c Config) {
 }
 
 func (v *validation) snapshots(c Config) {
-	v.duration("snapshots.every", c.Snapshots.Every, time.Minute, 30*24*time.Hour)
-	v.between("snapshots.keep", c.Snapshots.Keep, 1, 10_000)
-	v.duration("snapshots.max_age", c.Snapshots.MaxAge, 0, 100*365*24*time.Hour)
+	v.duration("state_backups.every", c.Snapshots.Every, time.Minute, 30*24*time.Hour)
+	v.between("state_backups.keep", c.Snapshots.Keep, 1, 10_000)
+	v.duration("state_backups.max_age", c.Snapshots.MaxAge, 0, 100*365*24*time.Hour)
 }
 
 func (v *validation) traces(c Traces) {

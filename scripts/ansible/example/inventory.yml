@@ -30,4 +30,4 @@ lockstep:
             site-b: {conf: /etc/ceph/site-b.conf, keyring: /etc/ceph/site-b.keyring, user: lockstep, pool: volumes}
     lockstep_config:
       log_format: json
-      snapshots: {directory: /srv/backup/lockstep}
+      state_backups: {directory: /srv/backup/lockstep}

@@ -217,7 +217,7 @@ const configTemplate = `# Written by lockstep dev, anew at each start.
 node: {{.Name}}
 deployment: {{.Deployment}}
 data_dir: {{.Data}}
-snapshots: {directory: backups, keep: 2}
+state_backups: {directory: backups, keep: 2}
 log_level: {{.LogLevel}}
 auth:
 {{.Auth}}

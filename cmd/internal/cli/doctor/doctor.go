@@ -113,7 +113,7 @@ func Backups(cfg config.Config, peers []client.Peer) (all []Finding) {
 	case own >= 0:
 		return []Finding{{"backups", Sound, "this node saves state backups in " + peers[own].Upkeep.Backups.Directory}}
 	case cfg.Snapshots.Directory == "":
-		return []Finding{{"backups", Warning, "this node saves none: set snapshots.directory"}}
+		return []Finding{{"backups", Warning, "this node saves none: set state_backups.directory"}}
 	}
 	return []Finding{{"backups", Warning, "no agent says that it saves state backups in " + cfg.Snapshots.Directory + ": start or restart it"}}
 }

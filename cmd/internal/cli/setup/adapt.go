@@ -26,7 +26,8 @@ func (a *Addition) adapt(model []byte, n Node) ([]byte, error) {
 	delete(all, "bootstrap_expect") // it must never found a second deployment
 	if n.Witness {
 		delete(all, "backends")
-		delete(all, "steps")
+		delete(all, "hooks")
+		delete(all, "steps") // the second name of that key
 	}
 	for name, own := range map[string]keys{
 		"tls":    {"cert": a.installed(n, n.Name+".pem"), "key": a.installed(n, n.Name+"-key.pem")},

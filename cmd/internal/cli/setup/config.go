@@ -50,7 +50,7 @@ func (d *Deployment) configuration(n Node) []byte {
 		line("site: %q", n.Site)
 	}
 	line("data_dir: %q", data)
-	line("snapshots: {directory: %q}", backups)
+	line("state_backups: {directory: %q}", backups)
 	if slices.Contains(founders, n) {
 		line("bootstrap_expect: %d", len(founders))
 	}

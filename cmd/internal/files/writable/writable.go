@@ -46,7 +46,7 @@ func Problems(ctx context.Context, cfg config.Config, unit *Unit) (problems []er
 
 // directories returns what the agent and its file drivers write to, by the key that names it.
 func directories(cfg config.Config) map[string]string {
-	dirs := map[string]string{"data_dir": cfg.DataDir, "snapshots.directory": cfg.Snapshots.Directory}
+	dirs := map[string]string{"data_dir": cfg.DataDir, "state_backups.directory": cfg.Snapshots.Directory}
 	if cfg.Audit.Files > 0 {
 		dirs["audit.directory"] = cfg.Audit.Directory
 	}

@@ -53,7 +53,7 @@ func TestOnlyANodeWithABackendNeedsTheProgramsOfHooks(t *testing.T) {
 		t.Errorf("a witness: %v", err)
 	}
 	cfg.Backends = []config.Backend{{Name: "files", Driver: config.DriverFile}}
-	if err := agent.CheckFiles(cfg); !strings.Contains(fmt.Sprint(err), "steps[0].exec") {
+	if err := agent.CheckFiles(cfg); !strings.Contains(fmt.Sprint(err), "hooks[0].exec") {
 		t.Errorf("a node with a backend: got %v, want the missing program", err)
 	}
 }

@@ -30,7 +30,7 @@ func Check(list []config.Step) error {
 	var errs []error
 	for i, step := range list {
 		if err := Startable(step.Exec); err != nil {
-			errs = append(errs, fmt.Errorf("steps[%d].exec: step %s cannot start: %w", i, step.Name, err))
+			errs = append(errs, fmt.Errorf("hooks[%d].exec: hook %s cannot start: %w", i, step.Name, err))
 		}
 	}
 	return errors.Join(errs...)

@@ -88,7 +88,7 @@ func TestAMissingProgramIsNamed(t *testing.T) {
 	s := fence(t, "")
 	s.List = append(s.List, config.Step{Name: "dns", When: "after", Exec: s.List[0].Exec + ".gone"})
 	want := []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence}, {Name: "dns", Kind: fsm.StepAfter, Missing: true}}
-	if got, err := s.Offers(hclog.NewNullLogger())(), program.Check(s.List); !slices.Equal(got, want) || !strings.HasPrefix(fmt.Sprint(err), "steps[1].exec: step dns ") {
+	if got, err := s.Offers(hclog.NewNullLogger())(), program.Check(s.List); !slices.Equal(got, want) || !strings.HasPrefix(fmt.Sprint(err), "hooks[1].exec: hook dns ") {
 		t.Errorf("got %v and %v", got, err)
 	}
 }

@@ -1,11 +1,17 @@
 ---
 - name: Lay the inventory over the folder's configuration
   ansible.builtin.set_fact:
-    lockstep_settings: "{{ fallback | combine(written, site, backends, lockstep_config, witness, recursive=true) }}"
+    lockstep_settings: "{{ merged | dict2items | rejectattr('key', 'eq', 'snapshots') | items2dict | combine(backups) }}"
   vars:
+    merged: "{{ fallback | combine(written, site, backends, lockstep_config, witness, recursive=true) }}"
+    # The folder and the inventory may each call this section snapshots, and a node refuses a file with both names.
+    backups:
+      state_backups: >-
+        {{ fallback.state_backups | combine(written.snapshots | default({}), written.state_backups | default({}),
+           lockstep_config.snapshots | default({}), lockstep_config.state_backups | default({})) }}
     fallback:
       finalize_after: 0s # only lockstep_finalize closes the way back
-      snapshots: {directory: /var/lib/lockstep-backups} # init of 0.3.0 set up none
+      state_backups: {directory: /var/lib/lockstep-backups}
     written: "{{ lookup('file', lockstep_node_folder ~ '/lockstep.yaml') | from_yaml }}"
     site: "{{ {'site': lockstep_site} if lockstep_site else {} }}"
     backends: "{{ {'backends': lockstep_backends} if lockstep_backends else {} }}"
@@ -23,7 +29,7 @@
 - name: List the directories to which the agent writes
   ansible.builtin.set_fact:
     lockstep_own_directories: >-
-      {{ [lockstep_settings.data_dir, lockstep_settings.snapshots.directory, lockstep_settings.audit.directory | default(''),
+      {{ [lockstep_settings.data_dir, lockstep_settings.state_backups.directory, lockstep_settings.audit.directory | default(''),
           lockstep_settings.openstack.staging.directory | default('')] | select('abs') }}
     lockstep_storage: >-
       {{ lockstep_settings.backends | default([]) | selectattr('driver', 'eq', 'file')

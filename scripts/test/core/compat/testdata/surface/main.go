@@ -17,6 +17,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/file"
 )
 
+// secondNames has the keys that every version since 0.6.0 reads under two names. They are listed under one.
+var secondNames = map[string]string{"configuration key steps": "hooks", "configuration key snapshots": "state_backups"}
+
 func main() {
 	root := cli.Commands()
 	root.Version = "any"
@@ -62,6 +65,9 @@ func keys(prefix string, t reflect.Type) {
 			if option == "inline" {
 				keys(prefix, field.Type)
 			} else if name != "" && name != "-" {
+				if renamed, ok := secondNames[prefix+name]; ok {
+					name = renamed
+				}
 				fmt.Println(prefix + name)
 				keys(prefix+name+".", field.Type)
 			}
