@@ -109,7 +109,7 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 	o.Follows = true
 	sums, err := holder.readMap(o.name())
 	if err != nil {
-		return reading{}, errors.Join(fmt.Errorf("its replica cannot be compared: %w", err), holder.doubt(o.name()))
+		return reading{}, errors.Join(fmt.Errorf("its replica cannot be compared: %w", err), holder.markSuspect(o.name()))
 	}
 	f, err := o.newCopy(sums)
 	if err != nil {
@@ -120,7 +120,7 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 		err = o.examine(ctx, f, sums)
 	}
 	if errors.Is(err, errDamaged) {
-		err = errors.Join(fmt.Errorf("%w: replication now copies it again, so drill again", err), holder.doubt(o.name()))
+		err = errors.Join(fmt.Errorf("%w: replication now copies it again, so drill again", err), holder.markSuspect(o.name()))
 	}
 	return sums.Source, errors.Join(err, f.Close())
 }

@@ -99,7 +99,7 @@ func (s *site) promoteName(ctx context.Context, dirs openDirs, name string) (mov
 	if err := s.complete(ctx, name); err != nil {
 		return false, err
 	}
-	if err := s.checkSeal(dirs, name); err != nil {
+	if err := s.breakSealUnlessIntact(dirs, name); err != nil {
 		return false, err
 	}
 	err = s.vital(func() error { return dirs.rename(s.replica(name), s.place(name)) }) //mutant:promoted-without-the-reserve

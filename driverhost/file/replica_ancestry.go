@@ -137,17 +137,17 @@ func (p *pair) ancestor(e examined, o origin) bool {
 	if sealed && o.line != "" && e.seal.Line == o.line || p.copiedFrom(e, o) {
 		return true
 	}
-	return slices.ContainsFunc(p.sinceParting(e, o.promoted.History), func(v version) bool {
-		behind := 0 < e.seal.Until && e.seal.Until < v.Before //mutant:newer-replica-overwritten
+	return slices.ContainsFunc(p.sinceParting(e, o.promoted.History), func(v contentVersion) bool {
+		behind := 0 < e.seal.NoWritesAfter && e.seal.NoWritesAfter < v.AllWritesBefore //mutant:newer-replica-overwritten
 		return v.Digest == digest || sealed && v.Line == e.seal.Line && behind
 	})
 }
 
 // sinceParting returns the end of a history, from the last line that a copy has been on. If the copy
 // equals an earlier version, a user has brought that back, which is a write.
-func (p *pair) sinceParting(e examined, history []version) []version {
+func (p *pair) sinceParting(e examined, history []contentVersion) []contentVersion {
 	for i, v := range slices.Backward(history) {
-		shared := func(own version) bool { return own.Line != "" && own.Line == v.Line }
+		shared := func(own contentVersion) bool { return own.Line != "" && own.Line == v.Line }
 		if strings.HasPrefix(v.Line, p.dstID+".") || slices.ContainsFunc(e.seal.History, shared) { //mutant:reverted-copy-overwritten
 			return history[i:]
 		}

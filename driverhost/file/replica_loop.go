@@ -51,12 +51,12 @@ type recordedError struct{ error }
 // memory is what one driver knows about one pair from its last rounds. It is valid as
 // long as source, target and token stay the same.
 type memory struct {
-	from, to string // random ids of the directories
-	at       driverhost.Token
-	seen     map[string]reading // readings of sources whose replica is equal
-	known    map[string]bool    // whether a name is replicated
-	retyped  string             // content of the source's note on retypes when known was filled
-	doubted  string             // likewise for seen, and the target's note on drills
+	from, to     string // random ids of the directories
+	at           driverhost.Token
+	seen         map[string]reading // readings of sources whose replica is equal
+	known        map[string]bool    // whether a name is replicated
+	retyped      string             // content of the source's note on retypes when known was filled
+	suspectsNote string             // likewise for seen, and the target's note on drills
 
 	// Only for a planned switchover:
 	sound         map[string]fileState    // replicas that it has found equal

@@ -72,13 +72,13 @@ func (p *pair) fitsAsReplica(ctx context.Context, name string) (e examined, fit 
 	e.seal = p.dst.readSeal(name)
 	if p.ancestor(e, p.originOf(name)) {
 		if !e.seal.describes(digest) {
-			e.seal = seal{History: []version{{Digest: digest}}}
+			e.seal = seal{History: []contentVersion{{Digest: digest}}}
 		}
 		return e, true, nil
 	}
 	o, err := p.readOrigin(ctx, name)
 	fit = p.ancestor(e, o) //mutant:own-data-overwritten
-	e.seal = seal{Line: o.line, History: []version{{Digest: digest}}}
+	e.seal = seal{Line: o.line, History: []contentVersion{{Digest: digest}}}
 	return e, fit, err
 }
 

@@ -315,9 +315,10 @@ func (p *pair) recallNotes() error {
 	if note != p.retyped {
 		p.known, p.retyped = make(map[string]bool), note
 	}
-	note, err = p.dst.readNote(doubtedFile)
-	if err == nil && note != p.doubted {
-		p.seen, p.doubted = make(map[string]reading), note
+	note, err = p.dst.readNote(suspectsNoteFile)
+	if err == nil && note != p.suspectsNote {
+		p.seen = make(map[string]reading)
+		p.suspectsNote = note
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func TestAReaderGetsAWholeSealWhileAnotherIsWritten(t *testing.T) {
 	for name, write := range map[string]func(*site, string, seal) error{"written": (*site).writeSeal, "committed": (*site).commitSeal} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := siteWithSeal(t, seal{Doubted: true})
+			s := siteWithSeal(t, seal{Suspect: true})
 			reader, err := openRead(s.file(sealsDir, sealedName))
 			if err != nil {
 				t.Fatal(err)
@@ -36,7 +36,7 @@ func TestAReaderGetsAWholeSealWhileAnotherIsWritten(t *testing.T) {
 
 			start := make([]byte, len(`{"doubted`))
 			_, errStart := io.ReadFull(reader, start)
-			errWrite := write(s, sealedName, seal{Line: "next", History: []version{{Digest: "d"}}})
+			errWrite := write(s, sealedName, seal{Line: "next", History: []contentVersion{{Digest: "d"}}})
 			rest, errRest := io.ReadAll(reader)
 			if err := errors.Join(errStart, errWrite, errRest); err != nil {
 				t.Fatal(err)
@@ -44,7 +44,7 @@ func TestAReaderGetsAWholeSealWhileAnotherIsWritten(t *testing.T) {
 
 			var got seal
 			text := string(start) + string(rest)
-			if err := json.Unmarshal([]byte(text), &got); err != nil || !got.Doubted {
+			if err := json.Unmarshal([]byte(text), &got); err != nil || !got.Suspect {
 				t.Errorf("the reader got %q, want the former seal", text)
 			}
 			if next := s.readSeal(sealedName); next.Line != "next" {
@@ -56,9 +56,9 @@ func TestAReaderGetsAWholeSealWhileAnotherIsWritten(t *testing.T) {
 
 func TestASealStaysIfItsSuccessorCannotBeStored(t *testing.T) {
 	t.Parallel()
-	s := siteWithSeal(t, seal{Doubted: true, Line: "former"})
+	s := siteWithSeal(t, seal{Suspect: true, Line: "former"})
 	s.sync = func(*os.File) error { return syscall.ENOSPC }
-	if err := s.commitSeal(sealedName, seal{Doubted: true, Line: "next"}); !full(err) {
+	if err := s.commitSeal(sealedName, seal{Suspect: true, Line: "next"}); !full(err) {
 		t.Fatalf("got %v, want a full disk", err)
 	}
 	if got := s.readSeal(sealedName); got.Line != "former" {
@@ -68,7 +68,7 @@ func TestASealStaysIfItsSuccessorCannotBeStored(t *testing.T) {
 
 func TestAnUnfinishedSealIsRemovedWithItsVolume(t *testing.T) {
 	t.Parallel()
-	s := siteWithSeal(t, seal{Doubted: true})
+	s := siteWithSeal(t, seal{Suspect: true})
 	unfinished := s.file(sealsDir, sealedName+tmpSuffix)
 	if err := errors.Join(os.WriteFile(unfinished, nil, 0o600), s.dropSeal(sealedName, "")); err != nil {
 		t.Fatal(err)

@@ -36,7 +36,7 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	_, placed := p.placed[name]
 	c := comparison{pair: p, name: name, source: f, old: examined{name: name, seal: p.dst.readSeal(name)}}
 	if p.suspect[name] { //mutant:suspect-not-compared
-		c.old.seal.Doubted = true
+		c.old.seal.Suspect = true
 	}
 	switch {
 	case placed:
@@ -206,12 +206,14 @@ func (c *comparison) end() error {
 	if err != nil || len(c.next.Sums) == 0 {
 		return err
 	}
-	v := version{Digest: c.next.digest(), Line: c.origin.line, Before: c.opened.Changed}
+	v := contentVersion{Digest: c.next.digest(), Line: c.origin.line, AllWritesBefore: c.opened.Changed}
 	if c.rests {
 		c.sealed.Source = c.opened
-		v.Before++ // the write of that instant has ended, too
+		v.AllWritesBefore++ // the write of that instant has ended, too
 	}
-	c.sealed.Line, c.sealed.Until, c.sealed.History = v.Line, now.Changed, c.origin.promoted.followedBy(v)
+	c.sealed.Line = v.Line
+	c.sealed.NoWritesAfter = now.Changed
+	c.sealed.History = c.origin.promoted.historyWith(v)
 	return nil
 }
 
@@ -221,7 +223,7 @@ func (c *comparison) announce() error {
 	if !c.sealed.exists() && !c.old.seal.exists() {
 		return nil
 	}
-	return c.dst.commitSeal(c.name, seal{Line: c.origin.line, Doubted: true})
+	return c.dst.commitSeal(c.name, seal{Line: c.origin.line, Suspect: true})
 }
 
 // sealWritten seals a replica that this round has just written, under the target's lock.

@@ -61,7 +61,7 @@ func (c *comparison) onLine() bool { return c.old.seal.Line == c.originOf(c.name
 // at the file, which would double the work of an idle round.
 func (c *comparison) trusted(small *blockMap) bool {
 	empty := small != nil && len(small.Sums) == 0
-	if c.old.seal.Doubted || !empty && !c.onLine() {
+	if c.old.seal.Suspect || !empty && !c.onLine() {
 		return false
 	}
 	if !c.hurried {
@@ -120,7 +120,7 @@ func (c *comparison) renew(ctx context.Context) error {
 		return c.replace(ctx, c.dst.replica(c.name))
 	}
 	c.log.Error("copying a damaged replica again", "site", c.dst.id, "replica", c.name)
-	if err := c.commit(ctx, func() error { return c.dst.doubt(c.name) }); err != nil { // the copy may fail
+	if err := c.commit(ctx, func() error { return c.dst.markSuspect(c.name) }); err != nil { // the copy may fail
 		return err
 	}
 	return c.create(ctx, c.checkUntouched)
@@ -163,7 +163,7 @@ func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) e
 
 // keepDoubt carries over what a drill has found during this comparison. The caller holds the target's lock.
 func (c *comparison) keepDoubt() {
-	c.sealed.Doubted = !c.old.seal.Doubted && c.dst.readSeal(c.name).Doubted
+	c.sealed.Suspect = !c.old.seal.Suspect && c.dst.readSeal(c.name).Suspect
 }
 
 // worthRecording is the data, in bytes, that take as long to read as a map takes to write.
@@ -172,7 +172,7 @@ const worthRecording = 1 << 20
 // confirm ends the work on a replica whose map equals the source. It mends one that differs from its map.
 func (c *comparison) confirm(ctx context.Context, known reading) error {
 	c.sealed.Replica = c.old.seal.Replica
-	if c.hurried || c.unmapped || c.old.seal.Doubted || c.old.seal.Line != c.sealed.Line { //mutant:planned-promotes-by-the-map
+	if c.hurried || c.unmapped || c.old.seal.Suspect || c.old.seal.Line != c.sealed.Line { //mutant:planned-promotes-by-the-map
 		if err := c.examine(ctx); err != nil {
 			return err
 		}

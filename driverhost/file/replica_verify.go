@@ -214,7 +214,7 @@ func (v *verification) compare(ctx context.Context, name string, offset int64) (
 		}
 		found, err = v.read(ctx, name, offset)
 		if v.req.Repair && (found.differing > 0 || errors.Is(err, errMap) || errors.Is(err, fs.ErrNotExist)) {
-			return errors.Join(err, v.holder.doubt(name))
+			return errors.Join(err, v.holder.markSuspect(name))
 		}
 		return err
 	})
@@ -238,11 +238,11 @@ func (v *verification) read(ctx context.Context, name string, offset int64) (map
 	return found, errors.Join(err, f.Close())
 }
 
-// awaitRepair reports whether a round has dealt with the doubt about a replica in time.
+// awaitRepair reports whether a round has dealt with a suspect replica in time.
 func (v *verification) awaitRepair(ctx context.Context, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, repairWait)
 	defer cancel()
-	for v.holder.readSeal(name).Doubted {
+	for v.holder.readSeal(name).Suspect {
 		if sleep.For(ctx, 50*time.Millisecond) != nil {
 			return false
 		}

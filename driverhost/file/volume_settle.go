@@ -178,7 +178,7 @@ func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined
 			err = home.setAside(s.name)
 		}
 		if err == nil {
-			err = home.commitSeal(s.name, seal{Fork: rand.Text(), History: theirs.seal.followedBy(version{Digest: theirs.content.digest()})})
+			err = home.commitSeal(s.name, seal{Fork: rand.Text(), History: theirs.seal.historyWith(contentVersion{Digest: theirs.content.digest()})})
 		}
 		if err != nil {
 			return err

@@ -411,13 +411,13 @@
 - name: touched-replica-trusted
   guarantee: G17
   rule: a seal covers the ctime of its replica
-  new: 'return !l.Doubted && now.unwrittenSince(l.Replica)'
+  new: 'return !s.Suspect && now.unwrittenSince(s.Replica)'
   tests: [./driverhost/file DamagedReplicaCosts]
 
 - name: damaged-replica-keeps-its-ancestors
   guarantee: G17
   rule: a promotion breaks a seal that does not match
-  new: 'if name != "" {'
+  new: 'if _, _ = now, err; name != "" {'
   tests: [./driverhost/file DamagedReplicaCosts]
 
 - name: rotten-source-keeps-its-ancestors
@@ -429,7 +429,7 @@
 - name: planned-promotes-by-the-map
   guarantee: G17
   rule: a planned failover examines the replica, and not only its map
-  new: 'if c.unmapped || c.old.seal.Doubted || c.old.seal.Line != c.sealed.Line {'
+  new: 'if c.unmapped || c.old.seal.Suspect || c.old.seal.Line != c.sealed.Line {'
   tests: [./driverhost/file DamagedReplicaCosts]
 
 - name: suspect-not-compared
