@@ -61,7 +61,7 @@ func (c *comparison) onLine() bool { return c.old.seal.Line == c.originOf(c.name
 // at the file, which would double the work of an idle round.
 func (c *comparison) trusted(small *blockMap) bool {
 	empty := small != nil && len(small.Sums) == 0
-	if c.old.seal.Suspect || !empty && !c.onLine() {
+	if c.old.seal.Suspect || (!empty && !c.onLine()) {
 		return false
 	}
 	if !c.hurried {

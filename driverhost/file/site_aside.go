@@ -25,18 +25,22 @@ func (s *site) moveAside(name, path string) error {
 	if here, err := exists(path); err != nil || !here {
 		return err
 	}
-	var to string
-	for n, taken := 1, true; taken; n++ {
-		to = s.file(asideDir, fmt.Sprintf("%s.%s.%d", name, time.Now().UTC().Format("20060102T150405Z"), n))
-		var err error
-		if taken, err = exists(to); err != nil {
+
+	// The new name is <name>.<time>.<n>, with the first n that is free.
+	for n := 1; ; n++ {
+		stamp := time.Now().UTC().Format("20060102T150405Z")
+		to := s.file(asideDir, fmt.Sprintf("%s.%s.%d", name, stamp, n))
+		taken, err := exists(to)
+		if err != nil {
 			return err
 		}
+		if !taken {
+			return s.moveVital(path, to)
+		}
 	}
-	return s.moveVital(path, to)
 }
 
-// moveVital moves a file for good, also on a full file system, and creates its new directory.
+// moveVital moves a file durably, and creates its new directory. On a full file system, it uses the reserve.
 func (s *site) moveVital(path, to string) error {
 	err := s.vital(func() error {
 		if err := s.makeDir(filepath.Dir(to)); err != nil {
@@ -56,6 +60,7 @@ func originalOf(file string) string {
 	return name
 }
 
+// isCopy reports whether a file in aside/ or held/ is named after a volume or a snapshot.
 func isCopy(file string) bool { return isName(originalOf(file)) }
 
 // dropOlder sets aside what the target of a promotion has in place of volumes whose newest data
@@ -120,9 +125,13 @@ func (s *site) describeAside(paths []string) driverhost.Aside {
 	var names, dirs []string
 	for _, path := range paths {
 		inSite := strings.TrimPrefix(path, s.file()+"/")
-		names, dirs = append(names, inSite), append(dirs, filepath.Dir(inSite)+"/")
+		names = append(names, inSite)
+		dirs = append(dirs, filepath.Dir(inSite)+"/")
 	}
+
+	// Discard compares the mark, so it deletes no file that was set aside after the operator has looked.
 	mark := sha256.Sum256([]byte(strings.Join(names, "\n")))
+
 	dirs = slices.Compact(dirs)
 	if len(dirs) > 2 {
 		dirs = []string{asideDir + "/", groupsDir + "/*/" + asideDir + "/"}
