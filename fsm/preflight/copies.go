@@ -80,6 +80,9 @@ func (s subject) newerSite() (site string, by time.Duration) {
 	if s.Mode != fsm.Forced || catchingUp {
 		return "", 0
 	}
+
+	// A site is ahead if its data are clearly newer than the target's, or if only its age is known. Take
+	// the one with the newest data.
 	var least time.Duration
 	for _, id := range s.state.BackendIDs(s.Cluster) {
 		other := s

@@ -58,6 +58,8 @@ func showBlock(x *web.Exchange) (any, error) {
 	if !ok || !v.HasTenantData() {
 		return nil, noVolume(id)
 	}
+
+	// A volume that is not blocked can still be unusable, because its transfer has failed at the storage.
 	if st, _ := x.State.StorageTransfer(id); st.FailedAt != 0 && v.Blocked == 0 {
 		return client.VolumeBlock{
 			BlockedVolume: client.BlockedVolume{ID: id, Name: explain.VolumeName(&v), Causes: []string{fsm.CauseStorageTransfer}},
@@ -68,6 +70,7 @@ func showBlock(x *web.Exchange) (any, error) {
 			Recipient:     v.ProjectID,
 		}, nil
 	}
+
 	if v.Blocked == 0 {
 		return nil, &fsm.Refusal{Code: fsm.ErrNotFound, Reason: fsm.VolumeNotBlocked, Field: "volume_id", Value: id}
 	}

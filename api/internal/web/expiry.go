@@ -7,6 +7,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// A request for a failover or a run may time out at the caller, and still commit later. So such requests expire
+// (G20). This file tells the caller until when one may begin, and drops one whose caller has already left.
+
 // MayBegin notes that the request can begin a failover or a run, see [Exchange.Fault].
 func (x *Exchange) MayBegin() { x.begins = true }
 
@@ -24,9 +27,12 @@ func (x *Exchange) Fault(err error) Fault {
 	if x.naming != nil {
 		f.Message = x.naming.NameSites(f.Message)
 	}
+
 	if !x.begins || !f.outcomeUnknown {
 		return f
 	}
+
+	// The command may still commit, so tell the caller how long to expect that.
 	when := "whenever a majority returns, because requests expire only from log format 4 on"
 	if left, expires := x.Expiry(); expires {
 		f.ExpiresIn = left.String()
@@ -45,10 +51,15 @@ func (x *Exchange) refuseAbandoned(cmd fsm.Command) error {
 	if id == "" {
 		return nil
 	}
-	if r, ok := x.Known().Run(id); !ok || r.Kind == fsm.RunFailover && r.Failover == "" { // a later retry or skip does not expire
+
+	// Only a new run expires, or one whose failover has not begun. A later retry or skip does not.
+	run, runExists := x.Known().Run(id)
+	awaitsFailover := runExists && run.Kind == fsm.RunFailover && run.Failover == ""
+	if !runExists || awaitsFailover {
 		x.MayBegin()
 	}
-	if c := x.Conn(); x.Context().Err() != nil || c != nil && hungUp(c.Conn) { //mutant:abandoned-request-proposed
+
+	if c := x.Conn(); x.Context().Err() != nil || (c != nil && hungUp(c.Conn)) { //mutant:abandoned-request-proposed
 		return fmt.Errorf("%w: the client has left, or its time is up", fsm.ErrNoLeader)
 	}
 	return nil

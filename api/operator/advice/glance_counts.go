@@ -29,6 +29,7 @@ func volumesFact(cl client.Cluster) Fact {
 	if age := cl.Coverage.Age; age != "" {
 		fact.More = join("; ", fact.More, "counted "+age+" ago")
 	}
+
 	switch {
 	case n.Unprotected > 0:
 		fact.concern = countWithVerb(n.Unprotected, 0) + " not protected"
@@ -54,6 +55,7 @@ func instancesFact(cl client.Cluster) Fact {
 	fact := countFact(FactInstances, n)
 	fact.note(n.Exempt, "exempt")
 	fact.note(n.Unknown, "not confirmed by this node's periodic check yet; `lockstep protection` asks Nova now")
+
 	if age := cl.Coverage.ServersAge; age != "" && n != (client.ProtectionCount{}) {
 		fact.More = join("; ", fact.More, "checked with Nova "+age+" ago")
 	}
@@ -64,6 +66,7 @@ func instancesFact(cl client.Cluster) Fact {
 		fact.Command = "lockstep protection " + cl.Name
 	}
 
+	// Add the instances that have only Nova's own disks, and that no cluster replicates.
 	unselected := cl.Coverage.UnselectedServers
 	switch {
 	case unselected == 0 && cl.Nova && n == client.ProtectionCount{}: // only the periodic check finds the others
@@ -77,6 +80,7 @@ func instancesFact(cl client.Cluster) Fact {
 	default:
 		fact.Text += fmt.Sprintf(", and %d more with only Nova's disks not protected", unselected)
 	}
+
 	if fact.Level != Bad {
 		fact.Level = Warn
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// The disk of a drill's twin has one attachment, with the disk's own id and without a record.
+// A twin is a drill's test instance. Its disks are copies that have no volume records. To Nova, each looks like
+// a volume with one attachment, which has the disk's own id and no record either.
 
 // orTwin returns a handler that answers with ofTwin if the path names such an attachment.
 func orTwin(usual func(*kit.Exchange) error, ofTwin func(*kit.Exchange, *fsm.TwinCopy) error) func(*kit.Exchange) error {
@@ -75,11 +76,14 @@ func connectTwin(x *kit.Exchange, c *fsm.TwinCopy) error {
 	if err := c.Closed(); err != nil {
 		return fmt.Errorf("connect a test instance: %w", err)
 	}
+
 	protocol, info, err := askDriver(x, c.Run.Cluster, kit.Connection{VolumeID: c.ID})
 	if err != nil {
 		return err
 	}
-	info["driver_volume_type"], info["attachment_id"] = protocol, c.ID
+
+	info["driver_volume_type"] = protocol
+	info["attachment_id"] = c.ID
 	// A driver may name the original here, and Nova would use that id in later requests.
 	info["volume_id"] = c.ID //mutant:twin-learns-the-real-volume
 	original, _ := x.State.Volume(c.Volume)

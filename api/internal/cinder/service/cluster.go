@@ -46,11 +46,15 @@ func clusterRow(x *kit.Exchange, cl *fsm.Cluster, c clusterSums) map[string]any 
 // clusterDetail returns a cluster in Cinder's full format.
 func clusterDetail(x *kit.Exchange, cl *fsm.Cluster, c clusterSums) map[string]any {
 	row := clusterRow(x, cl, c)
-	row["num_hosts"], row["num_down_hosts"], row["last_heartbeat"] = c.hosts, c.down, kit.Stamp(c.heartbeat)
-	row["created_at"], row["updated_at"] = kit.Stamp(cl.CreatedAt), kit.Stamp(cl.UpdatedAt)
+	row["num_hosts"] = c.hosts
+	row["num_down_hosts"] = c.down
+	row["last_heartbeat"] = kit.Stamp(c.heartbeat)
+	row["created_at"] = kit.Stamp(cl.CreatedAt)
+	row["updated_at"] = kit.Stamp(cl.UpdatedAt)
 	row["disabled_reason"] = disabledReason(cl, cl.DisabledReason)
 	if x.Version >= withReplication {
-		row["frozen"], row["active_backend_id"] = cl.Frozen, activeBackend(cl)
+		row["frozen"] = cl.Frozen
+		row["active_backend_id"] = activeBackend(cl)
 	}
 	return row
 }

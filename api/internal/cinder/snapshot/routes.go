@@ -25,7 +25,7 @@ var files embed.FS
 // Resource returns what this package adds to the API.
 func Resource() kit.Resource {
 	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
-	meta := metadata.Of(describedSnapshot)
+	meta := metadata.Finder(describedSnapshot)
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/snapshots", Access: web.Needs("volume:get_all_snapshots"), Handle: listSnapshots},
 		{Method: post, Path: "/v3/snapshots", Access: web.Needs("volume:create_snapshot"), Handle: createSnapshot},

@@ -43,6 +43,7 @@ func (c *converter) convertNotifications() *Notifications {
 	if driver == nil || !c.usesMessageBus(driver) {
 		return nil
 	}
+
 	n := &Notifications{Exchange: c.setting(common, "control_exchange")}
 	transportURL := cmp.Or(own.options["transport_url"],
 		common.options["notification_transport_url"], common.options["transport_url"])
@@ -52,6 +53,7 @@ func (c *converter) convertNotifications() *Notifications {
 			"so write the section notifications yourself")
 		return nil
 	}
+
 	for _, topic := range splitList(c.valueOf(cmp.Or(own.options["topics"], common.options["notification_topics"]))) {
 		if !slices.Contains(n.Topics, topic) {
 			n.Topics = append(n.Topics, topic)
@@ -62,6 +64,7 @@ func (c *converter) convertNotifications() *Notifications {
 	c.convertQueueOptions(n, func(name string) string {
 		return cmp.Or(query.Get(name), c.setting(c.all.find("oslo_messaging_rabbit"), name))
 	})
+
 	if o := common.options["volume_usage_audit_period"]; o != nil {
 		if _, ok := config.ParsePeriod(c.valueOf(o)); ok {
 			n.AuditPeriod = c.valueOf(o)

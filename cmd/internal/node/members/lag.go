@@ -160,6 +160,7 @@ func (m *Members) lagsHere(_ context.Context, cluster string) (pastLags, error) 
 // this one was down or cut off.
 func (m *Members) inheritLags(ctx context.Context, state *fsm.State) {
 	h := &m.history
+	// A new gap starts the search afresh, because every node may have samples for it.
 	if h.hasNewGap.Swap(false) {
 		h.rounds = 0
 		h.inherited = nil
@@ -167,6 +168,7 @@ func (m *Members) inheritLags(ctx context.Context, state *fsm.State) {
 	if h.rounds == inheritRounds || len(slices.Collect(state.Clusters())) == 0 {
 		return
 	}
+
 	h.rounds++
 	peers, _ := m.process.Peers() // the next round tries again
 	for _, p := range peers {
@@ -184,6 +186,8 @@ func (m *Members) inheritFrom(ctx context.Context, state *fsm.State, p raftnode.
 		if err != nil {
 			return err
 		}
+
+		// Convert the other node's times to this node's clock.
 		skew := time.Since(past.Now).Round(time.Minute)
 		for site, stored := range past.bySite() {
 			if isSite(state, cl.Name, site) {

@@ -19,37 +19,38 @@ import (
 
 // Subject is a volume or a snapshot, seen as a record with metadata.
 type Subject struct {
-	Noun, ID string
-	Pairs    []fsm.KeyValue
-	Edit     func(fsm.Edit) fsm.Command
+	Noun  string // "Volume" or "Snapshot", as in Cinder's messages
+	ID    string
+	Pairs []fsm.KeyValue             // the present metadata
+	Edit  func(fsm.Edit) fsm.Command // returns the command that changes this record
 }
 
-// Of returns the record that the path names. Its methods are the metadata handlers
-// for that kind of record.
-type Of func(x *kit.Exchange) (Subject, error)
+// Finder returns the record that a request's path names. Volumes and snapshots each have one. Its methods are
+// the metadata handlers for that kind of record, as in Finder(describedVolume).Show.
+type Finder func(x *kit.Exchange) (Subject, error)
 
 // noItem returns the error for a missing metadata key.
-func (d Subject) noItem(key string) error {
-	return web.NewFault(http.StatusNotFound, "%s %s has no metadata with key %s.", d.Noun, d.ID, key)
+func (subject Subject) noItem(key string) error {
+	return web.NewFault(http.StatusNotFound, "%s %s has no metadata with key %s.", subject.Noun, subject.ID, key)
 }
 
-func (d Subject) item(key string) (fsm.KeyValue, bool) {
-	i := slices.IndexFunc(d.Pairs, func(kv fsm.KeyValue) bool { return kv.Key == key })
+func (subject Subject) item(key string) (fsm.KeyValue, bool) {
+	i := slices.IndexFunc(subject.Pairs, func(kv fsm.KeyValue) bool { return kv.Key == key })
 	if i < 0 {
 		return fsm.KeyValue{}, false
 	}
-	return d.Pairs[i], true
+	return subject.Pairs[i], true
 }
 
 // Show answers GET metadata. Like Cinder, it computes the ETag from the JSON that Python
 // would write, and declares the body as text.
-func (find Of) Show(x *kit.Exchange) error {
-	d, err := find(x)
+func (find Finder) Show(x *kit.Exchange) error {
+	subject, err := find(x)
 	if err != nil {
 		return err
 	}
-	body := `{"metadata": ` + pythonJSON(d.Pairs) + "}"
-	if d.Noun == "Volume" && x.Version >= kit.WithMetadataTag {
+	body := `{"metadata": ` + pythonJSON(subject.Pairs) + "}"
+	if subject.Noun == "Volume" && x.Version >= kit.WithMetadataTag {
 		sum := md5.Sum([]byte(body)) //nolint:gosec // an entity tag
 		x.Header().Set("Etag", hex.EncodeToString(sum[:]))
 		x.Header().Del(kit.HeaderComputeID)
@@ -61,26 +62,26 @@ func (find Of) Show(x *kit.Exchange) error {
 }
 
 // Merge answers POST metadata. It keeps the keys that the body does not name.
-func (find Of) Merge(x *kit.Exchange) error { return find.change(x, fsm.Edit{}) }
+func (find Finder) Merge(x *kit.Exchange) error { return find.change(x, fsm.Edit{}) }
 
 // Replace answers PUT metadata. It deletes the keys that the body does not name.
-func (find Of) Replace(x *kit.Exchange) error { return find.change(x, fsm.Edit{Replace: true}) }
+func (find Finder) Replace(x *kit.Exchange) error { return find.change(x, fsm.Edit{Replace: true}) }
 
-func (find Of) change(x *kit.Exchange, edit fsm.Edit) error {
+func (find Finder) change(x *kit.Exchange, edit fsm.Edit) error {
 	var err error
-	if edit.Metadata, err = pairsAsked(x, "metadata", "metadata"); err != nil {
+	if edit.Metadata, err = requestedPairs(x, "metadata", "metadata"); err != nil {
 		return err
 	}
-	d, err := Edit(x, find, edit)
+	subject, err := Edit(x, find, edit)
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusOK, map[string]any{"metadata": kit.Metadata(d.Pairs)})
+	return x.JSON(http.StatusOK, map[string]any{"metadata": kit.Metadata(subject.Pairs)})
 }
 
-// pairsAsked returns the pairs that a body sets. Cinder has a schema only for the metadata of
+// requestedPairs returns the pairs that a body sets. Cinder has a schema only for the metadata of
 // volumes. Its other messages are about snapshots.
-func pairsAsked(x *kit.Exchange, schema, field string) ([]fsm.KeyValue, error) {
+func requestedPairs(x *kit.Exchange, schema, field string) ([]fsm.KeyValue, error) {
 	if !strings.HasPrefix(x.Request.URL.Path, "/v3/snapshots/") {
 		body, err := x.Valid(schema)
 		if err != nil {
@@ -88,6 +89,8 @@ func pairsAsked(x *kit.Exchange, schema, field string) ([]fsm.KeyValue, error) {
 		}
 		return kit.PairsOf(body, field)
 	}
+
+	// For a snapshot, repeat the checks that Cinder makes in code, with its messages.
 	body, err := x.Body()
 	if err != nil {
 		return nil, err
@@ -104,53 +107,58 @@ func pairsAsked(x *kit.Exchange, schema, field string) ([]fsm.KeyValue, error) {
 	return kit.PairsOf(body, field)
 }
 
+// checkPair returns Cinder's error for a pair of a snapshot's metadata, or nil.
 func checkPair(key string, value json.RawMessage) error {
-	const invalid, large, most = "Invalid metadata: " + kit.PrefixInvalid, "Invalid metadata size: Metadata property key %s ", 255
+	const (
+		invalid   = "Invalid metadata: " + kit.PrefixInvalid
+		tooLarge  = "Invalid metadata size: Metadata property key %s "
+		maxLength = 255
+	)
 	switch text := web.PyStr(value); {
 	case key == "":
 		return web.BadRequest(invalid + "Metadata key:  has 0 characters, less than 1.")
 	case value[0] != '"':
 		return web.BadRequest(invalid+"Value for metadata key: %s is not a string or unicode", web.Cut(key))
-	case utf8.RuneCountInString(key) > most:
-		return web.NewFault(http.StatusRequestEntityTooLarge, large+"greater than 255 characters.", web.Cut(key))
-	case utf8.RuneCountInString(text) > most:
-		return web.NewFault(http.StatusRequestEntityTooLarge, large+"value greater than 255 characters.", key)
+	case utf8.RuneCountInString(key) > maxLength:
+		return web.NewFault(http.StatusRequestEntityTooLarge, tooLarge+"greater than 255 characters.", web.Cut(key))
+	case utf8.RuneCountInString(text) > maxLength:
+		return web.NewFault(http.StatusRequestEntityTooLarge, tooLarge+"value greater than 255 characters.", key)
 	}
 	return nil
 }
 
 // Edit commits a change of a record and returns the result.
-func Edit(x *kit.Exchange, find Of, edit fsm.Edit) (Subject, error) {
-	d, err := find(x)
+func Edit(x *kit.Exchange, find Finder, edit fsm.Edit) (Subject, error) {
+	subject, err := find(x)
 	if err != nil {
-		return d, err
+		return subject, err
 	}
-	if err := x.Commit(d.ID, d.Edit(edit)); err != nil {
+	if err := x.Commit(subject.ID, subject.Edit(edit)); err != nil {
 		if _, ok := web.RefusedFor(err, fsm.ErrNotFound); ok && edit.Drop != "" {
-			return d, d.noItem(edit.Drop)
+			return subject, subject.noItem(edit.Drop)
 		}
-		return d, fmt.Errorf("edit %s: %w", d.ID, err)
+		return subject, fmt.Errorf("edit %s: %w", subject.ID, err)
 	}
 	return find(x)
 }
 
 // ShowItem answers GET metadata/{key}.
-func (find Of) ShowItem(x *kit.Exchange) error {
-	d, err := find(x)
+func (find Finder) ShowItem(x *kit.Exchange) error {
+	subject, err := find(x)
 	if err != nil {
 		return err
 	}
 	key := x.Param("key")
-	kv, ok := d.item(key)
+	kv, ok := subject.item(key)
 	if !ok {
-		return d.noItem(key)
+		return subject.noItem(key)
 	}
 	return x.JSON(http.StatusOK, map[string]any{"meta": map[string]string{kv.Key: kv.Value}})
 }
 
 // SetItem answers PUT metadata/{key}.
-func (find Of) SetItem(x *kit.Exchange) error {
-	pairs, err := pairsAsked(x, "metadata_item", "meta")
+func (find Finder) SetItem(x *kit.Exchange) error {
+	pairs, err := requestedPairs(x, "metadata_item", "meta")
 	if err != nil {
 		return err
 	}
@@ -167,7 +175,7 @@ func (find Of) SetItem(x *kit.Exchange) error {
 }
 
 // DropItem answers DELETE metadata/{key}.
-func (find Of) DropItem(x *kit.Exchange) error {
+func (find Finder) DropItem(x *kit.Exchange) error {
 	if _, err := Edit(x, find, fsm.Edit{Drop: x.Param("key")}); err != nil {
 		return err
 	}
@@ -178,6 +186,8 @@ func (find Of) DropItem(x *kit.Exchange) error {
 // EditAsked returns the change that a body requests.
 func EditAsked(asked web.Object) (fsm.Edit, error) {
 	var e fsm.Edit
+
+	// A field that the body omits stays nil, and so unchanged. Older clients prefix the names with "display_".
 	for field, to := range map[string]**string{"name": &e.Name, "description": &e.Description} {
 		_, given := asked[field]
 		if _, older := asked["display_"+field]; !given && !older {
@@ -189,6 +199,8 @@ func EditAsked(asked web.Object) (fsm.Edit, error) {
 		}
 		*to = &text
 	}
+
+	// Metadata in the body replace all present pairs.
 	if !asked.Has("metadata") {
 		return e, nil
 	}
