@@ -40,19 +40,19 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	if err != nil {
 		return err
 	}
-	known, err := openUsers(cfg, logger.Named("files"))
+	accounts, err := openUsers(cfg, logger.Named("files"))
 	if err != nil {
 		return err
 	}
-	bounded, err := openConnections(logger)
+	limits, err := openConnections(logger)
 	if err != nil {
 		return err
 	}
-	at, err := openNetwork(ctx, cfg, secure, logger)
+	endpoints, err := openNetwork(ctx, cfg, secure, logger)
 	if err != nil {
 		return err
 	}
-	listener, err := at.own.ListenAPI(ctx)
+	listener, err := endpoints.own.ListenAPI(ctx)
 	if err != nil {
 		return fmt.Errorf("api: listen on %s: %w", cfg.API.Listen, err)
 	}
@@ -60,47 +60,48 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 
 	// Open the data directory. From here on, every error must close the process.
 	logger.Info("starting", "version", release, "node", cfg.Node, "deployment", cfg.Deployment, "data_dir", cfg.DataDir,
-		"api", listener.Addr(), "raft", at.own.Raft, "gossip", at.own.Gossip)
+		"api", listener.Addr(), "raft", endpoints.own.Raft, "gossip", endpoints.own.Gossip)
 	alarm := newLostEntriesAlarm(cfg, release, logger)
-	process, err := openNode(ctx, cfg, release, at, secure, bounded, alarm, logger)
+	process, err := openNode(ctx, cfg, release, endpoints, secure, limits, alarm, logger)
 	if err != nil {
 		return err
 	}
 
 	// Prepare what depends on the replicated state: the node's records, and the drivers with their leases.
 	// No driver is opened yet.
-	known.cloud.keepKeys(process.Applied, logger)
-	known.cloud.keepInventory(cfg.DataDir, process.Applied, logger)
-	kept := newRecords(cfg, release, process, at.peers, known.cloud, logger)
-	held := newLeases(cfg, process)
-	kept.lostEntries = alarm
-	hosts, err := newHosts(cfg, process, held, drivers, known.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: at.peers}, logger), kept, logger)
+	accounts.cloud.keepKeys(process.Applied, logger)
+	accounts.cloud.keepInventory(cfg.DataDir, process.Applied, logger)
+	reporting := newRecords(cfg, release, process, endpoints.peers, accounts.cloud, logger)
+	serviceLeases := newLeases(cfg, process)
+	reporting.lostEntries = alarm
+	driverConfig := accounts.cloud.forDrivers(cfg, members.SourcePeers{Process: process, Peers: endpoints.peers}, logger)
+	hosts, err := newHosts(cfg, process, serviceLeases, drivers, driverConfig, reporting, logger)
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
 
 	// Connect the API with Raft and the drivers.
-	node := &apiNode{Process: process, hosts: hosts, peers: at.peers, members: members.New(process, hosts, at.peers, kept.keys, logger)}
-	kept.snapshots.isCaughtUp = node.caughtUp.Load
-	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, kept, known))
+	node := &apiNode{Process: process, hosts: hosts, peers: endpoints.peers, members: members.New(process, hosts, endpoints.peers, reporting.keys, logger)}
+	reporting.snapshots.isCaughtUp = node.caughtUp.Load
+	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, reporting, accounts))
 	node.guards = newGuardVoter(cfg.Node, process, logger)
 	node.sessions = node.members.OpenSessions(cfg.DataDir)
-	server, err := newServer(cfg, release, node, secure, known, bounded, kept, logger) //nolint:contextcheck // requests bring their own contexts
+	server, err := newServer(cfg, release, node, secure, accounts, limits, reporting, logger) //nolint:contextcheck // requests bring their own contexts
 	if err != nil {
 		return errors.Join(err, process.Close())
 	}
 
 	// List the parts. They start together, and stop in the reverse order of this list.
 	parts := firstParts(cfg, node, logger)
-	parts.add("inventory", known.cloud.runInventory(cfg, logger))
-	parts.add("names", at.remember(cfg, process))
-	kept.addTo(parts, secure) // so they end after the API
+	parts.add("inventory", accounts.cloud.runInventory(cfg, logger))
+	parts.add("names", endpoints.remember(cfg, process))
+	reporting.addTo(parts, secure) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {
-		return server.Serve(ctx, secure.listener(bounded.listener(listener, process, cfg.API.Proxies())))
+		return server.Serve(ctx, secure.listener(limits.listener(listener, process, cfg.API.Proxies())))
 	})
-	secure.addTo(parts, append(secure.sources(process), known.sources...), logger)
-	parts.add("events", newObserver(process, node.members, kept.webhooks, logger).Run)
-	addLastParts(parts, cfg, node, held, known, logger)
+	secure.addTo(parts, append(secure.sources(process), accounts.sources...), logger)
+	parts.add("events", newObserver(process, node.members, reporting.webhooks, logger).Run)
+	addLastParts(parts, cfg, node, serviceLeases, accounts, logger)
 	return runParts(ctx, parts, process)
 }
 
@@ -127,38 +128,38 @@ func firstParts(cfg config.Config, node *apiNode, logger hclog.Logger) *lifecycl
 }
 
 // addLastParts adds the parts that end before all others.
-func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held leases, known *users, logger hclog.Logger) {
+func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, serviceLeases leases, accounts *users, logger hclog.Logger) {
 	// The parts that call other OpenStack services.
-	if keeper := known.cloud.keys; keeper != nil {
+	if keeper := accounts.cloud.keys; keeper != nil {
 		node.members.CheckKeys = keeper.Check
 		parts.add("barbican", keeper.Run)
 		parts.add("spare keys", func(ctx context.Context) error { return keeper.KeepSpares(ctx, node.Process) })
 		parts.add("purged keys", func(ctx context.Context) error { return keeper.DeletePurgedKeys(ctx, node.Process) })
 	}
-	if nova := known.cloud.nova; nova != nil {
+	if nova := accounts.cloud.nova; nova != nil {
 		isolator := &openstack.StandbyIsolator{
 			Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("nova"),
 		}
 		parts.add("aggregates", isolator.Run)
 		copier := &openstack.ShelvedImageCopier{Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("glance")}
 		parts.add("shelved images", copier.Run)
-		parts.add("restored volumes", confirmUses(node.Process, known.cloud.compute(), logger.Named("nova")))
+		parts.add("restored volumes", confirmUses(node.Process, accounts.cloud.compute(), logger.Named("nova")))
 	}
-	if monitor := known.cloud.catalog; monitor != nil {
+	if monitor := accounts.cloud.catalog; monitor != nil {
 		parts.add("catalog", monitor.Run)
 	}
-	parts.add("keystone", known.monitorKeystone)
-	parts.add("nova", openstack.NewSender(known.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
+	parts.add("keystone", accounts.monitorKeystone)
+	parts.add("nova", openstack.NewSender(accounts.cloud.nova, serverEvents{node.Process}, logger.Named("nova")).Run)
 
 	// The drivers, and the parts that use them. Those come later in the list, so they stop first.
 	parts.add("drivers", func(ctx context.Context) error {
 		node.hosts.Run(ctx)
-		held.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
+		serviceLeases.giveBack(context.WithoutCancel(ctx), cfg, logger) // the steps have ended before
 		return nil
 	})
-	parts.add("steps", newRunners(cfg, node, held, known.cloud.compute(), logger.Named("steps")).run)
-	parts.add("disks", trackDisks(cfg, node, known.cloud.compute(), logger.Named("disks")))
-	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: known.cloud.compute(), Logger: logger.Named("auto")}
+	parts.add("steps", newRunners(cfg, node, serviceLeases, accounts.cloud.compute(), logger.Named("steps")).run)
+	parts.add("disks", trackDisks(cfg, node, accounts.cloud.compute(), logger.Named("disks")))
+	policies := &auto.Monitor{Raft: node.Process, Hosts: node.hosts, Compute: accounts.cloud.compute(), Logger: logger.Named("auto")}
 	policies.FetchReports = node.members.ServeProbeReports(policies.Reports)
 	parts.add("auto", policies.Run)
 	parts.add("guards", node.guards.Run)
@@ -173,19 +174,19 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, held lease
 	})
 }
 
-func openNode(ctx context.Context, cfg config.Config, release string, at network, secure *security, bounded *connections, alarm *lostEntriesAlarm, logger hclog.Logger) (*raftnode.Process, error) {
+func openNode(ctx context.Context, cfg config.Config, release string, endpoints network, secure *security, limits *connections, alarm *lostEntriesAlarm, logger hclog.Logger) (*raftnode.Process, error) {
 	process, err := raftnode.Open(ctx, raftnode.Place{
 		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
-		Raft: at.own.Raft, RaftAddr: cfg.Raft.Advertise,
-		Gossip: at.own.Gossip, GossipAdv: at.own.GossipAdvertise,
-		API: cfg.API.Endpoint().Address(), Seeds: cfg.Gossip.Join, Names: at.names,
-		Certificates: secure.forRaft(), GossipKeys: secure.gossipKeys, Limits: bounded.forRaft(),
-		GossipRefused: bounded.refusal(portGossip),
+		Raft: endpoints.own.Raft, RaftAddr: cfg.Raft.Advertise,
+		Gossip: endpoints.own.Gossip, GossipAdv: endpoints.own.GossipAdvertise,
+		API: cfg.API.Endpoint().Address(), Seeds: cfg.Gossip.Join, Names: endpoints.names,
+		Certificates: secure.forRaft(), GossipKeys: secure.gossipKeys, Limits: limits.forRaft(),
+		GossipRefused: limits.refusal(portGossip),
 	}, raftnode.Config{
 		ID: cfg.Node, Deployment: cfg.Deployment, Release: release,
 		Timing: cfg.Raft.Timing, Lease: cfg.Lease.Timing(), Limits: cfg.Failover.Limits(),
 		Site: cfg.Site, VoterLimit: cfg.Voters, ReplaceAfter: cfg.ReplaceVoter, RemoveAfter: cfg.RemoveNode, FinalizeAfter: cfg.FinalizeAfter, Expect: cfg.BootstrapExpect,
-		Asker: at.peers, Logger: logger, ShownKey: secure.shownKey(), OnLostEntries: alarm.raise,
+		Asker: endpoints.peers, Logger: logger, ShownKey: secure.shownKey(), OnLostEntries: alarm.raise,
 	})
 	if err != nil {
 		return nil, err
@@ -202,7 +203,7 @@ func openNode(ctx context.Context, cfg config.Config, release string, at network
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers Drivers, around worker.Config, kept records, logger hclog.Logger) (*worker.Host, error) {
+func newHosts(cfg config.Config, process *raftnode.Process, serviceLeases leases, drivers Drivers, fromCloud worker.Config, reporting records, logger hclog.Logger) (*worker.Host, error) {
 	stores, err := openStores(cfg.Deployment, cfg.VolumeBackups)
 	if err != nil {
 		return nil, err
@@ -217,7 +218,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 		host := backend.Host(cfg.Node)
 		services = append(services, worker.Service{
 			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
-			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: held[backend.Name], ComputeHosts: backend.ComputeHosts,
+			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: serviceLeases[backend.Name], ComputeHosts: backend.ComputeHosts,
 			DriverEnded: driverEnded(cfg, backend.Name),
 			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
 			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
@@ -227,9 +228,9 @@ func newHosts(cfg config.Config, process *raftnode.Process, held leases, drivers
 	}
 
 	return worker.New(worker.Config{
-		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: kept.noteCall, Sealer: kept.keys,
-		AwaitImport: cfg.AwaitImport, Backups: stores, Images: around.Images, SourcePeers: around.SourcePeers,
-		Key: around.Key, CheckSpareKey: around.CheckSpareKey,
+		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: reporting.noteCall, Sealer: reporting.keys,
+		AwaitImport: cfg.AwaitImport, Backups: stores, Images: fromCloud.Images, SourcePeers: fromCloud.SourcePeers,
+		Key: fromCloud.Key, CheckSpareKey: fromCloud.CheckSpareKey,
 	})
 }
 
@@ -258,7 +259,7 @@ func (r records) addTo(parts *lifecycle, secure *security) {
 	parts.add("notifications", r.notices.Run)
 }
 
-func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, around cloud, logger hclog.Logger) records {
+func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, cloudClients cloud, logger hclog.Logger) records {
 	return records{
 		decisions: newAudit(cfg, process, logger),
 		snapshots: newSnapshots(cfg, release, process.Applied, logger),
@@ -266,24 +267,24 @@ func newRecords(cfg config.Config, release string, process *raftnode.Process, pe
 		webhooks:  webhook.New(cfg, process, logger),
 		traces:    tracing.New(cfg, release, process, logger),
 		keys:      seal.New(cfg.DataDir, members.KeyHolders(process, peers), logger.Named("keys")),
-		servers:   &serverCheck{node: cfg.Node, nova: around.compute(), state: process.Applied, logger: logger.Named("servers")},
-		compute:   &computeHostMonitor{nova: around.compute(), logger: logger.Named("nova")},
+		servers:   &serverCheck{node: cfg.Node, nova: cloudClients.compute(), state: process.Applied, logger: logger.Named("servers")},
+		compute:   &computeHostMonitor{nova: cloudClients.compute(), logger: logger.Named("nova")},
 		notices:   notify.New(cfg, process, logger.Named("notifications")),
 	}
 }
 
-func newServer(cfg config.Config, release string, node *apiNode, secure *security, known *users, bounded *connections, kept records, logger hclog.Logger) (*api.Server, error) {
+func newServer(cfg config.Config, release string, node *apiNode, secure *security, accounts *users, limits *connections, reporting records, logger hclog.Logger) (*api.Server, error) {
 	hosts := node.hosts
 	ask := node.members
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		&driverCollector{hosts: hosts}, secure, bounded.refused, kept.decisions.Dropped(), kept.decisions.Chained(), kept.snapshots.saved, kept.snapshots.interval, kept.calls, kept.servers,
+		&driverCollector{hosts: hosts}, secure, limits.refused, reporting.decisions.Dropped(), reporting.decisions.Chained(), reporting.snapshots.saved, reporting.snapshots.interval, reporting.calls, reporting.servers,
 	)
-	registry.MustRegister(kept.lostEntries.metric(), inventoryCollector{known.cloud.inventory})
-	registry.MustRegister(kept.webhooks.Metrics()...)
-	registry.MustRegister(kept.notices.Metrics()...)
-	glance, barbican, attachment := known.cloud.forAPI()
+	registry.MustRegister(reporting.lostEntries.metric(), inventoryCollector{accounts.cloud.inventory})
+	registry.MustRegister(reporting.webhooks.Metrics()...)
+	registry.MustRegister(reporting.notices.Metrics()...)
+	glance, barbican, attachment := accounts.cloud.forAPI()
 
 	return api.New(api.Config{
 		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare, CheckBackup: ask.CheckBackup,
@@ -291,17 +292,17 @@ func newServer(cfg config.Config, release string, node *apiNode, secure *securit
 			host, _ := hosts.Serves(cluster)
 			return host
 		},
-		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Lags: ask.Lags, Space: ask.Space, LogLevel: ask.LogLevel, Audit: kept.decisions.Record,
-		Keys: kept.keys.IDs, Sealer: kept.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
-		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: bounded.api.Total,
+		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Lags: ask.Lags, Space: ask.Space, LogLevel: ask.LogLevel, Audit: reporting.decisions.Record,
+		Keys: reporting.keys.IDs, Sealer: reporting.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
+		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: limits.api.Total,
 		AnswerGuard:   node.guards.Answer,
 		GuardIsDown:   node.guards.IsDown,
 		Sessions:      node.sessions,
-		Authenticator: known.authenticator, Admin: known.admin, Policies: known.policies.Load, Proxies: cfg.API.Proxies(),
+		Authenticator: accounts.authenticator, Admin: accounts.admin, Policies: accounts.policies.Load, Proxies: cfg.API.Proxies(),
 		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
-		Glance: glance, NovaAttachment: attachment, Compute: known.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
-		PeerTimeout: ask.Timeout, Disks: ask.Disks, HourlyLags: ask.HourlyLags, LastServerPlan: kept.servers.lastPlan,
-		LastUnselectedServers: kept.servers.lastUnselected,
+		Glance: glance, NovaAttachment: attachment, Compute: accounts.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
+		PeerTimeout: ask.Timeout, Disks: ask.Disks, HourlyLags: ask.HourlyLags, LastServerPlan: reporting.servers.lastPlan,
+		LastUnselectedServers: reporting.servers.lastUnselected,
 		PreviewImport:         ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
 	})
 }

@@ -22,7 +22,7 @@ import (
 type runners []*steps.Member
 
 // newRunners accepts missing programs: a node must start without them.
-func newRunners(cfg config.Config, node *apiNode, held leases, compute instances.Compute, logger hclog.Logger) (all runners) {
+func newRunners(cfg config.Config, node *apiNode, serviceLeases leases, compute instances.Compute, logger hclog.Logger) (all runners) {
 	for _, backend := range cfg.Backends {
 		host := backend.Host(cfg.Node)
 		programs := program.Steps{Deployment: cfg.Deployment, Node: cfg.Node, List: cfg.StepsOf(backend.Cluster), State: node.Applied, Compute: compute}
@@ -37,7 +37,7 @@ func newRunners(cfg config.Config, node *apiNode, held leases, compute instances
 		}
 
 		member := &steps.Member{
-			Host: host, Log: node, Lease: held[backend.Name], Program: fence.Run, Logger: logger.With("service", host),
+			Host: host, Log: node, Lease: serviceLeases[backend.Name], Program: fence.Run, Logger: logger.With("service", host),
 			Offer: func() fsm.Offer { return fsm.Offer{Steps: offers(), Nova: compute != nil} },
 		}
 		twins, _ := compute.(drills.Nova)

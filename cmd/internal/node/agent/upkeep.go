@@ -12,16 +12,16 @@ import (
 )
 
 // ownUpkeep returns the function that builds this node's report for the status.
-func ownUpkeep(secure *security, kept records, known *users) func() client.Upkeep {
+func ownUpkeep(secure *security, reporting records, accounts *users) func() client.Upkeep {
 	return func() client.Upkeep {
 		u := client.Upkeep{
-			Backups:          kept.snapshots.condition(time.Now()),
-			Policies:         known.policyCondition(),
-			Access:           known.accessCondition(),
-			LostEntries:      kept.lostEntries.file(),
-			DownComputeHosts: kept.compute.downHosts(),
+			Backups:          reporting.snapshots.condition(time.Now()),
+			Policies:         accounts.policyCondition(),
+			Access:           accounts.accessCondition(),
+			LostEntries:      reporting.lostEntries.file(),
+			DownComputeHosts: reporting.compute.downHosts(),
 		}
-		if monitor := known.cloud.catalog; monitor != nil {
+		if monitor := accounts.cloud.catalog; monitor != nil {
 			u.Catalog = monitor.lastReport.Load()
 		}
 		if secure.certificates != nil {
