@@ -23,7 +23,7 @@ import (
 
 var programs = flag.String("programs", "bin", "folder of lockstep and lockstep-driver-rbd")
 
-// count is the number of volumes in the story; make ceph CEPH='-volumes=100' shows how the
+// count is the number of volumes in the story; make ceph ARGS='-volumes=100' shows how the
 // driver scales.
 var count = flag.Int("volumes", 8, "number of volumes that fail over")
 

@@ -1,7 +1,8 @@
 // Command gate runs the checks that a change must pass. Start it as .ci/run, make check or
 // make check-all.
 //
-// CI is one fixed list of steps. With -all, every suite runs, and a run that has stopped resumes.
+// CI is one fixed list of steps, which the makefiles declare: see steps.go. With -all, every suite
+// runs, and a run that has stopped resumes.
 //
 // It stops at the first step that fails, and exits with 1.
 package main
@@ -32,9 +33,13 @@ func main() {
 		fmt.Fprintln(os.Stderr, "ci: -only needs -all: a run of CI leaves out no step")
 		os.Exit(2)
 	}
+	g, err := newGate(".", *keepGoing)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "ci:", err)
+		os.Exit(2)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	g := gate{repo: ".", steps: steps(), out: os.Stdout, keepGoing: *keepGoing}
-	err := g.check(ctx, options{all: *all, show: *show, only: strings.FieldsFunc(*only, func(c rune) bool { return c == ',' })})
+	err = g.check(ctx, options{all: *all, show: *show, only: strings.FieldsFunc(*only, func(c rune) bool { return c == ',' })})
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "\nci: FAILED:", err)
@@ -49,6 +54,19 @@ type gate struct {
 	out   io.Writer // must allow concurrent writes, like a file
 
 	keepGoing bool // a step that fails ends no other
+}
+
+// newGate returns a gate with the steps that the repository's makefiles declare.
+func newGate(r repo, keepGoing bool) (gate, error) {
+	makefiles, err := r.makefiles()
+	if err != nil {
+		return gate{}, err
+	}
+	steps, err := parseSteps(makefiles)
+	if err != nil {
+		return gate{}, err
+	}
+	return gate{repo: r, steps: steps, out: os.Stdout, keepGoing: keepGoing}, nil
 }
 
 // options are the values of the flags.

@@ -111,7 +111,7 @@ func (j job) remark(err error) string {
 func (g gate) install(ctx context.Context, jobs []job, env []string) error {
 	var names []string
 	for _, j := range jobs {
-		names = append(names, j.name)
+		names = append(names, targets(j.command)...)
 	}
 	ctx, cancel := context.WithTimeout(ctx, usualLimit)
 	defer cancel()
@@ -153,13 +153,13 @@ func (g gate) runJob(ctx context.Context, j job, env []string) error {
 // environment returns the caller's variables without those that would change what a step checks:
 // make's own, the Makefile's settings, and those of Lockstep's and OpenStack's clients.
 func (g gate) environment() ([]string, error) {
-	makefile, err := os.ReadFile(g.repo.path("Makefile"))
+	makefiles, err := g.repo.makefiles()
 	if err != nil {
 		return nil, err
 	}
 	prefixes := []string{"MAKE", "MFLAGS=", "GOFLAGS=", "LOCKSTEP_", "OS_"}
-	for _, setting := range regexp.MustCompile(`(?m)^(\w+) +\?=`).FindAllSubmatch(makefile, -1) {
-		prefixes = append(prefixes, string(setting[1])+"=")
+	for _, setting := range regexp.MustCompile(`(?m)^(\w+) +\?=`).FindAllStringSubmatch(makefiles, -1) {
+		prefixes = append(prefixes, setting[1]+"=")
 	}
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })

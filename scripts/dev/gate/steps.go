@@ -1,8 +1,24 @@
 package main
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
 
-// step is one call of make. The Makefile's NEEDS_name lists the packages that it needs.
+// step is one call of make. A line above its target declares it, in the Makefile or a file that it includes:
+//
+//	#step 150 sim; aside; ci: sim SEEDS=400; all: sim SEEDS=1000; limit: 1h
+//
+// Steps run in the order of their numbers, so what fails soonest has a low one. The name follows
+// the number, and the other parts set the fields of the same names. The step's Debian packages
+// are those that its recipes install.
 type step struct {
 	name string
 	// ci are the arguments of make in CI, as a shell reads them. Without them, CI omits the step.
@@ -20,87 +36,91 @@ type step struct {
 
 const usualLimit = 30 * time.Minute
 
-// steps returns all steps in the order of execution: what fails soonest comes first.
-func steps() []step { return append(everyday(), suites()...) }
-
-// everyday returns the steps up to the last one of CI.
-func everyday() []step {
-	return []step{
-		{name: "toolchain", static: true, ci: "race-check"},
-		{name: "tidy", static: true, ci: "tidy-check"},
-		{name: "build", static: true, ci: "build"},
-		{name: "generated", static: true, ci: "generate-check"},
-		{name: "markers", static: true, ci: "mutants MUTANTS=-compile"},
-		{name: "format", static: true, ci: "fmt-check"},
-		{name: "lint", static: true, ci: "lint"},
-		{name: "tags", ci: "lint-tags"},
-		{name: "scripts", ci: "lint-scripts"},
-		{name: "ansible", ci: "lint-ansible"},
-		{name: "python", ci: "python-test"},
-		{name: "test", ci: "test SHUFFLE=1"},
-		{name: "searches", ci: "searches SHUFFLE=1"},
-		{name: "race", ci: "race SHUFFLE=1"},
-
-		{name: "sim", aside: true, ci: "sim SEEDS=400", all: "sim SEEDS=1000"},
-		{name: "fuzz", aside: true, all: "fuzz FUZZ=5s SEED=1"},
-		{name: "sim-race", aside: true, all: "sim-race"},
-		{name: "model", aside: true, all: "model MODEL='-suite short -quiet -memory 2000'"},
-		{name: "bench", aside: true, all: "bench-check"},
-
-		{name: "drivers", ci: "drivers"},
-		{name: "deployment", ci: "ceph-deployment"},
-		{name: "compat", ci: "compat"},
-		{name: "contract", ci: "contract"},
+// makefiles returns the text of the Makefile, followed by that of each file that it includes.
+func (r repo) makefiles() (string, error) {
+	root, err := os.ReadFile(r.path("Makefile"))
+	if err != nil {
+		return "", err
 	}
+	texts := []string{string(root)}
+	for _, include := range regexp.MustCompile(`(?m)^include (.+)$`).FindAllStringSubmatch(string(root), -1) {
+		text, err := os.ReadFile(r.path(include[1]))
+		if err != nil {
+			return "", err
+		}
+		texts = append(texts, string(text))
+	}
+	return strings.Join(texts, "\n"), nil
 }
 
-// suites returns the later steps, which CI omits.
-func suites() []step {
-	return []step{
-		{name: "twin", all: "twin", limit: time.Hour},
-		{name: "policy", all: "policy POLICY=-worlds=400"},
-		{name: "placement", all: "placement PLACEMENT=-rounds=1000"},
-		{name: "move", all: "move", limit: time.Hour},
-		{name: "follow", all: "follow", limit: 2 * time.Hour},
-		{name: "stack", all: "stack stack-disks stack-stories stack-guards", limit: 4 * time.Hour},
-		{name: "demo", all: "demo"},
-		{name: "disaster", all: "disaster DISASTER=-parallel=4"},
-		{name: "chaos", all: "chaos DURATION=30s SEED=1"},
-		{name: "bad-day", all: "bad-day"},
-		{name: "sweeps", all: "race-sweeps SHUFFLE=1"},
-		{name: "cache", all: "cache-check"},
-		{name: "root", all: "root-test"},
-		{name: "keep", all: "keep"},
-		{name: "cinder", all: "cinder SUITES='trixie forky'", limit: time.Hour},
-		{name: "clients", all: "clients"},
-		{name: "keystone", all: "keystone"},
-		{name: "notifications", all: "notifications"},
-		{name: "backups", all: "backups", limit: 2 * time.Hour},
-		{name: "images", all: "images"},
-		{name: "horizon", all: "horizon"},
-		{name: "tempest", all: "tempest"},
-		{name: "nova", all: "nova"},
-		{name: "decide", all: "decide bench-guards", limit: 3 * time.Hour},
-		{name: "openapi", all: "openapi"},
-		{name: "ui", all: "ui"},
-		{name: "readme", all: "readme readme-test INTO=bin/ui"},
-		{name: "terminal", all: "terminal"},
-		{name: "monitoring", all: "monitoring"},
-		{name: "attack", all: "attack"},
-		{name: "recovery", all: "recovery RUNS=1"},
-		{name: "install", all: "install-test"},
-		{name: "systemd", all: "systemd-test"},
-		{name: "deploy", all: "deploy-test", limit: time.Hour},
-		{name: "release", all: "release release-test VERSION=v0.0.0"},
-		{
-			name: "ceph", limit: 4 * time.Hour,
-			all: "ceph SUITES='trixie forky' CEPH_trixie=-test.run=Deployment/lockstep CEPH_forky=-test.run=WrapperLosesASite",
-		},
-		{name: "ceph-chaos", all: "ceph-chaos RUNS=8", limit: time.Hour}, // each fault once
-		{name: "ceph-busy", all: "ceph-busy", limit: 10 * time.Hour},
-		{name: "ceph-busy-newer", all: "ceph-busy-small SUITES='trixie forky'", limit: 3 * time.Hour},
-		{name: "bad-day-ceph", all: "bad-day-ceph"},
-		{name: "diskfaults", all: "diskfaults", limit: 3 * time.Hour},
-		{name: "mutants", all: "mutants", limit: 2 * time.Hour},
+// parseSteps returns the steps that the text of the makefiles declares, in the order of execution.
+func parseSteps(makefiles string) ([]step, error) {
+	byNumber := map[int]step{}
+	names := map[string]bool{}
+	for line := range strings.Lines(makefiles) {
+		declaration, ok := strings.CutPrefix(strings.TrimSpace(line), "#step ")
+		if !ok {
+			continue
+		}
+		number, s, err := parseStep(declaration)
+		if err != nil {
+			return nil, fmt.Errorf("#step %s: %w", declaration, err)
+		}
+		if _, taken := byNumber[number]; taken || names[s.name] {
+			return nil, fmt.Errorf("#step %s: another step has this number or name: choose a free one", declaration)
+		}
+		byNumber[number] = s
+		names[s.name] = true
 	}
+
+	var steps []step
+	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
+		steps = append(steps, byNumber[number])
+	}
+	return steps, nil
+}
+
+// parseStep reads what follows "#step".
+func parseStep(declaration string) (number int, s step, err error) {
+	parts := strings.Split(declaration, "; ")
+	head := strings.Fields(parts[0])
+	if len(head) != 2 {
+		return 0, step{}, errors.New("want a number and a name before the first semicolon")
+	}
+	if number, err = strconv.Atoi(head[0]); err != nil {
+		return 0, step{}, err
+	}
+	s.name = head[1]
+
+	for _, part := range parts[1:] {
+		switch key, value, _ := strings.Cut(part, ": "); key {
+		case "ci":
+			s.ci = value
+		case "all":
+			s.all = value
+		case "static":
+			s.static = true
+		case "aside":
+			s.aside = true
+		case "limit":
+			if s.limit, err = time.ParseDuration(value); err != nil {
+				return 0, step{}, err
+			}
+		default:
+			return 0, step{}, fmt.Errorf("unknown part %q: use ci, all, static, aside or limit", part)
+		}
+	}
+	if s.ci == "" && s.all == "" {
+		return 0, step{}, errors.New("the step never runs: give it ci or all")
+	}
+	return number, s, nil
+}
+
+// targets returns the targets among arguments of make, which precede the variables.
+func targets(args string) []string {
+	words := strings.Fields(args)
+	if i := slices.IndexFunc(words, func(word string) bool { return strings.Contains(word, "=") }); i >= 0 {
+		return words[:i]
+	}
+	return words
 }

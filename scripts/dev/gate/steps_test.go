@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 const project = repo("../../..")
@@ -21,6 +22,25 @@ func read(t *testing.T, name string) string {
 		t.Fatal(err)
 	}
 	return string(text)
+}
+
+func makefiles(t *testing.T) string {
+	t.Helper()
+	text, err := project.makefiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+// declared returns the steps of the project.
+func declared(t *testing.T) []step {
+	t.Helper()
+	steps, err := parseSteps(makefiles(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return steps
 }
 
 // files returns the files of the project. It does not ask git, since a source archive has no history.
@@ -45,19 +65,10 @@ func files(t *testing.T) (names []string) {
 func rules(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, rule := range regexp.MustCompile(`(?m)^([a-z-]+):([^#\n]*).*\n((?:.+\n)*)`).FindAllStringSubmatch(read(t, "Makefile"), -1) {
+	for _, rule := range regexp.MustCompile(`(?m)^([a-z-]+):([^#\n]*).*\n((?:.+\n)*)`).FindAllStringSubmatch(makefiles(t), -1) {
 		all[rule[1]] = rule[2] + "\n" + rule[3]
 	}
 	return all
-}
-
-// targets returns the targets among arguments of make, which precede the variables.
-func targets(args string) []string {
-	words := strings.Fields(args)
-	if i := slices.IndexFunc(words, func(word string) bool { return strings.Contains(word, "=") }); i >= 0 {
-		return words[:i]
-	}
-	return words
 }
 
 // checked returns the rules that make check-all uses.
@@ -72,7 +83,7 @@ func checked(t *testing.T) map[string]string {
 			use(strings.Fields(prerequisites))
 		}
 	}
-	for _, s := range steps() {
+	for _, s := range declared(t) {
 		use(targets(cmp.Or(s.all, s.ci)))
 	}
 	return used
@@ -81,16 +92,58 @@ func checked(t *testing.T) map[string]string {
 func TestMakefileAndStepsAgree(t *testing.T) {
 	t.Parallel()
 	all := rules(t)
-	for _, s := range steps() {
+	for _, s := range declared(t) {
 		for _, target := range slices.Concat(targets(s.ci), targets(s.all)) {
 			if all[target] == "" {
 				t.Errorf("step %s: the Makefile has no target %s", s.name, target)
 			}
 		}
 	}
-	for _, needs := range regexp.MustCompile(`NEEDS_(\w+)`).FindAllStringSubmatch(read(t, "Makefile"), -1) {
-		if !slices.ContainsFunc(steps(), func(s step) bool { return s.name == needs[1] && !s.static }) {
-			t.Errorf("%s belongs to no step that waits for its packages", needs[0])
+}
+
+// make needs finds the packages in the output of make -n, one line at a time.
+func TestPackagesAreInstalledBeforeTheStepsThatNeedThem(t *testing.T) {
+	t.Parallel()
+	all := rules(t)
+	for target, recipe := range all {
+		for line := range strings.Lines(recipe) {
+			isOneLine := strings.HasPrefix(line, "\t$(INSTALL) ") && !strings.HasSuffix(line, "\\\n")
+			if target != "needs" && strings.Contains(line, "$(INSTALL)") && !isOneLine {
+				t.Errorf("make needs misses packages of %s: give $(INSTALL) one line of its own", target)
+			}
+		}
+	}
+	for _, s := range declared(t) {
+		for _, target := range targets(s.ci) {
+			if s.static && strings.Contains(all[target], "$(INSTALL)") {
+				t.Errorf("step %s installs packages, so it cannot be static", s.name)
+			}
+		}
+	}
+}
+
+func TestStepsRunInTheOrderOfTheirNumbers(t *testing.T) {
+	t.Parallel()
+	got, err := parseSteps("#step 100 b; aside; all: b ARGS='-x -y'; limit: 2h\nb:\n\n#step 20 a; static; ci: a\na:\n")
+	want := []step{{name: "a", static: true, ci: "a"}, {name: "b", aside: true, all: "b ARGS='-x -y'", limit: 2 * time.Hour}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}
+
+func TestAMistakenStepIsRefused(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"#step a; ci: a":                     "want a number and a name",
+		"#step first a; ci: a":               "invalid syntax",
+		"#step 1 a":                          "never runs",
+		"#step 1 a; ci: a; slow":             `unknown part "slow"`,
+		"#step 1 a; ci: a; limit: 1":         "missing unit",
+		"#step 1 a; ci: a\n#step 1 b; ci: b": "another step",
+		"#step 1 a; ci: a\n#step 2 a; ci: b": "another step",
+	} {
+		if _, err := parseSteps(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
 		}
 	}
 }
@@ -105,16 +158,16 @@ func TestCheckAllRunsEverySuite(t *testing.T) {
 	used := checked(t)
 	for target := range rules(t) {
 		if used[target] == "" && !slices.Contains(strings.Fields(chores+measurements+online), target) {
-			t.Errorf("no step runs make %s: add one to steps.go", target)
+			t.Errorf("no step runs make %s: add a #step line above it", target)
 		}
 	}
 }
 
 func TestCheckAllRunsSuitesWhole(t *testing.T) {
 	t.Parallel()
-	repeats := regexp.MustCompile(`CEPH_\w+=\S+`) // with newer Debians
+	repeats := regexp.MustCompile(`ARGS_\w+=\S+`) // with newer Debians
 	selects := regexp.MustCompile(`[-.](short|run|skip)\b|SCENARIO=|PKG=`)
-	for _, s := range steps() {
+	for _, s := range declared(t) {
 		if part := selects.FindString(repeats.ReplaceAllString(cmp.Or(s.all, s.ci), "")); part != "" {
 			t.Errorf("step %s leaves out tests with %s: give it a form for make check-all without that", s.name, part)
 		}
@@ -124,7 +177,7 @@ func TestCheckAllRunsSuitesWhole(t *testing.T) {
 func TestCheckAllRunsEveryTestFile(t *testing.T) {
 	t.Parallel()
 	names := files(t)
-	makefile := read(t, "Makefile")
+	makefile := makefiles(t)
 	runs := strings.Join(slices.Collect(maps.Values(checked(t))), "")
 	for _, variable := range regexp.MustCompile(`\$\((TEST\w+)\)`).FindAllStringSubmatch(runs, -1) {
 		runs += regexp.MustCompile(`\n` + variable[1] + ` .*\n`).FindString(makefile)
@@ -159,7 +212,7 @@ func buildTag(source string) string {
 func TestEveryBuildTagIsLinted(t *testing.T) {
 	t.Parallel()
 	linted := regexp.MustCompile(`build-tags: \[.*\]`).FindString(read(t, ".golangci.yml")) +
-		regexp.MustCompile(`(?s)\nlint-tags:.*?\n\n`).FindString(read(t, "Makefile"))
+		regexp.MustCompile(`(?s)\nlint-tags:.*?\n\n`).FindString(makefiles(t))
 	for _, name := range files(t) {
 		if !strings.HasSuffix(name, ".go") {
 			continue
@@ -175,7 +228,7 @@ func TestNoStepUsesCachedResults(t *testing.T) {
 	t.Parallel()
 	uncached := regexp.MustCompile(` -count=| -bench=| -c `)
 	recipes := checked(t)
-	recipes["TESTFLAGS"] = strings.Join(regexp.MustCompile(`(?m)^TEST.*`).FindAllString(read(t, "Makefile"), -1), "\n")
+	recipes["TESTFLAGS"] = strings.Join(regexp.MustCompile(`(?m)^TEST.*`).FindAllString(makefiles(t), -1), "\n")
 	for target, recipe := range recipes {
 		for _, command := range regexp.MustCompile(`go test .*`).FindAllString(recipe, -1) {
 			if target != "test" && !uncached.MatchString(command) {
@@ -183,7 +236,7 @@ func TestNoStepUsesCachedResults(t *testing.T) {
 			}
 		}
 	}
-	for _, s := range steps() {
+	for _, s := range declared(t) {
 		if slices.Contains(targets(s.ci), "test") && !strings.Contains(s.ci, " SHUFFLE=") {
 			t.Errorf("step %s may show a cached pass: set SHUFFLE", s.name)
 		}
