@@ -4,6 +4,7 @@ package compat_test
 
 import (
 	"bytes"
+	"cmp"
 	"io/fs"
 	"os"
 	"path"
@@ -41,16 +42,26 @@ func TestReleasedGoldenFilesStay(t *testing.T) {
 // committed. Only the pages that describe them may change.
 func TestFixturesOfReleasesStay(t *testing.T) {
 	eachRelease(t, anyRelease, func(t *testing.T, r version) {
-		added := run(t, tree.source(t), "git", "-c", "core.quotePath=false", "log", "--reverse", "--format=", "--raw", "--no-abbrev", "--no-renames",
-			"--diff-filter=A", r.commit+"..HEAD", "--", ":(glob)**/testdata/"+r.name+"/**", ":(glob,exclude)**/README.md")
-		seen := map[string]bool{}
-		for line := range strings.Lines(added) { // :MODE MODE BLOB BLOB A<tab>NAME
+		changes := run(t, tree.source(t), "git", "-c", "core.quotePath=false", "log", "--reverse", "--format=", "--raw", "--no-abbrev", "-M100%",
+			"--diff-filter=AR", r.commit+"..HEAD", "--", ":(glob)**/testdata/"+r.name+"/**", ":(glob,exclude)**/README.md")
+
+		// A file that moves with its package keeps the blob with which it was first committed.
+		first := map[string]string{}
+		for line := range strings.Lines(changes) { // :MODE MODE BLOB BLOB A<tab>NAME, or R100<tab>OLD<tab>NEW
 			change, name, ok := strings.Cut(strings.TrimSpace(line), "\t")
-			if !ok || seen[name] {
+			if !ok {
 				continue
 			}
-			seen[name] = true
 			blob := strings.Fields(change)[3]
+			if from, to, isMove := strings.Cut(name, "\t"); isMove {
+				first[to] = cmp.Or(first[from], blob)
+				delete(first, from)
+			} else if first[name] == "" {
+				first[name] = blob
+			}
+		}
+
+		for name, blob := range first {
 			got, err := os.ReadFile(filepath.Join(tree.source(t), name))
 			if err != nil || string(got) != run(t, tree.source(t), "git", "cat-file", "blob", blob) {
 				t.Errorf("%s has changed or is missing: restore it with 'git cat-file blob %s'", name, blob)
