@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"go/types"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +18,17 @@ import (
 // exemptCommit is the last release that added packed statements. Its lines may stay until they change.
 const exemptCommit = "28694eb5"
 
-// lineSet holds lines of Go without their indentation and alignment.
+// lineSet holds lines of Go in the form that essence returns.
 type lineSet map[string]bool
+
+// qualifier matches the package in a name such as fsm.State.
+var qualifier = regexp.MustCompile(`\b[a-z][a-z0-9]+\.([A-Z])`)
+
+// essence returns a line without what changes when code moves to another package: indentation,
+// alignment, the packages of names, and the case that exports a name.
+func essence(line string) string {
+	return strings.ToLower(qualifier.ReplaceAllString(oneLine(line), "$1"))
+}
 
 // goLinesOf returns all lines of Go in a commit. A line that has only moved is among them, whatever its file.
 func goLinesOf(commit string) (lineSet, error) {
@@ -37,7 +47,7 @@ func goLinesOf(commit string) (lineSet, error) {
 	}
 	lines := lineSet{}
 	for line := range strings.Lines(string(output)) {
-		lines[oneLine(line)] = true
+		lines[essence(line)] = true
 	}
 	return lines, nil
 }
@@ -53,7 +63,7 @@ func packedStatements(path string, content []byte, exempt lineSet) (findings []f
 	lineOf := func(pos token.Pos) int { return files.PositionFor(pos, false).Line }
 	report := func(pos token.Pos, problem string) {
 		f := finding{path, lineOf(pos), problem}
-		if !exempt[oneLine(lines[f.line-1])] && !slices.Contains(findings, f) {
+		if !exempt[essence(lines[f.line-1])] && !slices.Contains(findings, f) {
 			findings = append(findings, f)
 		}
 	}

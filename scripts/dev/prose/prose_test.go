@@ -29,6 +29,16 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+func TestALineStaysExemptWhenItsNamesMoveToAnotherPackage(t *testing.T) {
+	old := essence("a, b = fsm.Lease{}, newTree()")
+	if moved := essence("\ta, b = member.Lease{}, base.NewTree()"); moved != old {
+		t.Errorf("got %q, want %q", moved, old)
+	}
+	if changed := essence("a, b = fsm.Lock{}, newTree()"); changed == old {
+		t.Errorf("a line with another name is exempt: %q", changed)
+	}
+}
+
 func TestOnlyCommittedLinesOfGoAreExempt(t *testing.T) {
 	t.Chdir(t.TempDir())
 	git := func(args ...string) {
