@@ -26,7 +26,7 @@ func TestNamesInTheCode(t *testing.T) {
 	for _, dir := range []string{"fsm", "raftnode", "raftnode/internal/lease", "raftnode/internal/roster", "driverhost", "driverhost/worker", "driverhost/file", "driverhost/process", "cmd/internal/node/steps", "api/instances"} {
 		maps.Copy(known, declared(t, dir))
 	}
-	names := regexp.MustCompile("`((?:fsm|raftnode|lease|roster|driverhost|worker|file|process|steps|servers)\\.[\\w.]+)`")
+	names := regexp.MustCompile("`((?:fsm|raftnode|lease|roster|driverhost|worker|file|process|steps|instances)\\.[\\w.]+)`")
 	for _, found := range names.FindAllStringSubmatch(string(readme), -1) {
 		if !known[found[1]] {
 			t.Errorf("README.md names %s, which is not in the code", found[1])
