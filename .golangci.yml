@@ -164,6 +164,7 @@ linters:
           allow:
             - $gostd
             - github.com/goccy/go-yaml
+            - golang.org/x/text
             - github.com/lockstep-storage/lockstep/api/text/userfile
         runs: # the simulation runs them, too
           list-mode: lax

@@ -36,7 +36,7 @@ func TestTextIsTheSameHoweverItWasSaved(t *testing.T) {
 		"CR":                    "ab\ré\r",
 		"UTF-16LE":              "\xff\xfea\x00b\x00\r\x00\n\x00\xe9\x00\n\x00",
 		"UTF-16BE":              "\xfe\xff\x00a\x00b\x00\n\x00\xe9\x00\n",
-		"UTF-16 without a mark": "a\x00b\x00\n\x00\xe9\x00\n\x00",
+		"UTF-16 with two marks": "\xff\xfe\xff\xfea\x00b\x00\n\x00\xe9\x00\n\x00",
 	} {
 		if got, err := userfile.Text([]byte(content)); err != nil || string(got) != "ab\né\n" {
 			t.Errorf("%s: got %q, %v", name, got, err)
@@ -47,10 +47,26 @@ func TestTextIsTheSameHoweverItWasSaved(t *testing.T) {
 func TestWhatIsNoTextIsNamed(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
-		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32", "\xff\xfea\x00b": "UTF-16", "\xff\xfe\x00\xd8": "UTF-16", "abc\n\x00": "binary",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "UTF-32",
+		"\x00\x00\xfe\xff\x00\x00\x00a": "UTF-32",
+		"a\x00b\x00":                    "without a byte order mark",
+		"\xff\xfea\x00b":                "damaged",
+		"\xff\xfe\x00\xd8":              "damaged",
+		"abc\n\x00":                     "binary",
 	} {
 		if _, err := userfile.Text([]byte(content)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", content, err, want)
+		}
+	}
+}
+
+func TestDecodingReplacesNoByte(t *testing.T) {
+	t.Parallel()
+	for _, want := range []string{"", "a", "caf\xe9", "a\uFFFDb"} {
+		for _, content := range []string{want, "\uFEFF" + want} {
+			if got, err := userfile.UTF8([]byte(content)); err != nil || string(got) != want {
+				t.Errorf("%q: got %q, %v", content, got, err)
+			}
 		}
 	}
 }

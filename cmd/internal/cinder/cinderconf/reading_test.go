@@ -118,7 +118,6 @@ func TestAFileSavedOtherwiseGivesTheSameResult(t *testing.T) {
 		"byte order mark": "\ufeff" + text,
 		"UTF-16LE":        inUTF16(strings.ReplaceAll(text, "\n", "\r\n"), binary.LittleEndian),
 		"UTF-16BE":        inUTF16(text, binary.BigEndian),
-		"UTF-16, no mark": inUTF16(text, binary.LittleEndian)[2:],
 		"Latin-1 comment": strings.ReplaceAll(text, "unused", "gr\xfcn"),
 		"no spaces":       strings.ReplaceAll(text, " = ", "="),
 		"more spaces":     strings.NewReplacer(" = ", "\t= \u00a0", "\n", " \t\n", ",", " , ", "_id:", "_id : ").Replace(text),

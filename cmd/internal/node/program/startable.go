@@ -16,8 +16,6 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/lockstep-storage/lockstep/api/text/userfile"
 )
 
 // headSize is how many bytes of a program Linux reads to find its interpreter.
@@ -38,7 +36,7 @@ var (
 	errEnvWords    = errors.New("env takes the rest of the #! line as one name: write env -S")
 	errShellWords  = errors.New("the shell takes the rest of the #! line as one option: put the options into a line that begins with set")
 	errArguments   = errors.New("no such file, and a program gets no arguments: put the command into a script")
-	errForeign     = errors.New("the file is not a binary for this machine: install one for linux/" + runtime.GOARCH)
+	errForeign     = errors.New("the file is neither a script in UTF-8 nor a binary for this machine: install one for linux/" + runtime.GOARCH)
 	errLoader      = errors.New("the binary needs a dynamic loader that is missing: install a build for this distribution")
 )
 
@@ -102,12 +100,12 @@ func diagnose(path string) (needs string, err error) {
 }
 
 func diagnoseOther(head []byte) error {
-	switch text, err := userfile.UTF8(head); {
+	switch {
 	case len(head) == 0:
 		return errEmpty
 	case bytes.HasPrefix(head, []byte(byteOrderMark)):
 		return errMark
-	case err != nil || !bytes.Equal(text, head):
+	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
 		return errWide
 	case slices.Contains(head, 0):
 		return errForeign

@@ -29,7 +29,7 @@ func TestCheckAndStartNameTheSameCause(t *testing.T) {
 		},
 		"CRLF":                      {"#!/bin/sh\r\n", "#!/bin/sh -e\r\n", "#!/usr/bin/env sh\r\n", "#!/bin/sh\recho\r", "#!/usr/bin/perl\r\n"},
 		"begins with a byte order":  {"\ufeff#!/bin/sh\n"},
-		"UTF-16":                    {"\xff\xfe#\x00!\x00", "\x00#\x00!", "\xff\xfe\x00\x00#\x00\x00\x00"},
+		"UTF-16":                    {"\xff\xfe#\x00!\x00", "\xfe\xff\x00#\x00!", "\xff\xfe\x00\x00#\x00\x00\x00"},
 		"does not begin with #!":    {"echo hunter2\n", "\n#!/bin/sh\n", "#!\n"},
 		"missing or not executable": {"#!/hunter2/sh\n", "#!sh\n", "#!/bin\n"},
 		"env does not find":         {"#!/usr/bin/env hunter2\n", "#!/usr/bin/env -S hunter2 -e\n"},

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 	"github.com/lockstep-storage/lockstep/cmd/internal/files/atomicfile"
 )
 
@@ -39,7 +40,11 @@ func newKey() (k key) {
 }
 
 func parseKey(text string) (k key, ok bool) {
-	raw, err := hex.DecodeString(strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")))
+	decoded, err := userfile.UTF8([]byte(text))
+	if err != nil {
+		return k, false
+	}
+	raw, err := hex.DecodeString(strings.TrimSpace(string(decoded)))
 	return k, err == nil && len(raw) == keySize && copy(k[:], raw) > 0
 }
 

@@ -12,6 +12,8 @@ import (
 	"io"
 	"maps"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/api/text/userfile"
 )
 
 // maxLine is far above Cinder's longest row, which has two values of 64 KiB.
@@ -27,12 +29,12 @@ var (
 // comes last, so the caller must not act on any row unless Read succeeds. After an error of visit,
 // Read only checks the hash, and returns that error if the file is whole.
 func Read(r io.Reader, visit func(table string, row Row) error) (Header, error) {
-	lines := bufio.NewScanner(r)
+	lines := bufio.NewScanner(userfile.NewReader(bufio.NewReaderSize(r, 64<<10)))
 	lines.Buffer(make([]byte, 64<<10), maxLine)
 	if !lines.Scan() {
 		return Header{}, whyEnded(lines, errNoDump)
 	}
-	first := bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff"))
+	first := lines.Bytes()
 	h, err := parseHeader(first)
 	if err != nil {
 		return Header{}, err
