@@ -1,11 +1,13 @@
 package gossip
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,8 +17,11 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 )
 
-// foreignDeploymentText marks every error about a node of another deployment.
-const foreignDeploymentText = "of another deployment"
+// errForeign is part of every error about a node of another deployment.
+var errForeign = errors.New("of another deployment")
+
+// foreignList is a list of nodes that was rejected because of another deployment.
+type foreignList struct{ addrs []string }
 
 // delegate receives memberlist's callbacks. It rejects nodes of other deployments and
 // keeps the latest news of each peer.
@@ -35,6 +40,9 @@ type delegate struct {
 	peers              map[string]identity.Peer
 	deadSince          map[string]time.Time // since when each dead peer has been dead
 	foreignDeployments map[string]bool      // other deployments that were logged
+
+	// lastForeign is how [List.Find] learns of a rejection, because memberlist keeps only the text of an error.
+	lastForeign atomic.Pointer[foreignList]
 }
 
 const (
@@ -124,11 +132,30 @@ func (v *delegate) makeRoom(name string, now time.Time) error {
 // in the other side's list is enough to reject the whole list.
 func (v *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	for _, node := range nodes {
-		if err := v.admit(node); err != nil {
+		err := v.admit(node)
+		if errors.Is(err, errForeign) {
+			v.recordForeign(nodes)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (v *delegate) recordForeign(nodes []*memberlist.Node) {
+	var list foreignList
+	for _, node := range nodes {
+		list.addrs = append(list.addrs, node.Address())
+	}
+	v.lastForeign.Store(&list)
+}
+
+// hasRejected reports whether the newest rejected list has one of the addresses. It ignores the
+// list that was the newest before the caller's attempt.
+func (v *delegate) hasRejected(addrs []string, before *foreignList) bool {
+	list := v.lastForeign.Load()
+	return list != before && slices.ContainsFunc(addrs, func(addr string) bool { return slices.Contains(list.addrs, addr) })
 }
 
 // admit rejects nodes of other deployments and nodes with invalid metadata.
@@ -143,8 +170,8 @@ func (v *delegate) admit(node *memberlist.Node) error {
 	if meta.Deployment == v.deployment {
 		return nil
 	}
-	err = fmt.Errorf("node %q at %s is %s, %q; this one is %q",
-		node.Name, node.Address(), foreignDeploymentText, meta.Deployment, v.deployment)
+	err = fmt.Errorf("node %q at %s is %w, %q; this one is %q",
+		node.Name, node.Address(), errForeign, meta.Deployment, v.deployment)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if !v.foreignDeployments[meta.Deployment] && len(v.foreignDeployments) < maxForeignDeployments {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -31,6 +30,7 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 			return node, nil
 		}
 		next := addrs[attempt%len(addrs)] // a name can have many, and Join does not end with ctx
+		rejected := g.delegate.lastForeign.Load()
 		_, err := g.list.Join([]string{next})
 		node := g.liveNodeAt(addrs)
 		switch {
@@ -41,7 +41,7 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 				"give it a name that no other node has, "+
 				"and give the address that is gossip.advertise in its configuration",
 				address)
-		case strings.Contains(err.Error(), foreignDeploymentText):
+		case g.delegate.hasRejected(addrs, rejected):
 			return "", fmt.Errorf("the node at %s belongs to another deployment: "+
 				"correct the key deployment in its configuration",
 				address)

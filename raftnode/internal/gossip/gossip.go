@@ -396,7 +396,7 @@ func newMemberlistLog(to hclog.Logger) *memberlistLog {
 
 // Write implements [io.Writer]. Each call from memberlist contains one line.
 func (l *memberlistLog) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte(foreignDeploymentText)) {
+	if bytes.Contains(line, []byte(errForeign.Error())) {
 		return len(line), nil
 	}
 	suppressed, ok := l.lines.Allow(time.Now())

@@ -140,7 +140,7 @@ func TestDeploymentsNeverMixOverGossip(t *testing.T) {
 	if !seesExactly(a, "a", "b") || !seesExactly(x, "b", "x") {
 		t.Errorf("deployments have mixed: a sees %s, x sees %s", livePeerNames(a), livePeerNames(x))
 	}
-	if n := strings.Count(log.String(), foreignDeploymentText); n != 1 {
+	if n := strings.Count(log.String(), errForeign.Error()); n != 1 {
 		t.Errorf("logged %d times, want once:\n%s", n, log.String())
 	}
 	if peer, _ := a.Peer("b"); peer.Addr != b.Addr() {
@@ -273,7 +273,7 @@ func TestMemberlistLogsAtItsLevel(t *testing.T) {
 		"2026/01/02 03:04:05 [ERR] memberlist: one\n",
 		"2026/01/02 03:04:05 [INFO] memberlist: two\n",
 		"2026/01/02 03:04:05 [DEBUG] memberlist: three\n",
-		"2026/01/02 03:04:05 [WARN] memberlist: four " + foreignDeploymentText + "\n",
+		"2026/01/02 03:04:05 [WARN] memberlist: four " + errForeign.Error() + "\n",
 		"five",
 	} {
 		if n, err := w.Write([]byte(line)); n != len(line) || err != nil {
@@ -355,7 +355,7 @@ func TestWhoIsAdmittedToGossip(t *testing.T) {
 		want string
 	}{
 		"a node of the deployment":       {"b", same, ""},
-		"a node of another deployment":   {"b", encoded(func(m *identity.Meta) { m.Deployment = "west" }), foreignDeploymentText},
+		"a node of another deployment":   {"b", encoded(func(m *identity.Meta) { m.Deployment = "west" }), errForeign.Error()},
 		"a node that says nothing":       {"b", nil, "decode gossip meta"},
 		"a node that says noise":         {"b", []byte("\xff\x00noise"), "decode gossip meta"},
 		"a node that says too much":      {"b", bytes.Repeat([]byte{0x41}, 513), "at most 512"},

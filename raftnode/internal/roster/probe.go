@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -172,8 +173,21 @@ func (p *ProbeResult) setFailure(errs []error) {
 		err = identity.ErrFirstRelease
 	case p.badCertificate:
 		err = fmt.Errorf("the certificates of the two nodes are not from one CA, or one has expired or is revoked: %w", err)
+	default:
+		err = errors.New(failureTexts(errs))
 	}
 	p.failure = identity.ShortText(err.Error())
+}
+
+// failureTexts lists why each address has failed.
+func failureTexts(errs []error) string {
+	var texts []string
+	for _, err := range errs {
+		if err != nil {
+			texts = append(texts, identity.FailureText(err))
+		}
+	}
+	return strings.Join(slices.Compact(texts), "; ")
 }
 
 // isNotListening reports whether an error says that nothing listens at an address. After any

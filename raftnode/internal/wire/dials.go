@@ -61,7 +61,7 @@ func (d *dials) record(node, address string, err error, now time.Time) {
 	verified, _ := d.verified(node)
 	a := attempt{address: address, verified: verified, at: now}
 	if err != nil {
-		a.failure = identity.ShortText(err.Error())
+		a.failure = identity.FailureText(err)
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -100,17 +99,7 @@ func noVote(p client.Peer) string {
 	return p.NoVote
 }
 
-// peerError shortens Go's network errors, such as "dial tcp 192.0.2.1:9777: connect: connection refused".
-func peerError(p client.Peer) (name, text string) {
-	if strings.HasSuffix(p.Error, context.DeadlineExceeded.Error()) {
-		return p.ID, p.ID + " is unreachable: the request timed out"
-	}
-	_, detail, isDialError := strings.Cut(p.Error, "dial tcp ")
-	if !isDialError {
-		return p.ID, p.Error
-	}
-	return p.ID, p.ID + " is unreachable at " + strings.Replace(detail, "connect: ", "", 1)
-}
+func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
 
 func nodeRemoveCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
