@@ -21,6 +21,7 @@ const (
 	CodeHeld     = "held"
 
 	CodeNeedsMigration = "needs_migration" // a retype must copy the volume, and its migration policy forbids that
+	CodeNoService      = "no_service"      // a cluster would fit, but has no service that is up and enabled
 	CodeUnknownRoute   = "unknown_route"   // the node's release lacks the route
 )
 

@@ -48,7 +48,6 @@ func TestARefusalNamesTheCommandThatHelps(t *testing.T) {
 		refused(fsm.SetClusterDisabled{Cluster: "dev@files", Disabled: true, Reason: "failed-over"}): "'lockstep cluster enable dev@files'",
 		refused(fsm.SetFrozen{Cluster: "dev@files", Frozen: true}):                                   "'lockstep cluster thaw NAME'",
 		"No valid backend was found: dev@files is disabled: failed-over.":                            "'lockstep cluster enable dev@files'",
-		"No valid backend was found: dev@files has no service that is up and enabled.":               "'lockstep status'",
 		"No valid backend was found: dev@files is frozen.":                                           "'lockstep cluster thaw dev@files'",
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

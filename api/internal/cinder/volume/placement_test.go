@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -53,6 +54,9 @@ func TestNothingCanServe(t *testing.T) {
 			apitest.WantStatus(t, got, http.StatusBadRequest)
 			if !strings.Contains(got.Message(t), tt.says) || !strings.Contains(got.Message(t), `solo@bb is not of backend "aa"`) {
 				t.Errorf("got %q, want %q", got.Message(t), tt.says)
+			}
+			if cause := got.Header.Get(client.HeaderErrorCause); (cause == client.CodeNoService) != (name == "down") {
+				t.Errorf("got the cause %q", cause)
 			}
 			if n.Count() != before {
 				t.Error("something changed")

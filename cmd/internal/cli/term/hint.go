@@ -147,6 +147,8 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 		return "'lockstep failover' or 'lockstep failback' to the site that has the data lets the cluster serve again"
 	case client.CodeDisabled:
 		return fmt.Sprintf("'lockstep cluster enable %s' allows new volumes, snapshots and extensions", cluster)
+	case client.CodeNoService:
+		return "'lockstep status' says why no member serves, and what to do"
 	case client.CodeUnknownRoute:
 		return "the node runs an earlier release, which lacks this command: see docs/upgrade.md"
 	case client.CodeNotFound:
@@ -154,9 +156,6 @@ func (a *App) adviceOn(refused *client.Error, command string) string {
 			return ""
 		}
 		return adviceOnMissing(refused.Subject)
-	}
-	if strings.Contains(refused.Message, "has no service that is up and enabled") { // this refusal has no cause
-		return "'lockstep status' says why no member serves, and what to do"
 	}
 	return ""
 }

@@ -69,7 +69,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 	}
 	var open []*Pool
 	var reasons []string
-	var cause web.Cause
+	var cause, unserved web.Cause
 	hosts, filtered, fits := map[string]string{}, false, false
 	for cl := range x.State.Clusters() {
 		p := OfCluster(x.State, cl.Name)
@@ -88,6 +88,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 			cause = cmp.Or(cause, closedCause)
 		case len(ServingIn(x.State, &cl, up)) == 0:
 			reasons = append(reasons, cl.Name+" has no service that is up and enabled")
+			unserved = web.Cause{Code: client.CodeNoService}
 		default:
 			open, hosts[cl.Name] = append(open, passed...), chooseIn(x, cl.Name, up)
 		}
@@ -99,7 +100,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 	case filtered && !fits:
 		return nil, &UnmetError{strings.Join(reasons, "; ")}
 	}
-	return nil, web.WithCause(noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services")), cause)
+	return nil, web.WithCause(noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services")), cmp.Or(cause, unserved))
 }
 
 // weightUnit turns weights into the whole numbers of the log.
