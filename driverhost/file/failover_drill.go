@@ -82,7 +82,7 @@ func (o *drilling) run(ctx context.Context, until time.Time) error {
 	}
 	for holder.lacksReplica(o.name()) {
 		if time.Now().After(until) {
-			return fmt.Errorf("it has no complete replica at %s: see lockstep status for why replication fails", holder.id)
+			return fmt.Errorf("it has no complete replica at %s: find out why replication fails", holder.id)
 		}
 		if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
 			return err
@@ -225,7 +225,7 @@ func (o *drilling) judgeAge(holder *site, read reading) error {
 		return fmt.Errorf("its replica is not being updated: %s", round.Failed[o.name()])
 	}
 	if o.Age > o.d.overdue() {
-		return fmt.Errorf("its replica has not been updated for %s: see lockstep status for why replication fails", o.Age.Round(time.Second))
+		return fmt.Errorf("its replica has not been updated for %s: find out why replication fails", o.Age.Round(time.Second))
 	}
 	return nil
 }

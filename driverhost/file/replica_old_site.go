@@ -56,7 +56,7 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 func (p *pair) fitsAsReplica(ctx context.Context, name string) (e examined, fit bool, err error) {
 	path := p.dst.place(name)
 	if p.dstSeen.tookOver(p.srcSeen, name) { //mutant:stray-replicated-over
-		return e, false, fmt.Errorf("it was opened by hand at site %s: see lockstep status for how to settle it", p.dst.id)
+		return e, false, fmt.Errorf("it was opened by hand at site %s, and must be settled", p.dst.id)
 	}
 	if _, both := p.present[name]; both {
 		err = p.commit(ctx, func() error { return p.keepOwn(ctx, name, p.dst.replica(name)) })

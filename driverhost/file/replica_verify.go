@@ -190,8 +190,7 @@ func (v *verification) verifyFile(ctx context.Context, name string, offset int64
 			return again.end, nil
 		}
 	}
-	v.Problem = fmt.Sprintf("%s differs from what replication has read at the source: "+
-		"if replication does not copy it again, see lockstep status", name)
+	v.Problem = fmt.Sprintf("%s differs from what replication has read at the source, and replication must copy it again", name)
 	return maxSize, nil // the whole file needs a new copy, so the rest of it does not matter
 }
 

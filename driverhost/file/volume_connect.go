@@ -17,7 +17,7 @@ func (d *Driver) InitializeConnection(ctx context.Context, req driverhost.Connec
 	}
 	s, path, err := d.locate(req.Volume, req.Token)
 	if err == nil && s.accessTo(nil, volumePrefix+req.Volume.StorageID()) == readOnly { //mutant:read-only-file-connected
-		err = fmt.Errorf("%s is read-only: see lockstep status for how to settle it", path)
+		err = fmt.Errorf("%s is read-only, and must be settled", path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("connect volume %s: %w", req.Volume.ID, err)

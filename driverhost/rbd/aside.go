@@ -120,7 +120,7 @@ func (all groupLocations) describeQuarantined(renamed []string) driverhost.Aside
 	return driverhost.Aside{
 		Copies: uint64(len(images)),
 		Mark:   fmt.Sprintf("%x", digest.Sum(nil)),
-		Where:  "images that lockstep lost-writes can rescue: " + strings.Join(images, ", "),
+		Where:  "images whose writes can be rescued: " + strings.Join(images, ", "),
 	}
 }
 

@@ -186,7 +186,7 @@ func (h switchover) findSplitBrain(ctx context.Context, images []string) error {
 	replicas, _ := h.target.readMirrored(ctx) // the caller has a less specific error
 	for _, name := range images {
 		if replicas[name].isSplitBrain() {
-			return fmt.Errorf("its mirror daemon reports split-brain for %s: run lockstep reprotect if lockstep status "+
+			return fmt.Errorf("its mirror daemon reports split-brain for %s: reprotect that site if the cluster's status "+
 				"advises that, or else run rbd mirror image resync %s/%[1]s at that site", name, h.target.cfg.Pool)
 		}
 	}
@@ -248,7 +248,7 @@ func (h switchover) refuseDiverged(ctx context.Context) error {
 		image := from.images[name]
 		_, listed := from.roster[name]
 		if image.primary || (listed && image.isSplitBrain()) {
-			return fmt.Errorf("%s is open at site %s, and may lack writes of site %s: run lockstep cluster settle", name, h.target.id, h.from.id)
+			return fmt.Errorf("%s is open at site %s, and may lack writes of site %s: it must be settled", name, h.target.id, h.from.id)
 		}
 	}
 	return from.err

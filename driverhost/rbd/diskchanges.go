@@ -59,7 +59,7 @@ func (h switchover) refuseReplacedDisks(ctx context.Context) error {
 		}
 		for _, name := range h.images {
 			if _, isMirrored := mirrored[name]; !isMirrored {
-				return fmt.Errorf("%s has no replica yet: wait until lockstep protection shows its instance as protected", name)
+				return fmt.Errorf("%s has no replica yet: wait until its instance is protected", name)
 			}
 		}
 		return nil

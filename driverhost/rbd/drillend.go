@@ -306,7 +306,7 @@ func (p *pool) awaitSnapshotRemoval(ctx context.Context, images []string, stall 
 			case readOnly[name]:
 				return fmt.Errorf("%s has missed a failover, and keeps a snapshot until a failback: abandon this drill, and a later one removes it", name)
 			}
-			return fmt.Errorf("the replica of %s keeps a snapshot until it follows: see rbd mirror image status, or lockstep reprotect after a failover", name)
+			return fmt.Errorf("the replica of %s keeps a snapshot until it follows: see rbd mirror image status, or reprotect its site after a failover", name)
 		})
 		if cephCode(err) == codeNotFound {
 			return false, nil

@@ -170,7 +170,7 @@ func (o *poolPromotion) refuseOutdated(ctx context.Context) error {
 	}
 	isOutdated := len(locations[o.req.Group].Aside) > 0
 	if isOutdated && checkReachable(ctx, from) == nil {
-		return fmt.Errorf("%w: site %s has older data of group %s, and does not follow site %s: run lockstep reprotect first",
+		return fmt.Errorf("%w: site %s has older data of group %s, and does not follow site %s: reprotect it first",
 			driverhost.ErrUnableToFailOver, o.req.Target, o.req.Group, from.id)
 	}
 	return nil

@@ -49,7 +49,7 @@ func (f flawError) toFlaw(v driverhost.Volume, s *site, problem string) driverho
 		kind = driverhost.FlawSize
 	case s.id == Primary && slices.Contains([]flawError{errSiteUnreachable, errSplitBrain, errReplicaBroken, errReplicaBehind}, f):
 		kind = driverhost.FlawUnchecked
-		problem = "replicas at site default, which do not follow until lockstep reprotect"
+		problem = "replicas at site default, which do not follow until that site is reprotected"
 	}
 	return driverhost.Flaw{ID: v.ID, Kind: kind, Problem: problem}
 }

@@ -146,7 +146,7 @@ func (d *Driver) rescueFrom(ctx context.Context, source *Driver, req driverhost.
 			return err
 		}
 		if !slices.Contains(candidates, req.Reference) {
-			return fmt.Errorf("%w: site %s has no lost writes in %q: run lockstep lost-writes list", fs.ErrNotExist, s.id, req.Reference)
+			return fmt.Errorf("%w: site %s has no lost writes in %q", fs.ErrNotExist, s.id, req.Reference)
 		}
 		return s.withPool(ctx, func(old *pool) error {
 			return old.viewImage(req.Reference, func(lost *rbd.Image) error { return d.copyLostImage(ctx, p, v, old, lost) })

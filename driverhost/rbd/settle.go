@@ -41,7 +41,7 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 		return nil
 	}
 	if err := awaitReachable(ctx, other); err != nil {
-		return fmt.Errorf("site %s may have newer data: %w: bring it back, then run lockstep cluster settle", other.id, err)
+		return fmt.Errorf("site %s may have newer data: %w: bring it back, then settle the cluster", other.id, err)
 	}
 
 	return withBothPools(ctx, home, other, func(here, there *pool) error {
@@ -148,7 +148,7 @@ func (s settlement) withChoiceOfCopy(err error) error {
 	s.d.log.Warn("image differs between the sites", "image", s.name, "error", err)
 	return fmt.Errorf("%s differs between the sites, and either may have the intact copy: check its data, then at site %s run "+
 		"rbd mirror image resync %s/%[1]s to keep the data of site %[4]s, or rbd mirror image promote --force %[3]s/%[1]s to keep its own, "+
-		"and run lockstep cluster settle again", s.name, s.homeSite.id, s.homeSite.cfg.Pool, s.otherSite.id)
+		"and settle the cluster again", s.name, s.homeSite.id, s.homeSite.cfg.Pool, s.otherSite.id)
 }
 
 // promotion returns a promotion at home that accepts a half-rewritten image. The image is the volume

@@ -103,7 +103,7 @@ func TestDisksThatAnotherBackendHasDemotedCanBeSettled(t *testing.T) {
 
 	req := n.requestFor(disks...)
 	req.Token = n.tell("default", nil)
-	if _, err := n.replicator().ReplicateDisks(n.leased(), req); err == nil || !strings.Contains(err.Error(), "cluster settle") {
+	if _, err := n.replicator().ReplicateDisks(n.leased(), req); err == nil || !strings.Contains(err.Error(), "must be settled") {
 		t.Fatalf("got %v, want the advice to settle", err)
 	}
 	n.awaitStats("the disk is a stray", func(stats driverhost.Stats) bool {

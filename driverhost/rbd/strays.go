@@ -16,7 +16,7 @@ import (
 // viewStall is how long Stats waits for the next answer of the other site.
 const viewStall = 6 * time.Second
 
-var errStray = errors.New("it was demoted or promoted by hand: run lockstep cluster settle")
+var errStray = errors.New("it was demoted or promoted by hand, and must be settled")
 
 // siteView is the state of a site's mirrored images at one time.
 type siteView struct {

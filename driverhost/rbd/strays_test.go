@@ -100,7 +100,7 @@ func (d *drilled) refusesPlanned(all []driverhost.Volume, next string) {
 	d.must(onAll(d.a, all, func(i *ceph.Image) error { _, err := i.WriteAt([]byte("still open"), 3*written); return err }))
 }
 
-const settleNext = "run lockstep cluster settle"
+const settleNext = "must be settled"
 
 // The first volume is switched, the second only demoted, and the next two are forced open at the
 // target. The last two are for the planned failover that follows.

@@ -171,7 +171,7 @@ func (t *twoPools) plannedFailover(ctx context.Context, forVolumes, forDisks dri
 				return err
 			}
 			err = fmt.Errorf("%w; site %s has not followed the promotion of %d of Nova's disks, which are unprotected until they are copied again: "+
-				"check rbd-mirror there, and see lockstep protection", err, o.req.From, len(diverging))
+				"check rbd-mirror there", err, o.req.From, len(diverging))
 		}
 		return o.undoPlanned(ctx, images)
 	})

@@ -162,7 +162,10 @@ func volumeRemedy(c client.Cause) Step {
 		preflight.TargetLost:     {Action: "make " + c.SiteName(c.Site) + " reachable again"},
 		preflight.NoFailover:     status,
 		preflight.ReplicaFaulty:  {Action: "have the storage resync it, and test it again", Command: drill},
-		preflight.ReplicaDiffers: {Action: "do what the detail says, and verify it again", Command: "lockstep cluster verification start " + c.Cluster + " VOLUME --wait"},
+		preflight.ReplicaDiffers: {
+			Action:  "do what the detail says, and verify it again; add --trust-volume only to overwrite a replica that may be the better copy",
+			Command: "lockstep cluster verification start " + c.Cluster + " VOLUME --wait",
+		},
 		preflight.ReplicaError:   fixDriverError,
 		preflight.Misconfigured:  {Action: "fix the storage's configuration as the warning says, and check", Command: show},
 		preflight.Syncing:        {Action: "wait for the copy, and check again"},

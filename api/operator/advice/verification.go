@@ -94,6 +94,15 @@ func HasDamagedSnapshotReplica(v client.Verification) bool {
 	return slices.ContainsFunc(v.ChangedSnapshots, func(c client.ChangedSnapshot) bool { return !c.Promoted })
 }
 
+// ReplicaRemedy says what to do about the replicas that differ. It is empty if none does.
+func ReplicaRemedy(v client.Verification) string {
+	if v.Differing == 0 {
+		return ""
+	}
+	return "A replica that may be the better copy is not repaired. If the detail says so, check the volume's data. " +
+		"To keep them and overwrite the replica, type: lockstep cluster verification start " + v.Cluster + " VOLUME --trust-volume"
+}
+
 // SnapshotRemedies says what to do about the changed snapshots of a cluster.
 func SnapshotRemedies(v client.Verification) (remedies []string) {
 	if HasDamagedSnapshotReplica(v) {

@@ -26,7 +26,7 @@ func TestEveryAdvisedCommandParses(t *testing.T) {
 	// These are names of formats and ids, prose, and the end of a message of an earlier release.
 	notAdvice := []string{
 		"backup", "snapshot", "service X", "site failover %q %d", "survey", "initiator X", "returned snapshots",
-		"of the nodes", "lost-writes can rescue", "run show ",
+		"of the nodes", "run show ",
 	}
 	root := Commands()
 	root.InitDefaultHelpCmd()

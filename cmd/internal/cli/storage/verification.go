@@ -243,6 +243,9 @@ func printVerificationProblems(w *term.Screen, v client.Verification) {
 		w.Blank()
 		w.Table(t)
 	}
+	if remedy := advice.ReplicaRemedy(v); remedy != "" {
+		w.Say(remedy)
+	}
 	if len(v.ChangedSnapshots) > 0 {
 		t := term.Table{Header: []string{"SNAPSHOT", "VOLUME", "DAMAGED"}}
 		for _, c := range v.ChangedSnapshots {
