@@ -12,6 +12,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 // A client that has opened a snapshot of a clone does not notice when the clone is flattened. It
@@ -172,7 +173,7 @@ func (p *pool) confirmParent(link parentLink) error {
 
 	// A flatten removes a deleted parent before it updates the header of the clone.
 	if linked && int64(link.parent.Image.PoolID) == p.io.GetPoolID() {
-		linked, err = p.headerHas(link.parent.Image.ImageID, snapshotKey(link.parent.Snap.ID))
+		linked, err = p.headerHas(link.parent.Image.ImageID, cls.SnapshotKey(link.parent.Snap.ID))
 	}
 	if err != nil && cephCode(err) != codeNotFound {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 // ownBackup matches the snapshots that this driver takes for jobs. They are named like those of
@@ -120,7 +121,7 @@ func (p *pool) confirmSnapshot(id string, s rbd.SnapInfo) error {
 	if s.Name == "" {
 		return nil
 	}
-	found, err := p.headerHas(id, snapshotKey(s.Id))
+	found, err := p.headerHas(id, cls.SnapshotKey(s.Id))
 	if err == nil && !found {
 		return fmt.Errorf("snapshot %s was removed during the job", s.Name)
 	}
@@ -132,6 +133,3 @@ func (p *pool) headerHas(id, key string) (bool, error) {
 	found, err := p.io.GetOmapValues("rbd_header."+id, "", key, 1)
 	return len(found) > 0, err
 }
-
-// snapshotKey returns the key of a snapshot in the header of its image.
-func snapshotKey(id uint64) string { return fmt.Sprintf("snapshot_%016x", id) }

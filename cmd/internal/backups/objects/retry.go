@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
@@ -27,9 +28,7 @@ func Retry(ctx context.Context, request func() error) error {
 		}
 
 		// The jitter keeps the workers of many jobs from returning at the same moment.
-		select {
-		case <-time.After(delay/2 + rand.N(delay/2)):
-		case <-ctx.Done():
+		if ticks.Sleep(ctx, delay/2+rand.N(delay/2)) != nil {
 			return context.Cause(ctx)
 		}
 		delay *= 3

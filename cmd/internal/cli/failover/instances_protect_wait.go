@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -50,9 +51,7 @@ func awaitDisks(ctx context.Context, api diskReader, cluster string, progress *t
 		if done || (err != nil && !isPassing) {
 			return w.last, err
 		}
-		select {
-		case <-time.After(diskPollInterval):
-		case <-ctx.Done():
+		if ticks.Sleep(ctx, diskPollInterval) != nil {
 			return w.last, term.Exit(term.ExitRunning, fmt.Errorf("not all selected instances were replicated when this command ended; "+
 				"the work continues, and to follow it, type: lockstep instances protect %s --wait", cluster))
 		}
