@@ -45,9 +45,9 @@ func (m storeMonitor) identifyStore(ctx context.Context, s *fsm.State) (fsm.Stor
 	case err != nil: // such as revoked credentials, which say nothing about any backup
 		return found, storeUnavailable(err)
 	case found.IsZero(): //mutant:backup-onto-a-bare-mount-point
-		return found, m.wrongStoreError("its marker is missing")
+		return found, wrongStoreError("its marker is missing")
 	case found != expected:
-		return found, m.wrongStoreError(
+		return found, wrongStoreError(
 			fmt.Sprintf("it has another marker, of store %.64q in deployment %.64q", found.Store, found.Deployment))
 	}
 	return found, nil
@@ -57,9 +57,8 @@ func storeUnavailable(cause error) error {
 	return driverhost.RetryAfter(storeRetryInterval, fmt.Errorf("the store is unavailable: %w", cause))
 }
 
-func (m storeMonitor) wrongStoreError(finding string) error {
-	return storeUnavailable(fmt.Errorf(
-		"%s: mount the store or, if it was replaced, type: lockstep volume backup store reset %s", finding, m.name))
+func wrongStoreError(finding string) error {
+	return storeUnavailable(fmt.Errorf("%s: mount the store or, if it was replaced, reset it", finding))
 }
 
 // markIfInUse writes the marker of a store that has this deployment's backups, or is about to get the first.
@@ -99,7 +98,7 @@ func (m storeMonitor) findOwnBackups(ctx context.Context, s *fsm.State) (found b
 		}
 	}
 	if missing > 0 && !s.StoreStatus(m.name).Replaced {
-		return false, m.wrongStoreError("it has neither a marker nor its newest backups")
+		return false, wrongStoreError("it has neither a marker nor its newest backups")
 	}
 	return false, nil
 }

@@ -333,8 +333,7 @@ func (v *replicaVerifier) compare(ctx context.Context, call verifyCall) verifyOu
 
 // notRepaired replaces the driver's advice, which would be to overwrite the replica.
 const notRepaired = "the replica differs, and is not repaired: " +
-	"the volume was promoted from a faulty replica, so this one may be better. " +
-	"Check the volume's data. To keep them, run: lockstep cluster verification start CLUSTER VOLUME --trust-volume"
+	"the volume was promoted from a faulty replica, so this one may be better. Check the volume's data."
 
 func (v *replicaVerifier) noteFailure(job *verificationJob, err error) {
 	r := job.replica

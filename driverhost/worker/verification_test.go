@@ -337,7 +337,7 @@ func TestG17_AVolumeFromAFaultyReplicaRepairsNothing(t *testing.T) {
 		if len(calls) == 0 || slices.ContainsFunc(calls, func(req driverhost.VerifyRequest) bool { return req.Repair || req.Target != "default" }) {
 			t.Errorf("got %d calls, want some and none that repairs", len(calls))
 		}
-		if findings := n.Applied().SuspectsOf("v"); len(findings) != 2 || !strings.Contains(findings[0].Problem, "VOLUME --trust-volume") {
+		if findings := n.Applied().SuspectsOf("v"); len(findings) != 2 || !strings.Contains(findings[0].Problem, "so this one may be better") {
 			t.Errorf("got %+v", findings)
 		}
 	})

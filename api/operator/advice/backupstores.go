@@ -1,5 +1,11 @@
 package advice
 
+import (
+	"fmt"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
 // BackupStores returns what the backup stores that some member cannot use need from an operator.
 func BackupStores(unavailable []string) (steps []Step) {
 	for _, store := range unavailable {
@@ -11,4 +17,12 @@ func BackupStores(unavailable []string) (steps []Step) {
 		})
 	}
 	return steps
+}
+
+// StoreRemedy says how to accept a replaced backup store. It is empty while all members can use the store.
+func StoreRemedy(s client.BackupStore) string {
+	if len(s.Outages) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("If the storage of %[1]s was replaced, type: lockstep volume backup store reset %[1]s", s.Name)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -48,6 +49,9 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 		for _, outage := range s.Outages {
 			notes = append(notes, fmt.Sprintf("%s on %s, since %s: %s",
 				s.Name, outage.Member, term.Clock(outage.Since), outage.Error))
+		}
+		if remedy := advice.StoreRemedy(s); remedy != "" {
+			notes = append(notes, remedy)
 		}
 		if s.SameSiteBackups > 0 {
 			notes = append(notes, fmt.Sprintf("%s has %s of volumes at its own site: losing %s would lose both.",
