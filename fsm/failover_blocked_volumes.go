@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A switch blocks a volume by making a site active that has a [Divergence] of it (G26). So it writes only where
 // that does not say enough: for a faulty replica, and for a volume that was blocked before.
@@ -24,10 +28,10 @@ func (s *State) doubtfulVolumes(cluster, target string) []doubtfulVolume {
 		return nil
 	}
 	var ids []string
-	for d := range values(s.divergences) {
+	for d := range tree.Values(s.divergences) {
 		ids = append(ids, d.VolumeID)
 	}
-	for f := range values(s.suspects) {
+	for f := range tree.Values(s.suspects) {
 		if f.Site == target {
 			ids = append(ids, f.VolumeID)
 		}

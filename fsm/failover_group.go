@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // PromotedVolumes yields the volumes that a failover promotes, by id: those of the given
 // group, or all replicated volumes of the cluster.
@@ -79,7 +83,7 @@ func (c RequestFailover) sourceSite(s *State, cl *Cluster) string {
 // resetGroupSites clears the separate sites of groups, because a cluster failover includes all groups.
 func (s *State) resetGroupSites(cluster string) {
 	var separate []Group
-	for g := range values(s.groups) {
+	for g := range tree.Values(s.groups) {
 		if g.Cluster == cluster && g.Switch.Own {
 			separate = append(separate, g)
 		}

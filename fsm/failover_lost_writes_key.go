@@ -1,13 +1,17 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // KeyOfLostWrites returns the key of a copy at a former primary, if its volume has lost that key since. That is
 // the key which the volume had when it left the site, however long a guest has written to the copy afterwards.
 // WrittenAt is the copy's last write, or zero if that is unknown; see [State.departureOfCopy].
 func (s *State) KeyOfLostWrites(cluster, site, storageID string, writtenAt Time) (first RetiredKey, found bool) {
 	v, _ := s.VolumeStoredAs(storageID)
-	for k := range values(s.retiredKeys) {
+	for k := range tree.Values(s.retiredKeys) {
 		if k.StorageID != storageID || k.Cause != KeyDataReplaced {
 			continue
 		}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A replicated volume that misses a failover has its newest data at one site only, like an
@@ -14,7 +16,7 @@ import (
 // an earlier failover.
 func (s *State) missedVolumes(f *Failover) iter.Seq2[string, string] {
 	return func(yield func(id, site string) bool) {
-		eachChild(s.missed, f.Cluster, func(key, site string) bool {
+		tree.EachChild(s.missed, f.Cluster, func(key, site string) bool {
 			v, _ := s.stored(key[len(f.Cluster)+1:])
 			inScope := f.Group == "" || f.Group == v.GroupID
 			if v.unmade() || !inScope {

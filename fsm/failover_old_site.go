@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // OldSite is a former primary: a site that a failover has left, and that does not replicate
@@ -42,10 +44,10 @@ const (
 )
 
 type oldSiteTable struct {
-	oldSites tree[string, *OldSite] // cluster/backend id
+	oldSites tree.Map[string, *OldSite] // cluster/backend id
 }
 
-func (t *oldSiteTable) copyFrom(s *State) { t.oldSites = copyOf(s.oldSites) }
+func (t *oldSiteTable) copyFrom(s *State) { t.oldSites = tree.Copy(s.oldSites) }
 
 func (t *oldSiteTable) sections(s *State) []section {
 	return []section{sectionOf(19, t.oldSites, s.restoreOldSite)}
@@ -55,7 +57,7 @@ func (t *oldSiteTable) sections(s *State) []section {
 // cluster's storage closes and resynchronises its sites by itself.
 func (s *State) OldSites(cluster string) iter.Seq[OldSite] {
 	return func(yield func(OldSite) bool) {
-		eachChild(s.oldSites, cluster, func(_ string, old *OldSite) bool { return yield(*old) })
+		tree.EachChild(s.oldSites, cluster, func(_ string, old *OldSite) bool { return yield(*old) })
 	}
 }
 
@@ -68,7 +70,7 @@ func (s *State) IsReprotected(cluster string) bool {
 }
 
 func (s *State) oldSite(cluster, backendID string) (*OldSite, bool) {
-	return s.oldSites.Get(childKey(cluster, backendID))
+	return s.oldSites.Get(tree.ChildKey(cluster, backendID))
 }
 
 // putOldSite stores a changed copy. The cluster counts as changed too, because its
@@ -79,15 +81,15 @@ func (s *State) putOldSite(old *OldSite, m Meta) {
 }
 
 func (s *State) restoreOldSite(old *OldSite) {
-	s.oldSites.Set(childKey(old.Cluster, old.BackendID), old)
+	s.oldSites.Set(tree.ChildKey(old.Cluster, old.BackendID), old)
 }
 
 // recordOldSites records which sites a cluster failover has left, and in which state the
 // executor found the previous one. The state is empty for a storage that closes and
 // resynchronises its sites by itself. The new active site needs neither any more.
 func (s *State) recordOldSites(f *Failover, was *Cluster, state OldSiteState, m Meta) {
-	s.oldSites.Delete(childKey(f.Cluster, f.Target)) //mutant:active-site-closed
-	if f.Mode == Forced {                            //mutant:resync-outlives-its-source
+	s.oldSites.Delete(tree.ChildKey(f.Cluster, f.Target)) //mutant:active-site-closed
+	if f.Mode == Forced {                                 //mutant:resync-outlives-its-source
 		s.endResyncs(f.Cluster, m)
 	}
 	if state == "" {
@@ -177,7 +179,7 @@ func (s *State) resetOldSite(old *OldSite, state OldSiteState, owner string, m M
 // expectClosed makes the next report that the site accepts writes differ from the last
 // one. Members report only what has changed.
 func (s *State) expectClosed(cluster, backendID string) {
-	key := childKey(cluster, backendID)
+	key := tree.ChildKey(cluster, backendID)
 	if site, ok := s.sites.Get(key); ok && site.Seen.InUse { //mutant:opened-again-unnoticed
 		next := new(*site)
 		next.Seen.InUse = false
@@ -335,7 +337,7 @@ func (c SiteResynced) apply(s *State, m Meta) error {
 		return err
 	}
 	if c.Remaining == 0 {
-		s.oldSites.Delete(childKey(old.Cluster, old.BackendID))
+		s.oldSites.Delete(tree.ChildKey(old.Cluster, old.BackendID))
 		s.touchCluster(old.Cluster, m)
 		return nil
 	}
@@ -450,6 +452,6 @@ func (c RequestFailover) checkProtected(s *State, target string) error {
 // forgetOldSites forgets the old sites of a cluster that is being removed.
 func (s *State) forgetOldSites(cluster string) {
 	for _, old := range slices.Collect(s.OldSites(cluster)) {
-		s.oldSites.Delete(childKey(cluster, old.BackendID))
+		s.oldSites.Delete(tree.ChildKey(cluster, old.BackendID))
 	}
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A forced failover leaves a volume pending if the driver could not read the volume's replica at the target.
 // The volume keeps its former site, like any volume that has missed a failover: a resync does not overwrite
@@ -15,7 +19,7 @@ import "slices"
 func (s *State) PendingVolumes(cluster string) []Volume {
 	// The candidates are the volumes that have missed a failover. The index has the keys "cluster/id".
 	var candidates []string
-	eachChild(s.missed, cluster, func(key, _ string) bool {
+	tree.EachChild(s.missed, cluster, func(key, _ string) bool {
 		id := key[len(cluster)+1:]
 		candidates = append(candidates, id)
 		return true

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Mode says whether a failover assumes that the active site is lost.
@@ -172,13 +174,13 @@ func (f *Failover) Frozen() (Failover, bool) {
 const maxFailovers = 1000
 
 type failoverTable struct {
-	failovers     tree[string, *Failover]
-	failoverOrder tree[uint64, string] // request index -> id, oldest first
+	failovers     tree.Map[string, *Failover]
+	failoverOrder tree.Map[uint64, string] // request index -> id, oldest first
 }
 
 func (t *failoverTable) copyFrom(s *State) {
-	t.failovers = copyOf(s.failovers)
-	t.failoverOrder = copyOf(s.failoverOrder)
+	t.failovers = tree.Copy(s.failovers)
+	t.failoverOrder = tree.Copy(s.failoverOrder)
 }
 
 func (t *failoverTable) sections(s *State) []section {
@@ -195,7 +197,7 @@ func (s *State) Failover(id string) (Failover, bool) { return deref(s.failovers.
 // Failovers yields the failovers requested before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) Failovers(before uint64) iter.Seq[Failover] {
-	return newestFirst(s.failoverOrder, s.Failover, before)
+	return tree.NewestFirst(s.failoverOrder, s.Failover, before)
 }
 
 // switchOf returns the failover whose switch began an epoch of a cluster, if the history still

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // dropStaged drops the staged results of a cluster unless their switch is committed.
 func (s *State) dropStaged(cluster string) {
@@ -51,7 +55,7 @@ func (c StageResults) apply(s *State, m Meta) error {
 func (s *State) stageOf(f *Failover, m Meta) *stage {
 	st, ok := s.staged.Get(f.Cluster)
 	if !ok {
-		st = &stage{Failover: f.ID, Cluster: f.Cluster, Group: f.Group, results: newTree[string, VolumeResult]()}
+		st = &stage{Failover: f.ID, Cluster: f.Cluster, Group: f.Group, results: tree.New[string, VolumeResult]()}
 		s.staged.Set(f.Cluster, st)
 	}
 	st.At = m.At

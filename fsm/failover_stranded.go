@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // An unreplicated volume at a secondary site was created or rescued during an outage, and has the only copy of
 // what its owner has written since. A planned move to any other site would put it out of reach until the next
 // disaster. An unreplicated volume at the primary site is different: the failback returns to it.
@@ -34,8 +36,8 @@ func (c RequestFailover) checkStranded(s *State, cl *Cluster) error {
 
 // boundToActiveSite returns the id of a volume that only the active site has and that does not opt out, or "".
 func (s *State) boundToActiveSite(cl *Cluster) (id string) {
-	here := childKey(cl.Name, cl.ActiveBackendID)
-	eachChild(s.boundVolumes, here, func(key string, _ struct{}) bool {
+	here := tree.ChildKey(cl.Name, cl.ActiveBackendID)
+	tree.EachChild(s.boundVolumes, here, func(key string, _ struct{}) bool {
 		v, _ := s.stored(key[len(here)+1:])
 		if !v.unmade() && !s.optsOut(v.VolumeType) { //mutant:failback-strands-a-volume
 			id = v.ID
@@ -47,7 +49,7 @@ func (s *State) boundToActiveSite(cl *Cluster) (id string) {
 
 // becomingUnreplicated returns the id of a volume that an owed operation will bind to the active site, or "".
 func (s *State) becomingUnreplicated(cl *Cluster) string {
-	for op := range values(s.operations) {
+	for op := range tree.Values(s.operations) {
 		v, exists := s.stored(op.VolumeID)
 		if !exists || op.Cluster != cl.Name || v.Role != "" {
 			continue

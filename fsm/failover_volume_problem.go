@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // VolumeProblem returns why a volume is in error. It also returns why the last operation on
@@ -80,7 +82,7 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 		if lost || s.RefuseBlocked(volume) != nil {
 			return
 		}
-		eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+		tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 			sn, ok := s.Snapshot(key[len(volume)+1:])
 			if !ok || sn.busy() {
 				return true

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A planned failover copies the last writes and demotes the active site. A client that keeps running loses
@@ -44,7 +46,7 @@ func (s *State) Writers(c RequestFailover, isStopped func(instance string) bool)
 		found.VolumeID = cmp.Or(found.VolumeID, volume)
 	}
 
-	for a := range values(s.attachments) {
+	for a := range tree.Values(s.attachments) {
 		if a.Mode != ModeReadOnly && s.mayReachVolume(&a) {
 			count(a.VolumeID, a.Instance, cmp.Or(a.HostName, a.ID))
 		}

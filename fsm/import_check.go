@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // ImportCheck is the duty to compare the imported volumes of a cluster with its storage, and to make
@@ -41,20 +43,20 @@ type Finding struct {
 	Detail     string      `cbor:"4,keyasint,omitempty"`
 }
 
-func (f *Finding) key() string { return childKey(f.VolumeID, f.SnapshotID) }
+func (f *Finding) key() string { return tree.ChildKey(f.VolumeID, f.SnapshotID) }
 
 // maxFindings is how many findings the state keeps, and one entry accepts. It counts all.
 const maxFindings = 10_000
 
 // ImportChecks yields the checks of the present round, by cluster.
-func (s *State) ImportChecks() iter.Seq[ImportCheck] { return values(s.checks) }
+func (s *State) ImportChecks() iter.Seq[ImportCheck] { return tree.Values(s.checks) }
 
 // Findings yields up to 10,000 findings of the present round, by volume.
-func (s *State) Findings() iter.Seq[Finding] { return values(s.findings) }
+func (s *State) Findings() iter.Seq[Finding] { return tree.Values(s.findings) }
 
 func (s *State) forgetChecks() {
-	s.checks = newTree[string, *ImportCheck]()
-	s.findings = newTree[string, *Finding]()
+	s.checks = tree.New[string, *ImportCheck]()
+	s.findings = tree.New[string, *Finding]()
 }
 
 // uncheckedCluster returns a cluster whose check has not ended, if there is one.
@@ -152,7 +154,7 @@ func (b *CheckBatch) addVolume(s *State, cl *Cluster, v *Volume) (records int) {
 		return 1
 	}
 	b.Volumes = append(b.Volumes, seen)
-	eachChild(s.snapshotsOf, v.ID, func(key string, _ struct{}) bool {
+	tree.EachChild(s.snapshotsOf, v.ID, func(key string, _ struct{}) bool {
 		if sn, _ := s.Snapshot(key[len(v.ID)+1:]); sn.Whole {
 			b.Snapshots = append(b.Snapshots, sn)
 		}

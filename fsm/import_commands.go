@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // MaxImportBatch is how many records one [ImportRecords] may put, and how many it may drop.
@@ -135,7 +137,7 @@ func (c FinishImport) apply(s *State, m Meta) error {
 
 	// Give each cluster the site that Cinder uses, and begin a new round of checks.
 	s.forgetChecks()
-	for _, cl := range slices.Collect(values(s.clusters)) {
+	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		b, imported := deref(s.backends.Get(cl.Name))
 		cl.ActiveBackendID = cmp.Or(b.Site, DefaultBackendID)
 		s.followSite(&cl, m)
@@ -156,7 +158,7 @@ func (c FinishImport) apply(s *State, m Meta) error {
 
 // checkBackends rejects an imported cluster or site that no member is configured with.
 func (s *State) checkBackends() error {
-	for b := range values(s.backends) {
+	for b := range tree.Values(s.backends) {
 		if err := s.checkBackend(&b); err != nil {
 			return err
 		}
@@ -217,10 +219,10 @@ func (c OpenImport) apply(s *State, m Meta) error {
 	for f := range s.Findings() {
 		s.acceptFinding(f, m)
 	}
-	for b := range values(s.backends) {
+	for b := range tree.Values(s.backends) {
 		s.openBackend(b, m)
 	}
-	for _, g := range slices.Collect(values(s.groups)) {
+	for _, g := range slices.Collect(tree.Values(s.groups)) {
 		g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) // no dump says that
 		s.groups.Set(g.ID, &g)
 	}

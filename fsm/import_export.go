@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // BeginExport pauses the deployment, so that [State.Records] are final. The state rejects it while
@@ -25,7 +27,7 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	if _, r, ok := s.liveRuns.Min(); ok {
 		return r.conflictError()
 	}
-	for cl := range values(s.clusters) {
+	for cl := range tree.Values(s.clusters) {
 		if err := cmp.Or(s.refuseAhead(cl.Name), s.refuseUnsettled(&cl)); err != nil {
 			return err
 		}
@@ -87,7 +89,7 @@ func (c CancelExport) apply(s *State, m Meta) error {
 	case s.move.Phase == "":
 		return nil
 	}
-	for _, cl := range slices.Collect(values(s.clusters)) {
+	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		s.askSurvey(&cl, "", m.Index) // the epoch stays, so a deployment that has moved in since keeps the storage
 		s.putCluster(&cl, m)
 	}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // RecordKind is a kind of [Record].
 type RecordKind string
 
@@ -50,7 +52,7 @@ type recordKind struct {
 	ascend func(s *State, from string, yield func(Record) bool)
 	put    func(*State, Record)
 	drop   func(*State, Record)
-	order  func(*State) tree[uint64, string] // nil if no tree orders its list
+	order  func(*State) tree.Map[uint64, string] // nil if no tree orders its list
 }
 
 // kindNamed returns nil for a kind that this release does not know.
@@ -67,50 +69,50 @@ var recordKinds = [...]recordKind{
 		of:     func(r Record) *Backend { return r.Backend },
 		record: func(v *Backend) Record { return Record{Backend: v} },
 		id:     func(v *Backend) string { return v.Cluster },
-		tree:   func(s *State) tree[string, *Backend] { return s.backendRecords() },
+		tree:   func(s *State) tree.Map[string, *Backend] { return s.backendRecords() },
 	}.kind(RecordBackend),
 	treeKind[VolumeType]{
 		of:     func(r Record) *VolumeType { return r.VolumeType },
 		record: func(v *VolumeType) Record { return Record{VolumeType: v} },
 		id:     func(v *VolumeType) string { return v.ID },
-		tree:   func(s *State) tree[string, *VolumeType] { return s.volumeTypes },
+		tree:   func(s *State) tree.Map[string, *VolumeType] { return s.volumeTypes },
 	}.kind(RecordVolumeType),
 	treeKind[TypeAccess]{
 		of:     func(r Record) *TypeAccess { return r.TypeAccess },
 		record: func(v *TypeAccess) Record { return Record{TypeAccess: v} },
-		id:     func(v *TypeAccess) string { return childKey(v.TypeID, v.ProjectID) },
-		tree:   func(s *State) tree[string, *TypeAccess] { return s.grants },
+		id:     func(v *TypeAccess) string { return tree.ChildKey(v.TypeID, v.ProjectID) },
+		tree:   func(s *State) tree.Map[string, *TypeAccess] { return s.grants },
 	}.kind(RecordTypeAccess),
 	treeKind[QoS]{
 		of:     func(r Record) *QoS { return r.QoS },
 		record: func(v *QoS) Record { return Record{QoS: v} },
 		id:     func(v *QoS) string { return v.ID },
-		tree:   func(s *State) tree[string, *QoS] { return s.qos },
+		tree:   func(s *State) tree.Map[string, *QoS] { return s.qos },
 	}.kind(RecordQoS),
 	treeKind[ProjectDefault]{
 		of:     func(r Record) *ProjectDefault { return r.DefaultType },
 		record: func(v *ProjectDefault) Record { return Record{DefaultType: v} },
 		id:     func(v *ProjectDefault) string { return v.ProjectID },
-		tree:   func(s *State) tree[string, *ProjectDefault] { return s.defaults },
+		tree:   func(s *State) tree.Map[string, *ProjectDefault] { return s.defaults },
 	}.kind(RecordDefaultType),
 	treeKind[Quota]{
 		of:     func(r Record) *Quota { return r.Quota },
 		record: func(v *Quota) Record { return Record{Quota: v} },
 		id:     func(v *Quota) string { return v.ProjectID },
-		tree:   func(s *State) tree[string, *Quota] { return s.quotas },
+		tree:   func(s *State) tree.Map[string, *Quota] { return s.quotas },
 	}.kind(RecordQuota),
 	treeKind[GroupType]{
 		of:     func(r Record) *GroupType { return r.GroupType },
 		record: func(v *GroupType) Record { return Record{GroupType: v} },
 		id:     func(v *GroupType) string { return v.ID },
-		tree:   func(s *State) tree[string, *GroupType] { return s.groupTypes },
+		tree:   func(s *State) tree.Map[string, *GroupType] { return s.groupTypes },
 	}.kind(RecordGroupType),
 	treeKind[Group]{
 		of:     func(r Record) *Group { return r.Group },
 		record: func(v *Group) Record { return Record{Group: v} },
 		id:     func(v *Group) string { return v.ID },
-		tree:   func(s *State) tree[string, *Group] { return s.groups },
-		order:  func(s *State) tree[uint64, string] { return s.groupOrder },
+		tree:   func(s *State) tree.Map[string, *Group] { return s.groups },
+		order:  func(s *State) tree.Map[uint64, string] { return s.groupOrder },
 		add:    (*State).addGroup,
 		remove: (*State).dropGroup,
 	}.kind(RecordGroup),
@@ -118,8 +120,8 @@ var recordKinds = [...]recordKind{
 		of:     func(r Record) *GroupSnapshot { return r.GroupSnapshot },
 		record: func(v *GroupSnapshot) Record { return Record{GroupSnapshot: v} },
 		id:     func(v *GroupSnapshot) string { return v.ID },
-		tree:   func(s *State) tree[string, *GroupSnapshot] { return s.groupSnapshots },
-		order:  func(s *State) tree[uint64, string] { return s.groupSnapshotOrder },
+		tree:   func(s *State) tree.Map[string, *GroupSnapshot] { return s.groupSnapshots },
+		order:  func(s *State) tree.Map[uint64, string] { return s.groupSnapshotOrder },
 		add:    (*State).addGroupSnapshot,
 		remove: (*State).dropGroupSnapshot,
 	}.kind(RecordGroupSnapshot),
@@ -128,8 +130,8 @@ var recordKinds = [...]recordKind{
 		of:     func(r Record) *Snapshot { return r.Snapshot },
 		record: func(v *Snapshot) Record { return Record{Snapshot: v} },
 		id:     func(v *Snapshot) string { return v.ID },
-		tree:   func(s *State) tree[string, *Snapshot] { return s.snapshots },
-		order:  func(s *State) tree[uint64, string] { return s.snapshotOrder },
+		tree:   func(s *State) tree.Map[string, *Snapshot] { return s.snapshots },
+		order:  func(s *State) tree.Map[uint64, string] { return s.snapshotOrder },
 		add:    (*State).restoreSnapshot,
 		remove: (*State).removeSnapshot,
 	}.kind(RecordSnapshot),
@@ -137,8 +139,8 @@ var recordKinds = [...]recordKind{
 		of:     func(r Record) *Attachment { return r.Attachment },
 		record: func(v *Attachment) Record { return Record{Attachment: v} },
 		id:     func(v *Attachment) string { return v.ID },
-		tree:   func(s *State) tree[string, *Attachment] { return s.attachments },
-		order:  func(s *State) tree[uint64, string] { return s.attachmentOrder },
+		tree:   func(s *State) tree.Map[string, *Attachment] { return s.attachments },
+		order:  func(s *State) tree.Map[uint64, string] { return s.attachmentOrder },
 		add:    (*State).putAttachment,
 		remove: (*State).dropAttachment,
 	}.kind(RecordAttachment),
@@ -146,23 +148,23 @@ var recordKinds = [...]recordKind{
 		of:     func(r Record) *Transfer { return r.Transfer },
 		record: func(v *Transfer) Record { return Record{Transfer: v} },
 		id:     func(v *Transfer) string { return v.ID },
-		tree:   func(s *State) tree[string, *Transfer] { return s.transfers },
-		order:  func(s *State) tree[uint64, string] { return s.transferOrder },
+		tree:   func(s *State) tree.Map[string, *Transfer] { return s.transfers },
+		order:  func(s *State) tree.Map[uint64, string] { return s.transferOrder },
 		add:    (*State).putTransfer,
 		remove: func(s *State, v *Transfer) { s.dropTransfer(v.VolumeID) },
 	}.kind(RecordTransfer),
 	treeKind[Initiator]{
 		of:     func(r Record) *Initiator { return r.Initiator },
 		record: func(v *Initiator) Record { return Record{Initiator: v} },
-		id:     func(v *Initiator) string { return childKey(v.Cluster, v.Name) },
-		tree:   func(s *State) tree[string, *Initiator] { return s.initiators },
+		id:     func(v *Initiator) string { return tree.ChildKey(v.Cluster, v.Name) },
+		tree:   func(s *State) tree.Map[string, *Initiator] { return s.initiators },
 	}.kind(RecordInitiator),
 	treeKind[VolumeBackup]{
 		of:     func(r Record) *VolumeBackup { return r.Backup },
 		record: func(v *VolumeBackup) Record { return Record{Backup: v} },
 		id:     func(v *VolumeBackup) string { return v.ID },
-		tree:   func(s *State) tree[string, *VolumeBackup] { return s.backups },
-		order:  func(s *State) tree[uint64, string] { return s.backupOrder },
+		tree:   func(s *State) tree.Map[string, *VolumeBackup] { return s.backups },
+		order:  func(s *State) tree.Map[uint64, string] { return s.backupOrder },
 		add:    (*State).addBackup,
 		remove: (*State).removeBackup,
 	}.kind(RecordBackup),
@@ -173,10 +175,10 @@ type treeKind[V any] struct {
 	of     func(Record) *V // nil for a record of another kind
 	record func(*V) Record // the inverse of "of"
 	id     func(*V) string
-	tree   func(*State) tree[string, *V]
+	tree   func(*State) tree.Map[string, *V]
 
 	// Only for a kind with indexes.
-	order       func(*State) tree[uint64, string]
+	order       func(*State) tree.Map[uint64, string]
 	add, remove func(*State, *V)
 }
 
@@ -208,12 +210,12 @@ func (t treeKind[V]) kind(name RecordKind) recordKind {
 
 // backendRecords returns the imported backends until the import is opened. From then on, it derives
 // a backend from each cluster.
-func (s *State) backendRecords() tree[string, *Backend] {
+func (s *State) backendRecords() tree.Map[string, *Backend] {
 	if s.move.Phase.inward() {
 		return s.backends
 	}
-	all := newTree[string, *Backend]()
-	for cl := range values(s.clusters) {
+	all := tree.New[string, *Backend]()
+	for cl := range tree.Values(s.clusters) {
 		b := &Backend{Cluster: cl.Name, Site: cl.ActiveBackendID, Frozen: cl.Frozen}
 		b.Enabled = !cl.Disabled && cl.ActiveBackendID != DefaultBackendID
 		if cl.Disabled && !ownReason(cl.DisabledReason) {
@@ -229,7 +231,7 @@ func (s *State) backendRecords() tree[string, *Backend] {
 func volumeKind() recordKind {
 	return recordKind{
 		name:  RecordVolume,
-		order: func(s *State) tree[uint64, string] { return s.volumeOrder },
+		order: func(s *State) tree.Map[uint64, string] { return s.volumeOrder },
 		id: func(r Record) (string, bool) {
 			if r.Volume != nil {
 				return r.Volume.ID, true
@@ -257,7 +259,7 @@ func volumeKind() recordKind {
 			s.recountSnapshots(v.ID, "", v.VolumeType)
 		},
 		drop: func(s *State, r Record) {
-			s.volumesOfGroup.Delete(childKey(r.Volume.GroupID, r.Volume.ID))
+			s.volumesOfGroup.Delete(tree.ChildKey(r.Volume.GroupID, r.Volume.ID))
 			s.removeVolume(r.Volume)
 			s.recountSnapshots(r.Volume.ID, r.Volume.VolumeType, "")
 		},
@@ -267,7 +269,7 @@ func volumeKind() recordKind {
 // recountSnapshots moves the usage of a volume's snapshots to another type. While an import
 // has a snapshot without its volume, that has no type.
 func (s *State) recountSnapshots(volume, from, to string) {
-	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		sn, _ := deref(s.snapshots.Get(key[len(volume)+1:]))
 		used := Usage{Snapshots: 1, Gigabytes: sn.Size}
 		s.count(typeKey(sn.ProjectID, from), used.negative())

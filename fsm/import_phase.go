@@ -1,18 +1,22 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // moveTable holds what an import needs until it is opened.
 type moveTable struct {
-	backends tree[string, *Backend]     // by cluster
-	checks   tree[string, *ImportCheck] // by cluster
-	findings tree[string, *Finding]     // volume id/snapshot id
+	backends tree.Map[string, *Backend]     // by cluster
+	checks   tree.Map[string, *ImportCheck] // by cluster
+	findings tree.Map[string, *Finding]     // volume id/snapshot id
 }
 
 func (t *moveTable) copyFrom(s *State) {
-	t.backends = copyOf(s.backends)
-	t.checks = copyOf(s.checks)
-	t.findings = copyOf(s.findings)
+	t.backends = tree.Copy(s.backends)
+	t.checks = tree.Copy(s.checks)
+	t.findings = tree.Copy(s.findings)
 }
 
 func (t *moveTable) sections(*State) []section {
@@ -29,7 +33,7 @@ func (s *State) enterMovePhase(phase MovePhase, by string, m Meta) {
 	if phase == "" {
 		what = EventServing
 	}
-	for _, cl := range slices.Collect(values(s.clusters)) {
+	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		s.putCluster(&cl, m)
 		if phase != s.move.Phase {
 			s.addEvent(Event{Kind: KindCluster, What: what, Cluster: cl.Name}, m)

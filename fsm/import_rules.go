@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // maxRecord bounds a record in bytes, so that an entry has room for it after its secret is sealed.
@@ -241,7 +243,7 @@ func (c recordCounts) addRecord(r Record) (err error) {
 
 // addVolume rejects the second of two volumes with the same data: deleting one would destroy the other.
 func (c recordCounts) addVolume(v *Volume) error {
-	err := c.countUpTo("storage_name", childKey(v.clusterName(), cmp.Or(v.NameID, v.ID)), 1)
+	err := c.countUpTo("storage_name", tree.ChildKey(v.clusterName(), cmp.Or(v.NameID, v.ID)), 1)
 	if v.GroupID == "" {
 		return err
 	}

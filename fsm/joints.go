@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A layer uses only the layers below it, see doc.go. Where it must ask or tell a higher one, it
@@ -136,7 +138,7 @@ func (s *State) mayHaveLostWrites(cluster string) bool {
 			return true
 		}
 	}
-	for g := range values(s.groups) { // a group that has failed over alone leaves no former primary
+	for g := range tree.Values(s.groups) { // a group that has failed over alone leaves no former primary
 		if g.Cluster == cluster && g.Switch.Own {
 			return true
 		}
@@ -232,7 +234,7 @@ func (s *State) refuseMoving(cmd Command) error {
 // readUploadedBackup reads the state backup whose parts are in s. It has records of every layer.
 func (s *State) readUploadedBackup() (deployment string, from *State, err error) {
 	var parts []io.Reader
-	for part := range values(s.parts) {
+	for part := range tree.Values(s.parts) {
 		parts = append(parts, bytes.NewReader(part.Part))
 	}
 	about, from, err := ReadBackup(io.MultiReader(parts...))

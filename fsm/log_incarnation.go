@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // Recovery records that an operator continued the deployment from one copy of its state,
 // because most voters were lost or a backup was restored. A new incarnation of the
 // deployment begins with it.
@@ -22,10 +24,10 @@ type Recovery struct {
 }
 
 type recoveryTable struct {
-	recoveries tree[uint64, *Recovery] // by incarnation
+	recoveries tree.Map[uint64, *Recovery] // by incarnation
 }
 
-func (t *recoveryTable) copyFrom(s *State) { t.recoveries = copyOf(s.recoveries) }
+func (t *recoveryTable) copyFrom(s *State) { t.recoveries = tree.Copy(s.recoveries) }
 
 func (t *recoveryTable) sections(*State) []section {
 	return []section{sectionOf(20, t.recoveries, func(v *Recovery) { t.recoveries.Set(v.Incarnation, v) })}
@@ -85,7 +87,7 @@ func (s *State) Fence(claim uint64) uint64 { return claim + s.Incarnation() } //
 // restoredSince reports whether a backup with records from before a log index was restored
 // into the running deployment.
 func (s *State) restoredSince(index uint64) bool {
-	for r := range values(s.recoveries) {
+	for r := range tree.Values(s.recoveries) {
 		if r.Committed && r.Index > index {
 			return true
 		}

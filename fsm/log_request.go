@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // These constants bound how long the state remembers a request id, in log time, and how
@@ -54,14 +56,14 @@ type requests struct {
 	age         Time // sum of the steps between requests
 	generations []*generation
 
-	refusals     tree[uint64, *refused] // the last refusals, by id
-	refusalOrder tree[uint64, uint64]   // index -> id
+	refusals     tree.Map[uint64, *refused] // the last refusals, by id
+	refusalOrder tree.Map[uint64, uint64]   // index -> id
 }
 
 // generation holds the ids of one span of time. Only the newest one changes.
 type generation struct {
 	began, ended Time // ages of its first and its last id
-	ids          tree[uint64, answer]
+	ids          tree.Map[uint64, answer]
 	filter       idFilter // of ids; nil in the newest one
 }
 
@@ -100,18 +102,18 @@ func hashed(request string) (id uint64, asked answer) {
 }
 
 func newRequests() requests {
-	return requests{most: maxRequests, ofGeneration: maxGeneration, refusals: newTree[uint64, *refused](), refusalOrder: newTree[uint64, uint64]()}
+	return requests{most: maxRequests, ofGeneration: maxGeneration, refusals: tree.New[uint64, *refused](), refusalOrder: tree.New[uint64, uint64]()}
 }
 
 func (r *requests) copyFrom(s *State) {
 	from := &s.requests
 	*r = requests{
 		most: from.most, ofGeneration: from.ofGeneration, clock: from.clock, age: from.age,
-		refusals: copyOf(from.refusals), refusalOrder: copyOf(from.refusalOrder),
+		refusals: tree.Copy(from.refusals), refusalOrder: tree.Copy(from.refusalOrder),
 	}
 	r.generations = slices.Clone(from.generations)
 	if g := from.newest(); g != nil {
-		r.generations[len(r.generations)-1] = &generation{began: g.began, ended: g.ended, ids: copyOf(g.ids)}
+		r.generations[len(r.generations)-1] = &generation{began: g.began, ended: g.ended, ids: tree.Copy(g.ids)}
 	}
 }
 
@@ -193,7 +195,7 @@ func (r *requests) addGeneration(began, ended Time) {
 	if g := r.newest(); g != nil {
 		g.filter = filterOf(g.ids)
 	}
-	r.generations = append(r.generations, &generation{began: began, ended: ended, ids: newTree[uint64, answer]()})
+	r.generations = append(r.generations, &generation{began: began, ended: ended, ids: tree.New[uint64, answer]()})
 }
 
 // forget drops the generations that are old enough, and the oldest ones while there are

@@ -1,13 +1,17 @@
 package fsm
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // idFilter is a Bloom filter of request ids, with two bytes for each. Nearly every request is new, and
 // would have to be searched in all generations. An id is a hash already: its high bits choose a word,
 // and its low ones three bits of that word.
 type idFilter []uint64
 
-func filterOf(ids tree[uint64, answer]) idFilter {
+func filterOf(ids tree.Map[uint64, answer]) idFilter {
 	f := make(idFilter, ids.Len()/4+1)
 	for id := range ids.Scan {
 		word, mask := f.place(id)

@@ -2,8 +2,11 @@ package fsm
 
 import (
 	"cmp"
+	"unique"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A snapshot is a CBOR sequence (RFC 8742): a preamble, the sections, and an end marker.
@@ -26,7 +29,7 @@ type (
 
 // sectionOf returns the section with the records of a tree. Put adds a record that was read to
 // the tree and to its indexes.
-func sectionOf[K cmp.Ordered, V any](number uint8, m tree[K, *V], put func(*V)) section {
+func sectionOf[K cmp.Ordered, V any](number uint8, m tree.Map[K, *V], put func(*V)) section {
 	return section{
 		number: number, count: m.Len(), optional: number > sectionEnd,
 		write: writeEach(m, func(v *V) any { return v }), read: readEach(put),
@@ -34,7 +37,7 @@ func sectionOf[K cmp.Ordered, V any](number uint8, m tree[K, *V], put func(*V)) 
 }
 
 // writeEach writes the values of a tree in the form that stored gives them.
-func writeEach[K cmp.Ordered, V any](m tree[K, V], stored func(V) any) writeRecords {
+func writeEach[K cmp.Ordered, V any](m tree.Map[K, V], stored func(V) any) writeRecords {
 	return func(enc *cbor.Encoder) (err error) {
 		m.Scan(func(_ K, v V) bool {
 			err = enc.Encode(stored(v))
@@ -81,4 +84,23 @@ type KeyValue struct {
 	Key   string `cbor:"1,keyasint"`
 	Value string `cbor:"2,keyasint"`
 	Null  bool   `cbor:"3,keyasint,omitempty"` // the value is null, which Cinder accepts for extra specs
+}
+
+// deref returns a copy of a record that a tree lookup returned, which the caller may
+// keep.
+func deref[V any](v *V, _ bool) (V, bool) {
+	if v == nil {
+		var zero V
+		return zero, false
+	}
+	return *v, true
+}
+
+// intern returns the shared copy of a string that many records hold, such as a host.
+// Without it, a million volumes would keep a million copies.
+func intern(v string) string {
+	if v == "" {
+		return ""
+	}
+	return unique.Make(v).Value()
 }

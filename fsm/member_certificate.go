@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // NodeKey is the public key of a node's certificate. A revocation names the key, because a renewal keeps it.
 // The record outlasts its node and every restore.
@@ -12,28 +16,28 @@ type NodeKey struct {
 }
 
 type nodeKeyTable struct {
-	nodeKeys tree[string, *NodeKey] // node/key
+	nodeKeys tree.Map[string, *NodeKey] // node/key
 }
 
-func (t *nodeKeyTable) copyFrom(s *State) { t.nodeKeys = copyOf(s.nodeKeys) }
+func (t *nodeKeyTable) copyFrom(s *State) { t.nodeKeys = tree.Copy(s.nodeKeys) }
 
 func (t *nodeKeyTable) sections(*State) []section {
 	return []section{sectionOf(91, t.nodeKeys, t.putNodeKey)}
 }
 
-func (t *nodeKeyTable) putNodeKey(k *NodeKey) { t.nodeKeys.Set(childKey(k.Node, k.Key), k) }
+func (t *nodeKeyTable) putNodeKey(k *NodeKey) { t.nodeKeys.Set(tree.ChildKey(k.Node, k.Key), k) }
 
 // NodeKey returns the record of a node's key, if the leader has seen it or an operator has revoked it.
 func (s *State) NodeKey(node, key string) (NodeKey, bool) {
-	return deref(s.nodeKeys.Get(childKey(node, key)))
+	return deref(s.nodeKeys.Get(tree.ChildKey(node, key)))
 }
 
 // NodeKeys yields the keys of all nodes, by node.
-func (s *State) NodeKeys() iter.Seq[NodeKey] { return values(s.nodeKeys) }
+func (s *State) NodeKeys() iter.Seq[NodeKey] { return tree.Values(s.nodeKeys) }
 
 // KeysOfNode returns the keys of a node that are on record.
 func (s *State) KeysOfNode(node string) (keys []NodeKey) {
-	eachChild(s.nodeKeys, node, func(_ string, k *NodeKey) bool {
+	tree.EachChild(s.nodeKeys, node, func(_ string, k *NodeKey) bool {
 		keys = append(keys, *k)
 		return true
 	})

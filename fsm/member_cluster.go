@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // DefaultBackendID is the reserved backend id of the primary site.
@@ -90,10 +92,10 @@ type Cluster struct {
 }
 
 type clusterTable struct {
-	clusters tree[string, *Cluster] // by name; a service outside clusters has a cluster of its own
+	clusters tree.Map[string, *Cluster] // by name; a service outside clusters has a cluster of its own
 }
 
-func (t *clusterTable) copyFrom(s *State) { t.clusters = copyOf(s.clusters) }
+func (t *clusterTable) copyFrom(s *State) { t.clusters = tree.Copy(s.clusters) }
 
 func (t *clusterTable) sections(*State) []section {
 	return []section{sectionOf(3, t.clusters, func(v *Cluster) { t.clusters.Set(v.Name, v) })}
@@ -109,7 +111,7 @@ func (s *State) Cluster(name string) (Cluster, bool) {
 // Clusters yields all clusters by name, including those of single services.
 func (s *State) Clusters() iter.Seq[Cluster] {
 	return func(yield func(Cluster) bool) {
-		for cl := range values(s.clusters) {
+		for cl := range tree.Values(s.clusters) {
 			if !yield(s.asShown(cl)) {
 				return
 			}
@@ -134,7 +136,7 @@ func (s *State) hasTargets(cluster string) bool {
 }
 
 func (s *State) hasAnyTarget() bool {
-	for svc := range values(s.services) {
+	for svc := range tree.Values(s.services) {
 		if len(svc.Targets) > 0 {
 			return true
 		}

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // The kinds of events. The type of an event begins with its kind, as in failover.done.
@@ -70,10 +72,10 @@ const (
 )
 
 type eventTable struct {
-	events tree[uint64, *Event] // by number
+	events tree.Map[uint64, *Event] // by number
 }
 
-func (t *eventTable) copyFrom(s *State) { t.events = copyOf(s.events) }
+func (t *eventTable) copyFrom(s *State) { t.events = tree.Copy(s.events) }
 
 func (t *eventTable) sections(*State) []section {
 	return []section{sectionOf(22, t.events, func(v *Event) { t.events.Set(v.Number, v) })}

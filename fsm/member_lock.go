@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // MaxLocks is how many locks one member can hold or wait for at a time.
 const MaxLocks = 64
@@ -20,13 +24,13 @@ type Lock struct {
 	Index uint64 `cbor:"5,keyasint"` // log index at which the member joined the queue
 }
 
-func (l *Lock) key() string { return childKey(l.Cluster, indexKey(l.Index)) }
+func (l *Lock) key() string { return tree.ChildKey(l.Cluster, tree.IndexKey(l.Index)) }
 
 type lockTable struct {
-	locks tree[string, *Lock] // cluster/name
+	locks tree.Map[string, *Lock] // cluster/name
 }
 
-func (t *lockTable) copyFrom(s *State) { t.locks = copyOf(s.locks) }
+func (t *lockTable) copyFrom(s *State) { t.locks = tree.Copy(s.locks) }
 
 func (t *lockTable) sections(s *State) []section {
 	return []section{sectionOf(25, t.locks, s.putLock)}
@@ -34,7 +38,7 @@ func (t *lockTable) sections(s *State) []section {
 
 // Lock returns the holder of a lock, if it has one.
 func (s *State) Lock(cluster, name string) (first Lock, held bool) {
-	eachChild(s.locks, cluster, func(_ string, l *Lock) bool {
+	tree.EachChild(s.locks, cluster, func(_ string, l *Lock) bool {
 		if l.Name == name {
 			first, held = *l, true
 		}
@@ -49,7 +53,7 @@ func (s *State) LocksOf(host string) (held []Lock) {
 	if !ok || s.locks.Len() == 0 {
 		return nil
 	}
-	eachChild(s.locks, svc.ClusterName(), func(_ string, l *Lock) bool {
+	tree.EachChild(s.locks, svc.ClusterName(), func(_ string, l *Lock) bool {
 		if l.Host == host {
 			held = append(held, *l)
 		}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Node is one Lockstep process.
@@ -49,10 +51,10 @@ const MaxLeaseSpan = 3 * time.Minute
 const maxSite = 255
 
 type nodeTable struct {
-	nodes tree[string, *Node]
+	nodes tree.Map[string, *Node]
 }
 
-func (t *nodeTable) copyFrom(s *State) { t.nodes = copyOf(s.nodes) }
+func (t *nodeTable) copyFrom(s *State) { t.nodes = tree.Copy(s.nodes) }
 
 func (t *nodeTable) sections(*State) []section {
 	return []section{sectionOf(1, t.nodes, func(v *Node) { t.nodes.Set(v.ID, v) })}
@@ -62,7 +64,7 @@ func (t *nodeTable) sections(*State) []section {
 func (s *State) Node(id string) (Node, bool) { return deref(s.nodes.Get(id)) }
 
 // Nodes yields all nodes by id.
-func (s *State) Nodes() iter.Seq[Node] { return values(s.nodes) }
+func (s *State) Nodes() iter.Seq[Node] { return tree.Values(s.nodes) }
 
 // RegisterNode records that a node exists, and its addresses. Repeating it is harmless.
 // The node's LeaseSpan grows at once. It shrinks only when no lease from an earlier run

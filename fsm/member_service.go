@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Binary is the binary name that every service has in Cinder's API.
@@ -65,13 +67,13 @@ func clusterNameOf(cluster, host string) string {
 }
 
 type serviceTable struct {
-	services tree[string, *Service] // by host
-	members  tree[string, string]   // cluster/host -> host
+	services tree.Map[string, *Service] // by host
+	members  tree.Map[string, string]   // cluster/host -> host
 }
 
 func (t *serviceTable) copyFrom(s *State) {
-	t.services = copyOf(s.services)
-	t.members = copyOf(s.members)
+	t.services = tree.Copy(s.services)
+	t.members = tree.Copy(s.members)
 }
 
 func (t *serviceTable) sections(s *State) []section {
@@ -82,13 +84,13 @@ func (t *serviceTable) sections(s *State) []section {
 func (s *State) Service(host string) (Service, bool) { return deref(s.services.Get(host)) }
 
 // Services yields all services by host.
-func (s *State) Services() iter.Seq[Service] { return values(s.services) }
+func (s *State) Services() iter.Seq[Service] { return tree.Values(s.services) }
 
 // Members yields the services of a cluster by host. The host of a service outside
 // clusters names a cluster with that one member.
 func (s *State) Members(cluster string) iter.Seq[Service] {
 	return func(yield func(Service) bool) {
-		eachChild(s.members, cluster, func(_, host string) bool {
+		tree.EachChild(s.members, cluster, func(_, host string) bool {
 			v, ok := s.services.Get(host)
 			return !ok || yield(*v)
 		})
@@ -245,7 +247,7 @@ func (s *State) putService(v *Service, m Meta) {
 
 func (s *State) restoreService(v *Service) {
 	s.services.Set(v.Host, v)
-	s.members.Set(childKey(v.ClusterName(), v.Host), v.Host)
+	s.members.Set(tree.ChildKey(v.ClusterName(), v.Host), v.Host)
 }
 
 // setMembers calls change with a copy of every member of a cluster, and stores the copies

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Site is a site of a cluster as its members found it. It holds the identity of the
@@ -55,13 +57,13 @@ const (
 )
 
 type siteTable struct {
-	sites      tree[string, *Site]  // cluster/backend id
-	identities tree[string, string] // identity of a storage -> key in sites
+	sites      tree.Map[string, *Site]  // cluster/backend id
+	identities tree.Map[string, string] // identity of a storage -> key in sites
 }
 
 func (t *siteTable) copyFrom(s *State) {
-	t.sites = copyOf(s.sites)
-	t.identities = copyOf(s.identities)
+	t.sites = tree.Copy(s.sites)
+	t.identities = tree.Copy(s.identities)
 }
 
 func (t *siteTable) sections(s *State) []section {
@@ -71,13 +73,13 @@ func (t *siteTable) sections(s *State) []section {
 // Sites yields the sites of a cluster that are bound to a storage, by backend id.
 func (s *State) Sites(cluster string) iter.Seq[Site] {
 	return func(yield func(Site) bool) {
-		eachChild(s.sites, cluster, func(_ string, site *Site) bool { return yield(*site) })
+		tree.EachChild(s.sites, cluster, func(_ string, site *Site) bool { return yield(*site) })
 	}
 }
 
 // Site returns a site of a cluster, if it is bound to a storage.
 func (s *State) Site(cluster, backendID string) (Site, bool) {
-	return deref(s.sites.Get(childKey(cluster, backendID)))
+	return deref(s.sites.Get(tree.ChildKey(cluster, backendID)))
 }
 
 // ReportSites reports the storage identity of every site that a member reaches. The first
@@ -199,7 +201,7 @@ func (c ReportSites) checkEpochs(s *State, cluster string) error {
 // bind binds a site to the storage that a member found there, or updates the storage's
 // last report.
 func (s *State) bind(svc *Service, r SiteReport, m Meta) {
-	key := childKey(svc.ClusterName(), r.BackendID)
+	key := tree.ChildKey(svc.ClusterName(), r.BackendID)
 	site := &Site{Cluster: svc.ClusterName(), BackendID: intern(r.BackendID), Identity: intern(r.Identity), BoundBy: svc.Host, BoundAt: m.At}
 	if old, bound := s.sites.Get(key); bound {
 		switch {
@@ -254,7 +256,7 @@ func (v *Service) found(backendID string) string {
 }
 
 func (s *State) restoreSite(site *Site) {
-	key := childKey(site.Cluster, site.BackendID)
+	key := tree.ChildKey(site.Cluster, site.BackendID)
 	s.sites.Set(key, site)
 	s.identities.Set(site.Identity, key)
 }
@@ -268,7 +270,7 @@ func (s *State) unbind(key string) {
 // unbindAll forgets the sites of a cluster that is being removed.
 func (s *State) unbindAll(cluster string) {
 	var keys []string
-	eachChild(s.sites, cluster, func(key string, _ *Site) bool {
+	tree.EachChild(s.sites, cluster, func(key string, _ *Site) bool {
 		keys = append(keys, key)
 		return true
 	})
@@ -294,7 +296,7 @@ func (s *State) Foreign(host string) *Refusal {
 }
 
 func (s *State) foreignAt(svc *Service, found SiteIdentity) *Refusal {
-	key := childKey(svc.ClusterName(), found.BackendID)
+	key := tree.ChildKey(svc.ClusterName(), found.BackendID)
 	bound, ok := s.sites.Get(key)
 	if ok && bound.Identity == found.Identity {
 		return nil
@@ -316,11 +318,11 @@ func (s *State) foreignAt(svc *Service, found SiteIdentity) *Refusal {
 // reach the active site.
 func (s *State) admitStorage(svc *Service, cl *Cluster) error {
 	for _, id := range svc.Sites {
-		if bound, ok := s.sites.Get(childKey(cl.Name, id.BackendID)); !ok || bound.Identity != id.Identity { //mutant:foreign-admitted
+		if bound, ok := s.sites.Get(tree.ChildKey(cl.Name, id.BackendID)); !ok || bound.Identity != id.Identity { //mutant:foreign-admitted
 			return ErrForeign
 		}
 	}
-	if _, bound := s.sites.Get(childKey(cl.Name, cl.ActiveBackendID)); bound && svc.found(cl.ActiveBackendID) == "" {
+	if _, bound := s.sites.Get(tree.ChildKey(cl.Name, cl.ActiveBackendID)); bound && svc.found(cl.ActiveBackendID) == "" {
 		return ErrForeign
 	}
 	return nil
@@ -334,7 +336,7 @@ func (s *State) SitesShown(c ReportSites) bool {
 		return false
 	}
 	for _, r := range c.Sites {
-		site, bound := s.sites.Get(childKey(svc.ClusterName(), r.BackendID))
+		site, bound := s.sites.Get(tree.ChildKey(svc.ClusterName(), r.BackendID))
 		if _, taken := s.identities.Get(r.Identity); !bound && !taken && s.Foreign(c.Host) == nil {
 			return false
 		}
@@ -355,7 +357,7 @@ func (s *State) SitesCurrent(c ReportSites) bool {
 	}
 	svc, _ := s.services.Get(c.Host)
 	for _, r := range c.Sites {
-		site, bound := s.sites.Get(childKey(svc.ClusterName(), r.BackendID))
+		site, bound := s.sites.Get(tree.ChildKey(svc.ClusterName(), r.BackendID))
 		if !bound || site.Identity != r.Identity {
 			continue
 		}

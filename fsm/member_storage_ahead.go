@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A fencing token is an epoch and the log index of a claim. Each site stores the greatest token that it
@@ -145,7 +147,7 @@ func (s *State) isUnknownToken(cl *Cluster, report SiteReport) bool {
 
 	// After a recovery, a token has the sum of the claim and the incarnation, see [State.Fence].
 	// Subtract each incarnation in turn, to see whether that one has issued the token.
-	for recovery := range values(s.recoveries) {
+	for recovery := range tree.Values(s.recoveries) {
 		if report.Claim < recovery.Incarnation {
 			continue // the token is older than this incarnation
 		}

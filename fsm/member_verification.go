@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // The defaults and bounds of a [VerificationPolicy].
@@ -85,11 +87,11 @@ type ClusterVerification struct {
 }
 
 type clusterVerificationTable struct {
-	clusterVerifications tree[string, *ClusterVerification]
+	clusterVerifications tree.Map[string, *ClusterVerification]
 }
 
 func (t *clusterVerificationTable) copyFrom(s *State) {
-	t.clusterVerifications = copyOf(s.clusterVerifications)
+	t.clusterVerifications = tree.Copy(s.clusterVerifications)
 }
 
 func (t *clusterVerificationTable) sections(s *State) []section {

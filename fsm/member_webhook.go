@@ -1,6 +1,10 @@
 package fsm
 
-import "math"
+import (
+	"math"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Webhook records how far a webhook has got.
 type Webhook struct {
@@ -13,10 +17,10 @@ type Webhook struct {
 const maxWebhooks = 64
 
 type webhookTable struct {
-	webhooks tree[string, *Webhook] // by name
+	webhooks tree.Map[string, *Webhook] // by name
 }
 
-func (t *webhookTable) copyFrom(s *State) { t.webhooks = copyOf(s.webhooks) }
+func (t *webhookTable) copyFrom(s *State) { t.webhooks = tree.Copy(s.webhooks) }
 
 func (t *webhookTable) sections(*State) []section {
 	return []section{sectionOf(23, t.webhooks, func(v *Webhook) { t.webhooks.Set(v.Name, v) })}
@@ -53,7 +57,7 @@ func (c AdvanceWebhook) apply(s *State, _ Meta) error { //nolint:unparam // as a
 // the events again that are still kept.
 func (s *State) idlestWebhook() (name string) {
 	least := uint64(math.MaxUint64)
-	for w := range values(s.webhooks) {
+	for w := range tree.Values(s.webhooks) {
 		if w.Delivered < least {
 			name, least = w.Name, w.Delivered
 		}

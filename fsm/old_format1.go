@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Format 1 has two layouts. This file reads the older one, which the release df4a9ef wrote.
@@ -167,7 +169,7 @@ func (s *State) leaveOldRules(m Meta) {
 		}
 	}
 	s.staged.Scan(func(_ string, st *stage) bool { st.Named = nil; return true })
-	for _, a := range slices.Collect(values(s.attachments)) {
+	for _, a := range slices.Collect(tree.Values(s.attachments)) {
 		// The server may have connected before the last switch, but the next one is noticed.
 		if v, ok := s.stored(a.VolumeID); ok && (a.Connected || a.Status == AttachAttached) {
 			s.connect(&a, &v)
@@ -182,7 +184,7 @@ func (s *State) leaveOldRules(m Meta) {
 // acceptOldClaims makes clusters own the claims before m. A site may hold the token of any attempt
 // since the last switch, and df4a9ef kept only the last one. A full list accepts all older claims.
 func (s *State) acceptOldClaims(m Meta) {
-	for f := range values(s.failovers) {
+	for f := range tree.Values(s.failovers) {
 		if cl, ok := deref(s.clusters.Get(f.Cluster)); ok && f.RequestedIn > cl.Claim && (f.Unknown || f.ClaimIndex != 0) {
 			for range maxClaims {
 				cl.noteClaim(m.Index)

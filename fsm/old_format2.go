@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Up to format 2, the state derives from epochs and from the history of failovers where volumes
 // and groups are, and a restore believes its backup. This file has those rules, which old logs
@@ -10,19 +14,19 @@ import "slices"
 // such a format.
 func (s *State) recordSites(m Meta) {
 	s.settleAllResults(m)
-	copyOf(s.volumes).Scan(func(_ string, r *record) bool {
+	tree.Copy(s.volumes).Scan(func(_ string, r *record) bool {
 		if r.replicated && r.cold != nil && r.cold.failedEpoch != 0 {
 			s.recordMissed(new(r.unpack()))
 		}
 		return true
 	})
-	for _, g := range slices.Collect(values(s.groups)) {
+	for _, g := range slices.Collect(tree.Values(s.groups)) {
 		if cl, ok := s.clusters.Get(g.Cluster); ok && g.Switch.Epoch > cl.SiteEpoch {
 			g.Switch.Own = true
 			s.groups.Set(g.ID, &g)
 		}
 	}
-	for _, cl := range slices.Collect(values(s.clusters)) {
+	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		if cl.Held {
 			for _, site := range s.uncertainInHistory(cl.Name) {
 				cl.addUncertainSite(site)
@@ -47,7 +51,7 @@ func (s *State) recordMissed(v *Volume) {
 func (s *State) placeStaged() {
 	s.staged.Scan(func(cluster string, st *stage) bool {
 		if f, ok := s.unfinished(cluster); ok {
-			copyOf(st.results).Scan(func(_ string, r VolumeResult) bool { st.add(s.locateResult(f, r)); return true })
+			tree.Copy(st.results).Scan(func(_ string, r VolumeResult) bool { st.add(s.locateResult(f, r)); return true })
 		}
 		return true
 	})
@@ -113,7 +117,7 @@ func (s *State) restoreAsSaved(from *State, m Meta) {
 // keepStorage corrects what the backup says about the storage, which is not restored. Volumes
 // that were deleted since have no data any more, and those that missed the last switch are out
 // of reach.
-func (s *State) keepStorage(volumes tree[string, *record], snapshots tree[string, *Snapshot], m Meta) {
+func (s *State) keepStorage(volumes tree.Map[string, *record], snapshots tree.Map[string, *Snapshot], m Meta) {
 	var changed []Volume
 	s.volumes.Scan(func(id string, r *record) bool {
 		v := r.unpack()
@@ -133,7 +137,7 @@ func (s *State) keepStorage(volumes tree[string, *record], snapshots tree[string
 	for i := range changed {
 		s.putVolume(&changed[i], m)
 	}
-	for _, snap := range slices.Collect(values(s.snapshots)) {
+	for _, snap := range slices.Collect(tree.Values(s.snapshots)) {
 		if _, exists := snapshots.Get(snap.ID); !exists {
 			snap.Status, snap.Nominal = StatusError, false
 			s.forgetFailure(snap.VolumeID, snap.ID)
@@ -145,8 +149,8 @@ func (s *State) keepStorage(volumes tree[string, *record], snapshots tree[string
 // restoreOperations continues the operations of the backup that are still owed. The others
 // have ended since: if a driver made such a call again, it could delete what a user has
 // written in between.
-func (s *State) restoreOperations(owed tree[uint64, *Operation], m Meta) {
-	for _, op := range slices.Collect(values(s.operations)) {
+func (s *State) restoreOperations(owed tree.Map[uint64, *Operation], m Meta) {
+	for _, op := range slices.Collect(tree.Values(s.operations)) {
 		s.dropOperation(&op)
 		if is, ok := owed.Get(op.ID); ok {
 			s.putOperation(is)

@@ -1,8 +1,10 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // noteOpenOffers records the offers that an older format has created, because accepting one records nothing new.
 func (s *State) noteOpenOffers(m Meta) {
-	for offer := range values(s.transfers) {
+	for offer := range tree.Values(s.transfers) {
 		v, _ := s.stored(offer.VolumeID)
 
 		// The offer has replaced the owner's key, which a returned volume needs.

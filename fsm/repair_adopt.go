@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // AdoptCluster commits the storage's view of a cluster at an operator's request: the
 // active site, and an epoch above every token that the storage has seen. The operator
@@ -80,7 +84,7 @@ func (s *State) adoptSite(cl *Cluster, active string, seen uint64, m Meta) {
 		cl.ActiveBackendID = active
 		cl.SiteEpoch = cl.Epoch
 		cl.Uncertain = ""
-		s.oldSites.Delete(childKey(cl.Name, active))
+		s.oldSites.Delete(tree.ChildKey(cl.Name, active))
 	}
 	s.followSite(cl, m)
 	if cl.Held {

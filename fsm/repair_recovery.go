@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Recover returns the state with which a new incarnation of the deployment begins at the
 // log index r.Index. It is no command, because there is no majority that could commit one:
@@ -40,7 +44,7 @@ func Recover(from *State, r Recovery, directory Directory) (*State, Recovery) {
 
 	// It may also have changed the storage, so each cluster must look at it. Only after a backup does
 	// a cluster wait for the name of its site: after a quorum recovery, that would delay the failover.
-	for _, cl := range slices.Collect(values(s.clusters)) {
+	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		s.askSurvey(&cl, "", r.Index) //mutant:recovery-without-a-survey
 		s.distrustPoints(cl.Name, r.Backup)
 		if isOutdated && r.Backup && cl.Survey.AskedIn == r.Index {

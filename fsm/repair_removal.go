@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // DeleteService forgets a service. The state rejects it during a failover of the
@@ -45,7 +47,7 @@ func (c DeleteService) apply(s *State, m Meta) error {
 	s.abandon(c.Host, m)
 	s.dropLocks(c.Host)
 	s.services.Delete(c.Host)
-	s.members.Delete(childKey(cluster, c.Host))
+	s.members.Delete(tree.ChildKey(cluster, c.Host))
 
 	// Forget a cluster that leaves nothing for future members.
 	cl, ok := s.clusters.Get(cluster)
@@ -143,7 +145,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 	if !ok {
 		return clusterNotFound(c.Cluster)
 	}
-	key := childKey(c.Cluster, c.BackendID)
+	key := tree.ChildKey(c.Cluster, c.BackendID)
 	site, isBound := s.sites.Get(key)
 	old, isOldSite := s.oldSites.Get(key)
 	if !isBound && !isOldSite {

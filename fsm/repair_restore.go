@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A backup is restored into a running deployment through the log: first its parts, then
@@ -40,7 +42,7 @@ type backupPart struct {
 
 func (c BackupPart) apply(s *State, m Meta) error {
 	if c.Offset == 0 {
-		s.parts = newTree[uint64, *backupPart]()
+		s.parts = tree.New[uint64, *backupPart]()
 	}
 	if c.Offset != s.partsEnd(c.Restore) {
 		return refuse(ErrStale, BackupIncomplete)
@@ -55,10 +57,10 @@ func (c BackupPart) apply(s *State, m Meta) error {
 }
 
 type partTable struct {
-	parts tree[uint64, *backupPart] // of a backup that is being restored, by offset
+	parts tree.Map[uint64, *backupPart] // of a backup that is being restored, by offset
 }
 
-func (t *partTable) copyFrom(s *State) { t.parts = copyOf(s.parts) }
+func (t *partTable) copyFrom(s *State) { t.parts = tree.Copy(s.parts) }
 
 func (t *partTable) sections(*State) []section {
 	return []section{sectionOf(21, t.parts, func(v *backupPart) { t.parts.Set(v.Offset, v) })}
@@ -75,7 +77,7 @@ func (s *State) partsEnd(restore string) uint64 {
 // forgetParts drops the parts of a restore that was given up long ago.
 func (s *State) forgetParts(now Time) {
 	if _, last, ok := s.parts.Max(); ok && now-last.At > partsKeptFor {
-		s.parts = newTree[uint64, *backupPart]()
+		s.parts = tree.New[uint64, *backupPart]()
 	}
 }
 
@@ -120,7 +122,7 @@ func (c RestoreBackup) apply(s *State, m Meta) error {
 	} else {
 		s.restoreAsSaved(from, m)
 	}
-	s.parts = newTree[uint64, *backupPart]()
+	s.parts = tree.New[uint64, *backupPart]()
 	s.cancelOutdatedRuns(m)
 	s.restoreDrills(from)
 
@@ -179,7 +181,7 @@ func (s *State) checkRestorable(from *State, index uint64) error {
 
 // refuseFailovers returns an error while any failover is under way.
 func (s *State) refuseFailovers() error {
-	for cl := range values(s.clusters) {
+	for cl := range tree.Values(s.clusters) {
 		if f, ok := s.unfinished(cl.Name); ok { //mutant:restore-during-a-failover
 			return failingOver(f)
 		}
@@ -190,7 +192,7 @@ func (s *State) refuseFailovers() error {
 // settleAllResults moves the committed results of failovers into the records of the volumes.
 func (s *State) settleAllResults(m Meta) {
 	var staged []SettleResults
-	for st := range values(s.staged) {
+	for st := range tree.Values(s.staged) {
 		if st.Epoch != 0 {
 			staged = append(staged, SettleResults{Cluster: st.Cluster, Epoch: st.Epoch, Term: m.Term})
 		}
@@ -238,7 +240,7 @@ func (s *State) restoreClusters(from *State, m Meta) {
 		s.putCluster(cl, m)
 	}
 
-	for saved := range values(from.clusters) {
+	for saved := range tree.Values(from.clusters) {
 		if _, exists := s.clusters.Get(saved.Name); !exists {
 			s.restoreCluster(from, &saved, m)
 		}
@@ -257,7 +259,7 @@ func SwitchedSince(backup, now *State, cluster string) bool {
 	if present.ActiveBackendID != saved.ActiveBackendID || present.SwitchedAt != saved.SwitchedAt || saved.Unadopted {
 		return true // the records of a cluster that is not adopted yet are from before its switch
 	}
-	for g := range values(backup.groups) {
+	for g := range tree.Values(backup.groups) {
 		if present, ok := now.groups.Get(g.ID); ok && g.Cluster == cluster && present.Switch != g.Switch {
 			return true
 		}
@@ -309,7 +311,7 @@ func (s *State) restoreServices(from *State, m Meta) {
 
 // restoreRecords takes over all records of users.
 func (s *State) restoreRecords(from *State) {
-	s.staged = newTree[string, *stage]() // the results of failovers that the volumes of the backup know, or never had
+	s.staged = tree.New[string, *stage]() // the results of failovers that the volumes of the backup know, or never had
 	for t, onRestore := range s.tables {
 		if onRestore == fromBackup {
 			t.copyFrom(from)
@@ -320,8 +322,8 @@ func (s *State) restoreRecords(from *State) {
 // keepAttachments keeps the attachments that servers have now. A server may write to its
 // volume, whatever the backup says. If that volume looked free, a second server could be
 // connected to it.
-func (s *State) keepAttachments(now tree[string, *Attachment], m Meta) {
-	for a := range values(now) {
+func (s *State) keepAttachments(now tree.Map[string, *Attachment], m Meta) {
+	for a := range tree.Values(now) {
 		v, _, err := s.editVolume(a.VolumeID)
 		if err != nil {
 			continue // the backup does not have the volume

@@ -1,12 +1,16 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // keepVolumeBackups adds the backups of volumes that only the restored state knows. The present
 // records all stay, because they describe the stores, and may be the last copies of lost volumes.
 func (r *restoration) keepVolumeBackups(from *State) {
 	checks := 0
-	for b := range values(from.backups) {
+	for b := range tree.Values(from.backups) {
 		if _, exists := r.backups.Get(b.ID); exists || r.deleted(b.Index) {
 			continue
 		}
@@ -21,7 +25,7 @@ func (r *restoration) keepVolumeBackups(from *State) {
 			r.checkBackup(b, checks)
 		}
 	}
-	for _, b := range slices.Collect(values(r.backups)) {
+	for _, b := range slices.Collect(tree.Values(r.backups)) {
 		if b.Status.busy() && len(r.JobsOf(b.ID)) == 0 {
 			b.Status = StatusError
 			b.Problem = refuse(ErrConflict, OperationAbandoned)
@@ -31,7 +35,7 @@ func (r *restoration) keepVolumeBackups(from *State) {
 			r.setOrphaned(b, false)
 		}
 	}
-	for _, last := range slices.Collect(values(r.restores)) {
+	for _, last := range slices.Collect(tree.Values(r.restores)) {
 		if _, exists := r.volumes.Get(last.VolumeID); !exists {
 			r.restores.Delete(last.VolumeID)
 		}
@@ -59,13 +63,13 @@ func (r *restoration) keepSchedulesAndKeys(from *State) {
 			r.backupSchedules.Set(schedule.Name, &schedule)
 		}
 	}
-	for f := range values(from.followed) {
+	for f := range tree.Values(from.followed) {
 		_, exists := r.BackupSchedule(f.Schedule)
 		if exists && !r.sameLog {
 			r.putFollowed(&f)
 		}
 	}
-	for k := range values(from.retiredKeys) {
+	for k := range tree.Values(from.retiredKeys) {
 		if _, exists := r.retiredKeys.Get(k.tableKey()); !exists {
 			r.putRetiredKey(&k)
 		}

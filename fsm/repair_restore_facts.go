@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // restoration puts what the present state knows about the storage into the records of a backup.
 type restoration struct {
@@ -8,10 +12,10 @@ type restoration struct {
 
 	now               *State // the present state, as it was before the restore
 	m                 Meta
-	sameLog           bool                   // the backup was taken from this log
-	continues         bool                   // the log has every change since the backup
-	isBranch          bool                   // the backup has changes that this log has lost
-	uncertainClusters tree[string, struct{}] // clusters with a record that only the backup has
+	sameLog           bool                       // the backup was taken from this log
+	continues         bool                       // the log has every change since the backup
+	isBranch          bool                       // the backup has changes that this log has lost
+	uncertainClusters tree.Map[string, struct{}] // clusters with a record that only the backup has
 }
 
 // restoreUserRecords takes the records that users have made from a backup, and keeps the facts about
@@ -24,12 +28,12 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 		sameLog:           from.origin == s.origin,
 		continues:         s.has(keepsNewer) && from.origin == s.origin && from.Lineage() == s.Lineage(),
 		isBranch:          s.has(keepsNewer) && from.Lineage() > s.Lineage(),
-		uncertainClusters: newTree[string, struct{}](),
+		uncertainClusters: tree.New[string, struct{}](),
 	}
 
 	// Take the backup's records, without its operations and its outdated internal volumes.
 	s.restoreRecords(from)
-	for _, op := range slices.Collect(values(s.operations)) {
+	for _, op := range slices.Collect(tree.Values(s.operations)) {
 		s.dropOperation(&op)
 	}
 	r.dropInternalVolumes()
@@ -41,12 +45,12 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	// Correct each record by what the present state knows about the storage.
 	r.updateRetained()
 	r.keepGroups()
-	copyOf(s.volumes).Scan(func(_ string, saved *record) bool {
+	tree.Copy(s.volumes).Scan(func(_ string, saved *record) bool {
 		v := saved.unpack()
 		r.keepVolume(&v)
 		return true
 	})
-	for _, sn := range slices.Collect(values(s.snapshots)) {
+	for _, sn := range slices.Collect(tree.Values(s.snapshots)) {
 		r.keepSnapshot(&sn)
 	}
 
@@ -71,7 +75,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	s.keepForgotten(r.now, m)
 
 	// Ask the storage about all that neither state knows.
-	for _, cl := range slices.Collect(values(s.clusters)) {
+	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		r.requestSurvey(&cl, from)
 	}
 }
@@ -79,7 +83,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 // dropReplacedAttachments ends each attachment of the backup whose id another one has now. The
 // indexes would keep both, unlike those of a replica that has read a snapshot.
 func (r *restoration) dropReplacedAttachments() {
-	for present := range values(r.now.attachments) {
+	for present := range tree.Values(r.now.attachments) {
 		saved, ok := r.attachments.Get(present.ID)
 		if !ok {
 			continue
@@ -93,7 +97,7 @@ func (r *restoration) dropReplacedAttachments() {
 
 // keepDivergences takes the backup's divergences of the volumes that the present state knows nothing about.
 func (r *restoration) keepDivergences(from *State) {
-	for saved := range values(from.divergences) {
+	for saved := range tree.Values(from.divergences) {
 		_, isPresent := r.now.volumes.Get(saved.VolumeID)
 		if _, isKnown := r.Divergence(saved.VolumeID, saved.Site); isPresent || isKnown {
 			continue
@@ -272,7 +276,7 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 // keepOperations continues the present operations whose records still announce them. Those of
 // the backup have ended: a driver that made such a call again could delete what was written since.
 func (r *restoration) keepOperations() {
-	for op := range values(r.now.operations) {
+	for op := range tree.Values(r.now.operations) {
 		var owed bool
 		switch op.Kind.rules().on {
 		case aVolume:

@@ -1,10 +1,14 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // keepGroups gives the backup's groups their present site, and their present state on the storage.
 func (r *restoration) keepGroups() {
-	for _, g := range slices.Collect(values(r.groups)) {
+	for _, g := range slices.Collect(tree.Values(r.groups)) {
 		present, exists := r.now.groups.Get(g.ID)
 		if exists && present.Switch != g.Switch {
 			g.Switch = present.Switch //mutant:restore-moves-a-group
@@ -57,7 +61,7 @@ func (r *restoration) keepGroupMembership(volume, savedGroup, presentGroup strin
 // keepGroupSnapshots gives the group snapshots of a backup their present status. A deletion
 // continues, because the storage may have lost some of their snapshots already.
 func (r *restoration) keepGroupSnapshots() {
-	for _, gs := range slices.Collect(values(r.groupSnapshots)) {
+	for _, gs := range slices.Collect(tree.Values(r.groupSnapshots)) {
 		if present, ok := r.now.groupSnapshots.Get(gs.ID); ok {
 			gs.Status = present.Status
 			gs.Nominal = present.Nominal

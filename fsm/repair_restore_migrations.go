@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // dropInternalVolumes removes the backup's migrations and internal volumes, as far as the present state
 // knows what has become of them.
@@ -67,7 +71,7 @@ func (r *restoration) keepHome(v, present *Volume) {
 		v.Nominal = present.Nominal
 	}
 	if g, ok := r.groups.Get(v.GroupID); ok && g.Cluster != v.clusterName() {
-		r.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
+		r.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, v.ID))
 		v.GroupID = ""
 	}
 	r.dropAttachments(v.ID) // the present ones come back

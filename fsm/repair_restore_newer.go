@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A restore forgets no record that is newer than its backup. Servers may use those volumes, and a
 // failover must promote them.
@@ -9,7 +13,7 @@ import "slices"
 // restore treat them like any record that both states have.
 func (r *restoration) keepNewerRecords() {
 	r.keepNewerTypes()
-	for g := range values(r.now.groups) {
+	for g := range tree.Values(r.now.groups) {
 		if _, saved := r.groups.Get(g.ID); !saved {
 			g.Index = r.freePlace(r.groupOrder, g.Index)
 			r.addGroup(&g)
@@ -21,14 +25,14 @@ func (r *restoration) keepNewerRecords() {
 		}
 		return true
 	})
-	for sn := range values(r.now.snapshots) {
+	for sn := range tree.Values(r.now.snapshots) {
 		_, saved := r.snapshots.Get(sn.ID)
 		if _, hasVolume := r.volumes.Get(sn.VolumeID); hasVolume && !saved {
 			sn.Index = r.freePlace(r.snapshotOrder, sn.Index)
 			r.addSnapshot(&sn)
 		}
 	}
-	for gs := range values(r.now.groupSnapshots) {
+	for gs := range tree.Values(r.now.groupSnapshots) {
 		if _, saved := r.groupSnapshots.Get(gs.ID); !saved {
 			gs.Index = r.freePlace(r.groupSnapshotOrder, gs.Index)
 			r.addGroupSnapshot(&gs)
@@ -47,7 +51,7 @@ func (r *restoration) keepNewerVolume(v *Volume) {
 }
 
 // freePlace returns the present place of a record in a list, unless a record of the backup has it.
-func (r *restoration) freePlace(order tree[uint64, string], place uint64) uint64 {
+func (r *restoration) freePlace(order tree.Map[uint64, string], place uint64) uint64 {
 	if _, taken := order.Get(place); taken {
 		return r.nextIn(order, r.m)
 	}
@@ -87,7 +91,7 @@ func (r *restoration) keepTypeSettings(id string) {
 	for _, project := range r.now.TypeProjects(id) {
 		r.putGrant(&TypeAccess{TypeID: id, ProjectID: project})
 	}
-	for d := range values(r.now.defaults) {
+	for d := range tree.Values(r.now.defaults) {
 		if d.TypeID == id {
 			r.defaults.Set(d.ProjectID, &d)
 		}
@@ -109,7 +113,7 @@ func (r *restoration) keepTypeSettings(id string) {
 // dropEndedAttachments removes the backup's attachments that the log has seen end. Their servers would
 // get a connection to a volume that another server may use now.
 func (r *restoration) dropEndedAttachments() {
-	for _, saved := range slices.Collect(values(r.attachments)) {
+	for _, saved := range slices.Collect(tree.Values(r.attachments)) {
 		_, exists := r.now.attachments.Get(saved.ID)
 		_, hasVolume := r.now.volumes.Get(saved.VolumeID)
 		if !exists && (r.continues || hasVolume) {

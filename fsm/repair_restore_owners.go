@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // keepOwners gives each record to the last owner that either state knows of. It notes the owners of
 // the records that the backup lacks, because a later restore may bring them back.
@@ -11,17 +15,17 @@ func (r *restoration) keepOwners(from *State) {
 		}
 		return true
 	})
-	for present := range values(r.now.snapshots) {
+	for present := range tree.Values(r.now.snapshots) {
 		if _, saved := r.snapshots.Get(present.ID); !saved {
 			r.learnOwner(Owner{ID: present.ID, ProjectID: present.ProjectID, UserID: present.UserID})
 		}
 	}
-	for saved := range values(from.owners) {
+	for saved := range tree.Values(from.owners) {
 		if saved.Since != 0 {
 			r.learnOwner(saved)
 		}
 	}
-	for o := range values(r.owners) {
+	for o := range tree.Values(r.owners) {
 		r.enforceOwner(o, r.m) //mutant:forgotten-transfer-undone
 	}
 }
@@ -36,7 +40,7 @@ func (s *State) enforceOwner(o Owner, m Meta) {
 	if v, ok := s.volumes.Get(o.ID); !ok || v.project == o.ProjectID {
 		return
 	}
-	for _, op := range slices.Collect(values(s.operations)) {
+	for _, op := range slices.Collect(tree.Values(s.operations)) {
 		if op.VolumeID == o.ID || slices.Contains(s.reads(&op), o.ID) {
 			s.abandonOperation(&op, m)
 		}
@@ -50,7 +54,7 @@ func (s *State) enforceOwner(o Owner, m Meta) {
 // keepTransfers replaces the transfers of the backup by the present ones, so that no key comes
 // back that was used or withdrawn. Snapshots keep their present owners too.
 func (r *restoration) keepTransfers() {
-	for _, saved := range slices.Collect(values(r.transfers)) {
+	for _, saved := range slices.Collect(tree.Values(r.transfers)) {
 		r.dropTransfer(saved.VolumeID)
 		if _, exists := r.now.volumes.Get(saved.VolumeID); !exists { // the others have their present status
 			v, _ := r.stored(saved.VolumeID)
@@ -58,12 +62,12 @@ func (r *restoration) keepTransfers() {
 			r.putVolume(&v, r.m)
 		}
 	}
-	for t := range values(r.now.transfers) {
+	for t := range tree.Values(r.now.transfers) {
 		if v, _ := r.stored(t.VolumeID); v.Status == StatusAwaitingTransfer {
 			r.putTransfer(&t)
 		}
 	}
-	for present := range values(r.now.snapshots) {
+	for present := range tree.Values(r.now.snapshots) {
 		if sn, ok := r.snapshots.Get(present.ID); ok && sn.ProjectID != present.ProjectID {
 			r.giveSnapshot(present.ID, owner{present.ProjectID, present.UserID}, r.m)
 		}

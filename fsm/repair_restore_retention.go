@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A restore undoes the deletion of a retained volume that the backup has as a live one. It never
 // undoes an undelete, because the volume would then expire while it is in use.
@@ -28,7 +32,7 @@ func (r *restoration) removePurged(v *Volume) {
 		sn, _ := r.snapshots.Get(id)
 		r.removeSnapshot(sn)
 	}
-	r.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
+	r.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, v.ID))
 	r.removeVolume(v)
 }
 
@@ -57,7 +61,7 @@ func (r *restoration) keepRetained() {
 // those that were purged.
 func (r *restoration) reconcileRetainedGroups() {
 	isLive := func(volume string) bool { return !r.isRetained(volume) }
-	for _, g := range slices.Collect(values(r.groups)) {
+	for _, g := range slices.Collect(tree.Values(r.groups)) {
 		volumes := r.GroupVolumes(g.ID)
 		_, exists := r.now.groups.Get(g.ID)
 		switch {

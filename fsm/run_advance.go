@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // advanceRuns makes every change of a run that needs neither a member nor the leader. It follows each accepted
@@ -12,7 +14,7 @@ func (s *State) advanceRuns(m Meta) {
 	if s.liveRuns.Len() == 0 {
 		return
 	}
-	for _, old := range slices.Collect(values(s.liveRuns)) { // the oldest first: its end may free the next
+	for _, old := range slices.Collect(tree.Values(s.liveRuns)) { // the oldest first: its end may free the next
 		r := old.edit()
 		changed := false
 		for s.advanceOneStep(r, m) {
@@ -112,7 +114,7 @@ func (r *Run) derivedState() RunState {
 // mayBegin reports whether a waiting step may become due.
 func (s *State) mayBegin(r *Run, i int, m Meta) bool {
 	// Wait while a member may work for a superseded run (G18). Nothing waits for a drill (G19).
-	for old := range values(s.liveRuns) {
+	for old := range tree.Values(s.liveRuns) {
 		if old.Drill != nil { //mutant:run-waits-for-a-drill
 			continue
 		}
@@ -276,7 +278,7 @@ func (s *State) cancelOutdatedRuns(m Meta) {
 	for _, p := range slices.Collect(s.AutoPolicies()) {
 		s.disarm(p.Terms.Clusters[0], m)
 	}
-	for _, r := range slices.Collect(values(s.liveRuns)) {
+	for _, r := range slices.Collect(tree.Values(s.liveRuns)) {
 		s.cancelOutdatedRun(r.Cluster, m)
 	}
 	s.advanceRuns(m)

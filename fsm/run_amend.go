@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // maxLostHosts is the bound of [RunOptions.LostHosts].
 const maxLostHosts = 1000
@@ -44,7 +48,7 @@ func (c AmendRun) apply(s *State, m Meta) error {
 
 	// Check all runs before the first change.
 	var amended []*Run
-	for other := range values(s.liveRuns) {
+	for other := range tree.Values(s.liveRuns) {
 		together := slices.Contains(r.Options.With, other.Cluster) && slices.Contains(other.Options.With, r.Cluster)
 		if other.ID != r.ID && (!together || !other.recoversServers()) {
 			continue

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // AutoMode says what a policy does when its site is lost.
@@ -125,10 +127,10 @@ func allBut(names []string, name string) (rest []string) {
 }
 
 type autoTable struct {
-	policies tree[string, *AutoPolicy]
+	policies tree.Map[string, *AutoPolicy]
 }
 
-func (t *autoTable) copyFrom(s *State) { t.policies = copyOf(s.policies) }
+func (t *autoTable) copyFrom(s *State) { t.policies = tree.Copy(s.policies) }
 
 func (t *autoTable) sections(*State) []section {
 	return []section{sectionOf(47, t.policies, t.putPolicy)}
@@ -140,7 +142,7 @@ func (t *autoTable) putPolicy(p *AutoPolicy) { t.policies.Set(p.Name, p) }
 func (s *State) AutoPolicy(name string) (AutoPolicy, bool) { return deref(s.policies.Get(name)) }
 
 // AutoPolicies yields all policies, by name.
-func (s *State) AutoPolicies() iter.Seq[AutoPolicy] { return values(s.policies) }
+func (s *State) AutoPolicies() iter.Seq[AutoPolicy] { return tree.Values(s.policies) }
 
 // AutoPolicyOf returns the policy that has a cluster.
 func (s *State) AutoPolicyOf(cluster string) (AutoPolicy, bool) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // The bounds of drills.
@@ -165,8 +167,8 @@ func (s *State) Drills(cluster string) iter.Seq[Run] {
 }
 
 // drillsNewestFirst returns the drills of a cluster from an index, newest first.
-func drillsNewestFirst(drills tree[string, *Run], cluster string) (all []*Run) {
-	eachChild(drills, cluster, func(_ string, r *Run) bool {
+func drillsNewestFirst(drills tree.Map[string, *Run], cluster string) (all []*Run) {
+	tree.EachChild(drills, cluster, func(_ string, r *Run) bool {
 		all = append(all, r)
 		return true
 	})

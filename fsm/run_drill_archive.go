@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A whole report may take megabytes, so only the newest drills stay in the history of runs. Older
@@ -60,18 +62,18 @@ func (r *Run) Abridged() *Run {
 func abridgeList[T any](all []T) []T { return slices.Clone(all[:min(len(all), abridgedItems)]) }
 
 // Position orders the drills on record. Log indexes cannot, because a restore may add drills of another log.
-func (r *Run) Position() string { return indexKey(uint64(r.RequestedAt)) + r.ID }
+func (r *Run) Position() string { return tree.IndexKey(uint64(r.RequestedAt)) + r.ID }
 
 type archiveTable struct {
-	archive      tree[string, *Run] // by id
-	archiveOrder tree[string, *Run] // by position
-	archiveOf    tree[string, *Run] // cluster/position
+	archive      tree.Map[string, *Run] // by id
+	archiveOrder tree.Map[string, *Run] // by position
+	archiveOf    tree.Map[string, *Run] // cluster/position
 }
 
 func (t *archiveTable) copyFrom(s *State) {
-	t.archive = copyOf(s.archive)
-	t.archiveOrder = copyOf(s.archiveOrder)
-	t.archiveOf = copyOf(s.archiveOf)
+	t.archive = tree.Copy(s.archive)
+	t.archiveOrder = tree.Copy(s.archiveOrder)
+	t.archiveOf = tree.Copy(s.archiveOf)
 }
 
 func (t *archiveTable) sections(*State) []section {
@@ -84,13 +86,13 @@ func (t *archiveTable) putArchived(r *Run) {
 	}
 	t.archive.Set(r.ID, r)
 	t.archiveOrder.Set(r.Position(), r)
-	t.archiveOf.Set(childKey(r.Cluster, r.Position()), r)
+	t.archiveOf.Set(tree.ChildKey(r.Cluster, r.Position()), r)
 }
 
 func (t *archiveTable) dropArchived(r *Run) {
 	t.archive.Delete(r.ID)
 	t.archiveOrder.Delete(r.Position())
-	t.archiveOf.Delete(childKey(r.Cluster, r.Position()))
+	t.archiveOf.Delete(tree.ChildKey(r.Cluster, r.Position()))
 }
 
 // RunOnRecord is like [State.Run], and also finds a drill in the archive.
@@ -107,7 +109,7 @@ func (s *State) DrillsOnRecord(before string) iter.Seq[Run] {
 	before = cmp.Or(before, "~") // positions begin with a hexadecimal digit
 	return func(yield func(Run) bool) {
 		// The history is short. Sort it, and merge it into the archive, which is sorted already.
-		history := slices.Collect(values(s.drills))
+		history := slices.Collect(tree.Values(s.drills))
 		history = slices.DeleteFunc(history, func(r Run) bool { return r.Position() >= before })
 		slices.SortFunc(history, func(a, b Run) int { return cmp.Compare(b.Position(), a.Position()) })
 
@@ -152,7 +154,7 @@ func (s *State) restoreDrills(from *State) {
 		cluster, site string
 	}
 	counted := map[key]bool{}
-	for r := range values(s.archive) {
+	for r := range tree.Values(s.archive) {
 		counted[key{drillClassOf(&r), r.Cluster, r.Target}] = true
 	}
 

@@ -1,12 +1,14 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // A drill that cannot clean up, as at a lost site, stays open beside the drills of other sites. A
 // clean-up removes the copies of every drill, so the open drills of a cluster take turns.
 
 // OpenDrills returns the drills of a cluster that have not ended, the oldest first. Each has another
 // target, and all but the last only clean up.
 func (s *State) OpenDrills(cluster string) (open []Run) {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		if r.Cluster == cluster && r.Drill != nil {
 			open = append(open, r)
 		}

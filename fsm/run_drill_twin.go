@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A twin is a test instance: a server that a drill boots from the copies of another server's volumes. Nova
@@ -122,7 +124,7 @@ type TwinCopy struct {
 
 // TwinCopy finds the disk of a twin by its id, until the drill has ended.
 func (s *State) TwinCopy(id string) (TwinCopy, bool) {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		for _, t := range r.Drill.Twins() {
 			if i := slices.IndexFunc(t.Disks, func(d TwinDisk) bool { return d.ID == id }); i >= 0 {
 				return TwinCopy{TwinDisk: t.Disks[i], Twin: t, Run: r}, true
@@ -143,7 +145,7 @@ func (c *TwinCopy) Closed() error {
 
 // IsTwin reports whether a server of Nova is the twin in a drill that has not ended.
 func (s *State) IsTwin(server string) bool {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		if server != "" && slices.ContainsFunc(r.Drill.Twins(), func(t Twin) bool { return t.ID == server }) {
 			return true
 		}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // GuardMode says what the guard of a compute host does. See docs/design/guards.md.
@@ -53,10 +55,10 @@ type Guard struct {
 }
 
 type guardTable struct {
-	hostGuards tree[string, *Guard]
+	hostGuards tree.Map[string, *Guard]
 }
 
-func (t *guardTable) copyFrom(s *State) { t.hostGuards = copyOf(s.hostGuards) }
+func (t *guardTable) copyFrom(s *State) { t.hostGuards = tree.Copy(s.hostGuards) }
 
 func (t *guardTable) sections(*State) []section {
 	return []section{sectionOf(60, t.hostGuards, t.putGuard)}
@@ -68,7 +70,7 @@ func (t *guardTable) putGuard(g *Guard) { t.hostGuards.Set(g.Host, g) }
 func (s *State) Guard(host string) (Guard, bool) { return deref(s.hostGuards.Get(host)) }
 
 // Guards yields all guards, by host.
-func (s *State) Guards() iter.Seq[Guard] { return values(s.hostGuards) }
+func (s *State) Guards() iter.Seq[Guard] { return tree.Values(s.hostGuards) }
 
 // putGuardOrder stores a guard whose order has changed.
 func (s *State) putGuardOrder(g *Guard, m Meta) {

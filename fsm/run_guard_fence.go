@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // GuardFence names the built-in fence step, which revokes the leases of guards and waits them out. It
 // runs the cluster's fence hooks meanwhile. No hook can have this name.
@@ -83,7 +87,7 @@ func (s *State) refuseEndOfFence(g *Guard) error {
 	if g.Mode != GuardFenced {
 		return nil
 	}
-	relying := slices.Collect(values(s.liveRuns))
+	relying := slices.Collect(tree.Values(s.liveRuns))
 	for p := range s.AutoPolicies() {
 		if r, ok := s.Run(p.Run); ok && s.AutoStage(p.Name) != AutoIdle {
 			relying = append(relying, r)

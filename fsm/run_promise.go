@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Promise is the RPO target and the drill schedule of a cluster. The zero value has neither.
@@ -251,7 +253,7 @@ func Breaches() []Breach { return []Breach{BreachLoss, BreachFailed, BreachOverd
 
 // Breached reports whether a member has last reported a breach at a site.
 func (c *Cluster) Breached(site string, b Breach) bool {
-	return slices.Contains(strings.Split(c.Breaches, "\n"), childKey(string(b), site))
+	return slices.Contains(strings.Split(c.Breaches, "\n"), tree.ChildKey(string(b), site))
 }
 
 func (c ReportPromise) service() string { return c.Host }
@@ -266,7 +268,7 @@ func (c ReportPromise) apply(s *State, m Meta) error {
 	}
 
 	// [Cluster.Breaches] has a line for each breach at each site. Remove this one, and add it if it applies.
-	line := childKey(string(c.Breach), c.BackendID)
+	line := tree.ChildKey(string(c.Breach), c.BackendID)
 	lines := slices.DeleteFunc(strings.Split(cl.Breaches, "\n"), func(l string) bool { return l == line || l == "" })
 	what := EventKept
 	if c.Broken {

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // RunKind says what a run is for.
@@ -121,20 +123,20 @@ func (r *Run) edit() *Run {
 const maxRuns = 16
 
 type runTable struct {
-	runs     tree[string, *Run]
-	runOrder tree[uint64, string] // request index -> id
-	liveRuns tree[uint64, *Run]   // those that have not ended, by request index
-	drills   tree[string, *Run]   // cluster/request index
+	runs     tree.Map[string, *Run]
+	runOrder tree.Map[uint64, string] // request index -> id
+	liveRuns tree.Map[uint64, *Run]   // those that have not ended, by request index
+	drills   tree.Map[string, *Run]   // cluster/request index
 
-	runClock tree[string, *runClock] // has at most one record
+	runClock tree.Map[string, *runClock] // has at most one record
 }
 
 func (t *runTable) copyFrom(s *State) {
-	t.runs = copyOf(s.runs)
-	t.runOrder = copyOf(s.runOrder)
-	t.liveRuns = copyOf(s.liveRuns)
-	t.drills = copyOf(s.drills)
-	t.runClock = copyOf(s.runClock)
+	t.runs = tree.Copy(s.runs)
+	t.runOrder = tree.Copy(s.runOrder)
+	t.liveRuns = tree.Copy(s.liveRuns)
+	t.drills = tree.Copy(s.drills)
+	t.runClock = tree.Copy(s.runClock)
 }
 
 func (t *runTable) sections(*State) []section {
@@ -145,7 +147,7 @@ func (t *runTable) restoreRun(r *Run) {
 	t.runs.Set(r.ID, r)
 	t.runOrder.Set(r.RequestedIn, r.ID)
 	if r.Drill != nil {
-		t.drills.Set(childKey(r.Cluster, indexKey(r.RequestedIn)), r)
+		t.drills.Set(tree.ChildKey(r.Cluster, tree.IndexKey(r.RequestedIn)), r)
 	}
 	if r.State.Terminal() {
 		t.liveRuns.Delete(r.RequestedIn)
@@ -159,7 +161,7 @@ func (s *State) Run(id string) (Run, bool) { return deref(s.runs.Get(id)) }
 
 // Runs yields the runs and drills requested before a log index, newest first. A before of zero
 // starts with the newest.
-func (s *State) Runs(before uint64) iter.Seq[Run] { return newestFirst(s.runOrder, s.Run, before) }
+func (s *State) Runs(before uint64) iter.Seq[Run] { return tree.NewestFirst(s.runOrder, s.Run, before) }
 
 // LastRun returns the newest run of a cluster, whether it has ended or not. It ignores drills.
 func (s *State) LastRun(cluster string) (Run, bool) {
@@ -173,7 +175,7 @@ func (s *State) LastRun(cluster string) (Run, bool) {
 
 // OpenRun returns the run of a cluster that has not ended, and is not superseded. It ignores drills.
 func (s *State) OpenRun(cluster string) (Run, bool) {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		if r.Cluster == cluster && r.Drill == nil && r.Outcome != RunSuperseded {
 			return r, true
 		}
@@ -216,6 +218,6 @@ func (s *State) forgetRuns(cluster string) {
 func (t *runTable) dropRun(r *Run) {
 	t.runs.Delete(r.ID)
 	t.runOrder.Delete(r.RequestedIn)
-	t.drills.Delete(childKey(r.Cluster, indexKey(r.RequestedIn)))
+	t.drills.Delete(tree.ChildKey(r.Cluster, tree.IndexKey(r.RequestedIn)))
 	t.liveRuns.Delete(r.RequestedIn)
 }

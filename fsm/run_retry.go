@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A step that its run still needs is tried again in four cases:
@@ -160,7 +162,7 @@ func (s *State) RunOfFailover(id string) (Run, bool) {
 	if r, ok := s.Run(id); ok {
 		return r, true
 	}
-	for r := range values(s.runs) {
+	for r := range tree.Values(s.runs) {
 		if r.Auto != nil && r.Failover == id {
 			return r, true
 		}

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // StepKind says what a step does.
 type StepKind string
@@ -201,7 +205,7 @@ type OwedStep struct {
 
 // StepsOf returns the attempts that a member owes.
 func (s *State) StepsOf(host string) (owed []OwedStep) {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		for i := range r.Steps {
 			st := &r.Steps[i]
 			claimed := st.runsOnMember()

@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // This file decides what the leader does next about a step. A step passes through these states:
@@ -85,7 +87,7 @@ type plannedStep struct {
 
 // planRuns returns the next decision about a step of a cluster's runs.
 func (s *State) planRuns(cl *Cluster, o Observation) Command {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		if r.Cluster != cl.Name {
 			continue
 		}

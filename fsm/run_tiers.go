@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // An owner can let a server wait for others of the project, see [RunServer.AwaitsTier]. That keeps the move
 // step open, but it must not keep the other projects from their cluster, or from a retry.
@@ -22,7 +26,7 @@ func (s *State) onlyTiersDelayMove(r *Run) bool {
 	if r.firstStep(StepMove) == nil || !r.Reached(StepMove) {
 		return false
 	}
-	for mover := range values(s.liveRuns) {
+	for mover := range tree.Values(s.liveRuns) {
 		movesForRun := mover.ID == r.ID || slices.Contains(mover.Options.With, r.Cluster)
 		if movesForRun && mover.Moves() && mover.onlyAwaitsTiers() {
 			return true

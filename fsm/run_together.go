@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A server may have volumes in several clusters. If they leave a site together, each has its own run.
 // This file coordinates these runs, so that one run at a time moves a server, and no planned
@@ -30,7 +34,7 @@ func (s *State) Shares(run string) bool {
 // awaitsMover reports whether the move step of a run must wait for that of another cluster's run. Only one
 // member at a time may move a server, or allocate the capacity at the target.
 func (s *State) awaitsMover(r *Run) bool {
-	for other := range values(s.liveRuns) {
+	for other := range tree.Values(s.liveRuns) {
 		if other.Cluster != r.Cluster && other.Moves() && r.overlaps(&other) {
 			return s.has(movesTogether)
 		}
@@ -43,7 +47,7 @@ func (s *State) runAwaitsAnother() bool {
 	if s.liveRuns.Len() == 0 { // spares each entry the iterator
 		return false
 	}
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		for i := range r.Steps {
 			if r.Steps[i].State == StepWaiting && r.isUnblocked(i) {
 				return true

@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // PreviousSite returns the site that a cluster used before the present one, or "" if the history does not tell.
 func (s *State) PreviousSite(cluster string) string {
@@ -49,7 +53,7 @@ func (s *State) departure(cluster, site string) (Failover, bool) {
 // to another zone, that is still the old one: with cross_az_attach = false, Nova compares it with the
 // zone of the lost host, and would refuse the volume.
 func (s *State) ShownZone(v *Volume) string {
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		if !r.Options.Servers {
 			continue
 		}

@@ -59,7 +59,7 @@ func TestCloneCopiesEveryTree(t *testing.T) {
 			t.Errorf("a clone lacks %s: add it to copyFrom", tree.Name)
 		}
 		if has := method(s, "Delete").Call(entry[:1])[1]; !has.Bool() {
-			t.Errorf("a clone shares %s with its state: call copyOf in copyFrom", tree.Name)
+			t.Errorf("a clone shares %s with its state: call tree.Copy in copyFrom", tree.Name)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestNoFieldNamesABtree(t *testing.T) {
 		}
 		switch seen[of] = true; {
 		case of.PkgPath() == "github.com/tidwall/btree":
-			t.Errorf("%s is a %s: make it a tree", path, of)
+			t.Errorf("%s is a %s: make it a tree.Map", path, of)
 		case of.Kind() == reflect.Pointer, of.Kind() == reflect.Slice:
 			visit(path, of.Elem())
 		case of.Kind() == reflect.Struct:

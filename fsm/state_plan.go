@@ -1,6 +1,10 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Plan returns the commands that the leader should commit next, at most one per cluster,
 // one for transfers, and one for internal volumes.
@@ -89,7 +93,7 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 
 // planFree frees the locks of a lost member.
 func (s *State) planFree(cl *Cluster, o Observation) (cmd Command) {
-	eachChild(s.locks, cl.Name, func(_ string, l *Lock) bool {
+	tree.EachChild(s.locks, cl.Name, func(_ string, l *Lock) bool {
 		if svc, ok := s.services.Get(l.Host); ok && o.LeaseExpired[l.Host] && !svc.Stuck { //mutant:locks-freed-during-a-lease
 			cmd = FreeLocks{Host: l.Host, Term: o.Term}
 		}

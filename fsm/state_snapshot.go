@@ -8,6 +8,8 @@ import (
 	"io"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 const snapshotMagic = "lockstep snapshot"
@@ -141,12 +143,12 @@ func (s *State) whole() error {
 			return fmt.Errorf("read snapshot: service %q without its cluster: %w", svc.Host, ErrInvalid)
 		}
 	}
-	for f := range values(s.failovers) {
+	for f := range tree.Values(s.failovers) {
 		if _, ok := s.clusters.Get(f.Cluster); !ok && !f.Phase.Terminal() {
 			return fmt.Errorf("read snapshot: failover %q without its cluster: %w", f.ID, ErrInvalid)
 		}
 	}
-	for r := range values(s.liveRuns) {
+	for r := range tree.Values(s.liveRuns) {
 		if _, ok := s.clusters.Get(r.Cluster); !ok {
 			return fmt.Errorf("read snapshot: run %q without its cluster: %w", r.ID, ErrInvalid)
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Allocation is what the log's volumes take of a pool.
@@ -22,10 +24,10 @@ func (a Allocation) plus(times int64, b Allocation) Allocation {
 // Allocation returns that of a pool, or of the whole cluster if pool is empty.
 func (s *State) Allocation(cluster, pool string) (sum Allocation) {
 	if pool != "" {
-		sum, _ = s.allocated.Get(childKey(cluster, pool))
+		sum, _ = s.allocated.Get(tree.ChildKey(cluster, pool))
 		return sum
 	}
-	eachChild(s.allocated, cluster, func(_ string, a Allocation) bool {
+	tree.EachChild(s.allocated, cluster, func(_ string, a Allocation) bool {
 		sum = sum.plus(1, a)
 		return true
 	})
@@ -88,7 +90,7 @@ func (s *State) allocate(times int64, p portion) {
 	if p == (portion{}) {
 		return
 	}
-	key := childKey(p.cluster, p.pool)
+	key := tree.ChildKey(p.cluster, p.pool)
 	sum, _ := s.allocated.Get(key)
 	if sum = sum.plus(times, p.Allocation); sum == (Allocation{}) {
 		s.allocated.Delete(key)

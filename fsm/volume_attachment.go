@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // AttachStatus is the status of an attachment, in Cinder's terms.
@@ -44,18 +46,18 @@ type Attachment struct {
 const MaxConnector = 16 << 10
 
 type attachmentTable struct {
-	attachments     tree[string, *Attachment]
-	attachmentOrder tree[uint64, string]
-	attachmentsOf   tree[string, string] // volume id/attachment id -> attachment id
+	attachments     tree.Map[string, *Attachment]
+	attachmentOrder tree.Map[uint64, string]
+	attachmentsOf   tree.Map[string, string] // volume id/attachment id -> attachment id
 
 	attachmentsByProject  projectIndex
 	attachmentsByInstance projectIndex // ordered by the instance in place of the project
 }
 
 func (t *attachmentTable) copyFrom(s *State) {
-	t.attachments = copyOf(s.attachments)
-	t.attachmentOrder = copyOf(s.attachmentOrder)
-	t.attachmentsOf = copyOf(s.attachmentsOf)
+	t.attachments = tree.Copy(s.attachments)
+	t.attachmentOrder = tree.Copy(s.attachmentOrder)
+	t.attachmentsOf = tree.Copy(s.attachmentsOf)
 	t.attachmentsByProject = copyOfListed(s.attachmentsByProject)
 	t.attachmentsByInstance = copyOfListed(s.attachmentsByInstance)
 }
@@ -70,7 +72,7 @@ func (s *State) Attachment(id string) (Attachment, bool) { return deref(s.attach
 // Attachments returns the attachments of a volume, by id.
 func (s *State) Attachments(volumeID string) []Attachment {
 	var all []Attachment
-	eachChild(s.attachmentsOf, volumeID, func(_, id string) bool {
+	tree.EachChild(s.attachmentsOf, volumeID, func(_, id string) bool {
 		if a, ok := s.attachments.Get(id); ok {
 			all = append(all, *a)
 		}
@@ -82,7 +84,7 @@ func (s *State) Attachments(volumeID string) []Attachment {
 // EveryAttachment yields the attachments created before a log index, newest first. A
 // before of zero starts with the newest.
 func (s *State) EveryAttachment(before uint64) iter.Seq[Attachment] {
-	return newestFirst(s.attachmentOrder, s.Attachment, before)
+	return tree.NewestFirst(s.attachmentOrder, s.Attachment, before)
 }
 
 // connect records where the connection of a server leads.
@@ -134,7 +136,7 @@ func (s *State) StorageOf(cluster string) (vendor, protocol string) {
 
 func (s *State) attached(volumeID string) bool {
 	found := false
-	eachChild(s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
+	tree.EachChild(s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
 	return found
 }
 
@@ -146,7 +148,7 @@ func (s *State) putAttachment(a *Attachment) {
 	s.attachmentsByProject.Set(listed{a.ProjectID, a.Index})
 	s.attachmentsByInstance.Set(listed{a.Instance, a.Index})
 	s.attachmentOrder.Set(a.Index, a.ID)
-	s.attachmentsOf.Set(childKey(a.VolumeID, a.ID), a.ID)
+	s.attachmentsOf.Set(tree.ChildKey(a.VolumeID, a.ID), a.ID)
 }
 
 func (s *State) dropAttachment(a *Attachment) {
@@ -155,7 +157,7 @@ func (s *State) dropAttachment(a *Attachment) {
 		s.attachmentsByInstance.Delete(listed{old.Instance, old.Index})
 	}
 	s.attachmentOrder.Delete(a.Index)
-	s.attachmentsOf.Delete(childKey(a.VolumeID, a.ID))
+	s.attachmentsOf.Delete(tree.ChildKey(a.VolumeID, a.ID))
 	s.noteDetached(a)
 }
 

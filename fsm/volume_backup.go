@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // VolumeBackup is a copy of a volume in a [BackupStore], with the meanings of Cinder's fields. It
@@ -72,30 +74,30 @@ type VolumeBackup struct {
 type BackupUsage struct{ Backups, Gigabytes int64 }
 
 type backupTable struct {
-	backups     tree[string, *VolumeBackup]
-	backupOrder tree[uint64, string]
-	backupsOf   tree[string, volumeBackups] // by volume
-	inheritedBy tree[string, string]        // successor id/backup id -> backup id
-	increments  tree[string, uint64]        // backup id -> number of its children
-	backupUsage tree[string, BackupUsage]
-	restores    tree[string, *VolumeRestore] // by volume
+	backups     tree.Map[string, *VolumeBackup]
+	backupOrder tree.Map[uint64, string]
+	backupsOf   tree.Map[string, volumeBackups] // by volume
+	inheritedBy tree.Map[string, string]        // successor id/backup id -> backup id
+	increments  tree.Map[string, uint64]        // backup id -> number of its children
+	backupUsage tree.Map[string, BackupUsage]
+	restores    tree.Map[string, *VolumeRestore] // by volume
 
-	retainedIncrements tree[string, uint64] // backup id -> number of its retained children
-	sparedKeys         tree[uint64, string] // Index -> KeyID of each backup with a spare key
+	retainedIncrements tree.Map[string, uint64] // backup id -> number of its retained children
+	sparedKeys         tree.Map[uint64, string] // Index -> KeyID of each backup with a spare key
 	backupsByProject   projectIndex
 }
 
 func (t *backupTable) copyFrom(s *State) {
-	t.backups = copyOf(s.backups)
-	t.backupOrder = copyOf(s.backupOrder)
-	t.backupsOf = copyOf(s.backupsOf)
-	t.sparedKeys = copyOf(s.sparedKeys)
+	t.backups = tree.Copy(s.backups)
+	t.backupOrder = tree.Copy(s.backupOrder)
+	t.backupsOf = tree.Copy(s.backupsOf)
+	t.sparedKeys = tree.Copy(s.sparedKeys)
 	t.backupsByProject = copyOfListed(s.backupsByProject)
-	t.inheritedBy = copyOf(s.inheritedBy)
-	t.increments = copyOf(s.increments)
-	t.retainedIncrements = copyOf(s.retainedIncrements)
-	t.backupUsage = copyOf(s.backupUsage)
-	t.restores = copyOf(s.restores)
+	t.inheritedBy = tree.Copy(s.inheritedBy)
+	t.increments = tree.Copy(s.increments)
+	t.retainedIncrements = tree.Copy(s.retainedIncrements)
+	t.backupUsage = tree.Copy(s.backupUsage)
+	t.restores = tree.Copy(s.restores)
 }
 
 func (t *backupTable) sections(s *State) []section {
@@ -121,7 +123,7 @@ func (s *State) deriveBackup(b VolumeBackup) VolumeBackup {
 // VolumeBackups yields the backups created before a log index, newest first. A before of zero starts
 // with the newest.
 func (s *State) VolumeBackups(before uint64) iter.Seq[VolumeBackup] {
-	return newestFirst(s.backupOrder, s.VolumeBackup, before)
+	return tree.NewestFirst(s.backupOrder, s.VolumeBackup, before)
 }
 
 // BackupsOf returns the backups that any project has of a volume, those with the newest data first.

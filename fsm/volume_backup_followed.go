@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // A schedule follows a volume that a transfer or a retype takes out of its selection, and a volume that a rescue
 // creates in place of a selected one. None of these is a decision to end the backups, so only an operator ends them.
 
@@ -10,7 +12,7 @@ type followedVolume struct {
 }
 
 // FollowedSubject returns the subject of a [ChangeUnfollowVolume].
-func FollowedSubject(schedule, volume string) string { return childKey(volume, schedule) }
+func FollowedSubject(schedule, volume string) string { return tree.ChildKey(volume, schedule) }
 
 func (f followedVolume) key() string { return FollowedSubject(f.Schedule, f.VolumeID) }
 
@@ -48,7 +50,7 @@ func (s *State) unfollow(key string) {
 // unfollowAll ends the following of a volume by all schedules.
 func (s *State) unfollowAll(volume string) {
 	var keys []string
-	eachChild(s.followed, volume, func(key string, _ *followedVolume) bool {
+	tree.EachChild(s.followed, volume, func(key string, _ *followedVolume) bool {
 		keys = append(keys, key)
 		return true
 	})
@@ -60,7 +62,7 @@ func (s *State) unfollowAll(volume string) {
 // dropBackupSchedule removes a schedule, so that a later one with its name follows no volume.
 func (s *State) dropBackupSchedule(name string) {
 	s.backupSchedules.Delete(name)
-	for f := range values(copyOf(s.followed)) {
+	for f := range tree.Values(tree.Copy(s.followed)) {
 		if f.Schedule == name {
 			s.unfollow(f.key())
 		}

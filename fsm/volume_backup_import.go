@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // ImportVolumeBackup adds the record of a backup that a store has already. It is available once a
@@ -128,7 +130,7 @@ func (s *State) mayReferToOtherProject(b *VolumeBackup) bool {
 	if strings.Contains(b.Key, `\`) {
 		return true
 	}
-	for other := range values(s.backups) {
+	for other := range tree.Values(s.backups) {
 		if other.ProjectID == b.ProjectID || !other.Stored {
 			continue
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // volumeBackups is the backups of one volume. Like a record, it never changes.
@@ -70,7 +72,7 @@ func (s *State) setBackup(b *VolumeBackup) {
 		s.sparedKeys.Set(b.Index, b.KeyID)
 	}
 	if b.SuccessorID != "" {
-		s.inheritedBy.Set(childKey(b.SuccessorID, b.ID), b.ID)
+		s.inheritedBy.Set(tree.ChildKey(b.SuccessorID, b.ID), b.ID)
 	}
 	of, _ := s.backupsOf.Get(b.VolumeID)
 	at, _ := of.find(b.ID)
@@ -82,7 +84,7 @@ func (s *State) unlistBackup(b *VolumeBackup) {
 	s.backupOrder.Delete(b.Index)
 	s.backupsByProject.Delete(listed{b.ProjectID, b.Index})
 	s.sparedKeys.Delete(b.Index)
-	s.inheritedBy.Delete(childKey(b.SuccessorID, b.ID))
+	s.inheritedBy.Delete(tree.ChildKey(b.SuccessorID, b.ID))
 	of, _ := s.backupsOf.Get(b.VolumeID)
 	if len(of.all) == 1 {
 		s.backupsOf.Delete(b.VolumeID)

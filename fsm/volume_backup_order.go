@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // LogPosition says when a volume had the data of a backup, without relying on a clock. The incarnation comes
@@ -23,7 +25,7 @@ func (p LogPosition) Compare(other LogPosition) int {
 // positionOf returns the position of the record that has a place in its list.
 func (s *State) positionOf(place uint64) LogPosition {
 	position := LogPosition{Index: place}
-	for r := range values(s.recoveries) {
+	for r := range tree.Values(s.recoveries) {
 		if r.Index <= s.createdIn(place) {
 			position.Incarnation = r.Incarnation
 		}

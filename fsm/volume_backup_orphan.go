@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // A scheduled backup is orphaned when its project no longer has the volume. No newer backup will replace it,
 // so it expires by age, if its schedule says so. The age counts from the purge or the transfer of the volume.
 // A volume that was forgotten, unmanaged or lost in a state restore starts no expiry, because its backups
@@ -29,7 +31,7 @@ func (s *State) markOrphans(volume string, isKept func(*VolumeBackup) bool) {
 // markOrphansOfSchedule starts the expiry of the backups that are orphaned when an operator turns it on.
 // It spares imported backups whose volume has not been restored yet.
 func (s *State) markOrphansOfSchedule(name string) {
-	for b := range values(copyOf(s.backups)) {
+	for b := range tree.Values(tree.Copy(s.backups)) {
 		awaitsRestore := b.Imported && b.SuccessorID == "" && !b.Orphaned
 		if b.Schedule == name && !s.ownerHasVolume(&b) && !awaitsRestore {
 			s.setOrphaned(b, true)

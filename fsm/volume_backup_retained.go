@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A scheduled backup belongs to the operator's retention, although its project can see it. When a user deletes
 // one, it only leaves Cinder's API and the bill. It is then retained: it stays in its series, where it counts
@@ -20,7 +24,7 @@ func (s *State) VisibleBackup(id string) (VolumeBackup, bool) {
 
 // VisibleBackups is [State.VolumeBackups] without the retained ones.
 func (s *State) VisibleBackups(before uint64) iter.Seq[VolumeBackup] {
-	return newestFirst(s.backupOrder, s.VisibleBackup, before)
+	return tree.NewestFirst(s.backupOrder, s.VisibleBackup, before)
 }
 
 // VisibleIncrements is [State.Increments] without the retained ones.

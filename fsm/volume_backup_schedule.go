@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // BackupSchedule backs up some volumes once in each period, and expires its own old backups.
@@ -56,13 +58,13 @@ const (
 )
 
 type backupScheduleTable struct {
-	backupSchedules tree[string, *BackupSchedule]
-	followed        tree[string, *followedVolume] // by volume/schedule
+	backupSchedules tree.Map[string, *BackupSchedule]
+	followed        tree.Map[string, *followedVolume] // by volume/schedule
 }
 
 func (t *backupScheduleTable) copyFrom(s *State) {
-	t.backupSchedules = copyOf(s.backupSchedules)
-	t.followed = copyOf(s.followed)
+	t.backupSchedules = tree.Copy(s.backupSchedules)
+	t.followed = tree.Copy(s.followed)
 }
 
 func (t *backupScheduleTable) sections(*State) []section {
@@ -78,13 +80,13 @@ func (s *State) BackupSchedule(name string) (BackupSchedule, bool) {
 }
 
 // BackupSchedules yields the schedules by name.
-func (s *State) BackupSchedules() iter.Seq[BackupSchedule] { return values(s.backupSchedules) }
+func (s *State) BackupSchedules() iter.Seq[BackupSchedule] { return tree.Values(s.backupSchedules) }
 
 // ScheduledVolumes yields each pair of a schedule and a volume that it selects. It looks at all volumes once,
 // unless each schedule names a single volume. A yielded volume is valid until the next one.
 func (s *State) ScheduledVolumes() iter.Seq2[*BackupSchedule, *Volume] {
 	return func(yield func(*BackupSchedule, *Volume) bool) {
-		for f := range values(s.followed) {
+		for f := range tree.Values(s.followed) {
 			schedule, _ := s.BackupSchedule(f.Schedule)
 			v, _ := s.Volume(f.VolumeID)
 			if s.IsOnlyFollowed(&schedule, &v) && !yield(&schedule, &v) {

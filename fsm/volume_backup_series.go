@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 const (
@@ -79,7 +81,7 @@ func (s *State) backupsInheritedBy(volume string) (all []*VolumeBackup) {
 	if s.inheritedBy.Len() == 0 {
 		return nil
 	}
-	eachChild(s.inheritedBy, volume, func(_, id string) bool {
+	tree.EachChild(s.inheritedBy, volume, func(_, id string) bool {
 		b, _ := s.backups.Get(id)
 		all = append(all, b)
 		return true

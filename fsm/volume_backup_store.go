@@ -3,11 +3,13 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // BackupStores returns the stores that the members of any cluster have, in the order of their configuration.
 func (s *State) BackupStores() (all []BackupStore) {
-	for cl := range values(s.clusters) {
+	for cl := range tree.Values(s.clusters) {
 		offered, _ := s.Abilities(cl.Name)
 		for _, st := range offered.Stores {
 			if !slices.ContainsFunc(all, func(known BackupStore) bool { return known.Name == st.Name }) {
@@ -141,7 +143,7 @@ func StoresForSite(stores []BackupStore, site string) []BackupStore {
 func (s *State) storeOperation(kind OperationKind, b *VolumeBackup) (op *Operation, err error) {
 	home, _ := s.clusterOfVolume(b.VolumeID)
 	err = noStore(b)
-	for cl := range values(s.clusters) {
+	for cl := range tree.Values(s.clusters) {
 		offered, _ := s.Abilities(cl.Name)
 		if _, has := b.StoreAmong(offered.Stores); !has {
 			continue

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // StoreMarker identifies a backup store. The first deployment that uses a store writes the marker into it,
 // and no deployment changes it later. A store without its marker is not mounted, or has been replaced.
@@ -30,10 +34,10 @@ type StoreOutage struct {
 }
 
 type storeTable struct {
-	stores tree[string, *StoreStatus]
+	stores tree.Map[string, *StoreStatus]
 }
 
-func (t *storeTable) copyFrom(s *State) { t.stores = copyOf(s.stores) }
+func (t *storeTable) copyFrom(s *State) { t.stores = tree.Copy(s.stores) }
 
 func (t *storeTable) sections(*State) []section {
 	return []section{sectionOf(56, t.stores, func(v *StoreStatus) { t.stores.Set(v.Name, v) })}
@@ -153,7 +157,7 @@ func (c ResetBackupStore) apply(s *State, _ Meta) error {
 		return nil
 	}
 	stores := s.BackupStores()
-	for b := range values(copyOf(s.backups)) {
+	for b := range tree.Values(tree.Copy(s.backups)) {
 		if store, _ := b.StoreAmong(stores); store.Name == c.Store && b.Usable() && b.Problem == nil {
 			b.Problem = refuse(ErrConflict, BackupUnchecked) //mutant:replaced-store-trusted
 			s.setBackup(&b)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A volume is blocked while its own site has a [Divergence] (G26). Like a volume that is out of reach, it is in
@@ -12,7 +14,7 @@ import (
 // BlockedVolumes yields the divergences that block volumes of a cluster, by volume. It leaves out retained volumes.
 func (s *State) BlockedVolumes(cluster string) iter.Seq[Divergence] {
 	return func(yield func(Divergence) bool) {
-		for d := range values(s.divergences) {
+		for d := range tree.Values(s.divergences) {
 			v, _ := s.Volume(d.VolumeID)
 			if v.Blocked != 0 && v.Site == d.Site && v.clusterName() == cluster && v.HasTenantData() && !yield(d) {
 				return
@@ -77,7 +79,7 @@ func (s *State) hasFormerOwnersDamage(sn *Snapshot, site string) bool {
 
 // forgetIntactCopies records that a former primary no longer keeps the volumes as they were.
 func (s *State) forgetIntactCopies(cluster, site string) {
-	for _, d := range slices.Collect(values(s.divergences)) {
+	for _, d := range slices.Collect(tree.Values(s.divergences)) {
 		if of, _ := s.clusterOfVolume(d.VolumeID); of == cluster && d.IntactAt == site {
 			d.IntactAt = ""
 			s.putDivergence(&d)

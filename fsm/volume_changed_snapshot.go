@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // ChangedSnapshot is the finding that the replica of a snapshot has other bytes than the snapshot, and
@@ -16,17 +18,19 @@ type ChangedSnapshot struct {
 	FoundIn    uint64 `cbor:"4,keyasint"` // log index of the last report
 }
 
-func (c *ChangedSnapshot) key() string { return childKey(c.VolumeID, childKey(c.SnapshotID, c.Site)) }
+func (c *ChangedSnapshot) key() string {
+	return tree.ChildKey(c.VolumeID, tree.ChildKey(c.SnapshotID, c.Site))
+}
 
 type changedSnapshotTable struct {
-	changedSnapshots tree[string, *ChangedSnapshot] // volume id/snapshot id/backend id
+	changedSnapshots tree.Map[string, *ChangedSnapshot] // volume id/snapshot id/backend id
 
-	comparedSnapshots tree[string, *comparedSnapshot] // snapshot id
+	comparedSnapshots tree.Map[string, *comparedSnapshot] // snapshot id
 }
 
 func (t *changedSnapshotTable) copyFrom(s *State) {
-	t.changedSnapshots = copyOf(s.changedSnapshots)
-	t.comparedSnapshots = copyOf(s.comparedSnapshots)
+	t.changedSnapshots = tree.Copy(s.changedSnapshots)
+	t.comparedSnapshots = tree.Copy(s.comparedSnapshots)
 }
 
 func (t *changedSnapshotTable) sections(s *State) []section {
@@ -58,7 +62,7 @@ func (s *State) isChangedAtOwnSite(c *ChangedSnapshot) bool {
 // differingSnapshots is [State.ChangedSnapshots], including the replicas that are the intact ones.
 func (s *State) differingSnapshots(cluster, group, site string) iter.Seq[ChangedSnapshot] {
 	return func(yield func(ChangedSnapshot) bool) {
-		for c := range values(s.changedSnapshots) {
+		for c := range tree.Values(s.changedSnapshots) {
 			_, exists := s.snapshots.Get(c.SnapshotID) // a restore may have dropped it
 			if exists && c.Site == site && s.wouldPromote(c.VolumeID, cluster, group, site) && !yield(c) {
 				return
@@ -71,7 +75,7 @@ func (s *State) differingSnapshots(cluster, group, site string) iter.Seq[Changed
 // failover, until their owners delete the message about that.
 func (s *State) PromotedChangedSnapshots(cluster string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for f := range values(s.failures) {
+		for f := range tree.Values(s.failures) {
 			if !f.IsChangedSnapshot() || f.Dismissed {
 				continue
 			}
@@ -89,7 +93,7 @@ func (f *Failure) IsChangedSnapshot() bool { return f.Why != nil && f.Why.Reason
 // dropChangedSnapshots deletes those findings about the snapshots of a volume that are obsolete.
 func (s *State) dropChangedSnapshots(volume string, obsolete func(*ChangedSnapshot) bool) {
 	var keys []string
-	eachChild(s.changedSnapshots, volume, func(key string, c *ChangedSnapshot) bool {
+	tree.EachChild(s.changedSnapshots, volume, func(key string, c *ChangedSnapshot) bool {
 		if obsolete(c) {
 			keys = append(keys, key)
 		}

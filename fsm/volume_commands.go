@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // CreateVolume requests a new volume. Host owes the driver call.
@@ -241,7 +243,7 @@ func (s *State) cascade(c DeleteVolume) ([]string, error) {
 // snapshotsIn returns the ids of a volume's snapshots, and whether a member owes an
 // operation on one of them. It returns at most maxCascade+1 ids.
 func (s *State) snapshotsIn(volume string) (ids []string, busy bool) {
-	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		id := key[len(volume)+1:]
 		sn, ok := s.snapshots.Get(id)
 		busy = busy || ok && sn.busy()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Nova keeps some disks of an instance itself: a root disk from an image, ephemeral disks, swap and the
@@ -79,7 +81,7 @@ func (s *State) Disks() iter.Seq[Volume] {
 
 // DisksOf returns the records of an instance's disks, by id. They are all in one cluster.
 func (s *State) DisksOf(instance string) (disks []Volume) {
-	eachChild(s.disks, instance, func(_, id string) bool {
+	tree.EachChild(s.disks, instance, func(_, id string) bool {
 		v, _ := s.Volume(id)
 		disks = append(disks, v)
 		return true
@@ -100,7 +102,7 @@ func (s *State) AwaitsCheck(v *Volume) bool {
 // hasDiskReplica reports whether the volume is a disk of Nova whose first copy has ended.
 func (v *Volume) hasDiskReplica() bool { return v.Disk != nil && v.Disk.Owner.Stage == DisksReplicated }
 
-func (v *Volume) diskKey() string { return childKey(v.Disk.Owner.ID, v.ID) }
+func (v *Volume) diskKey() string { return tree.ChildKey(v.Disk.Owner.ID, v.ID) }
 
 // FoundDisk is a disk that the active site has.
 type FoundDisk struct {

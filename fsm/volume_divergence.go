@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A forced failover takes a volume's data back in time, and leaves its record at the present. That is only a
@@ -64,13 +66,13 @@ func (c DivergenceCauses) Names() []string {
 
 func (c DivergenceCauses) list() string { return strings.Join(c.Names(), ",") }
 
-func (d *Divergence) key() string { return childKey(d.VolumeID, d.Site) }
+func (d *Divergence) key() string { return tree.ChildKey(d.VolumeID, d.Site) }
 
 type divergenceTable struct {
-	divergences tree[string, *Divergence] // volume id/backend id
+	divergences tree.Map[string, *Divergence] // volume id/backend id
 }
 
-func (t *divergenceTable) copyFrom(s *State) { t.divergences = copyOf(s.divergences) }
+func (t *divergenceTable) copyFrom(s *State) { t.divergences = tree.Copy(s.divergences) }
 
 func (t *divergenceTable) sections(*State) []section {
 	return []section{sectionOf(80, t.divergences, t.putDivergence)}
@@ -90,7 +92,7 @@ func (s *State) Divergence(volume, site string) (Divergence, bool) {
 	if s.divergences.Len() == 0 { // spares each reader of a volume the key
 		return Divergence{}, false
 	}
-	return deref(s.divergences.Get(childKey(volume, site)))
+	return deref(s.divergences.Get(tree.ChildKey(volume, site)))
 }
 
 // DivergencesOf returns those of a volume, by site.
@@ -98,7 +100,7 @@ func (s *State) DivergencesOf(volume string) (all []Divergence) {
 	if s.divergences.Len() == 0 {
 		return nil
 	}
-	eachChild(s.divergences, volume, func(_ string, d *Divergence) bool {
+	tree.EachChild(s.divergences, volume, func(_ string, d *Divergence) bool {
 		all = append(all, *d)
 		return true
 	})
@@ -112,7 +114,7 @@ func (s *State) HasDivergences() bool { return s.divergences.Len() > 0 }
 func (s *State) UnconfirmedReplicas(cluster string) iter.Seq[Divergence] {
 	return func(yield func(Divergence) bool) {
 		sites := s.replicaSites(cluster)
-		for d := range values(s.divergences) {
+		for d := range tree.Values(s.divergences) {
 			if slices.Contains(sites, d.Site) && s.wouldPromote(d.VolumeID, cluster, "", d.Site) && !yield(d) {
 				return
 			}

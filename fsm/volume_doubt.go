@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // When a deployment continues from a state backup or from a minority's log, any volume may have been transferred or
@@ -30,10 +32,10 @@ type Doubt struct {
 func (d Doubt) IsContradicted() bool { return d.Server != "" || (d.Owner && d.UsedBy != "") }
 
 type doubtTable struct {
-	doubts tree[string, *Doubt] // by volume
+	doubts tree.Map[string, *Doubt] // by volume
 }
 
-func (t *doubtTable) copyFrom(s *State) { t.doubts = copyOf(s.doubts) }
+func (t *doubtTable) copyFrom(s *State) { t.doubts = tree.Copy(s.doubts) }
 
 func (t *doubtTable) sections(*State) []section {
 	return []section{sectionOf(90, t.doubts, t.putDoubt)}
@@ -52,7 +54,7 @@ func (t *doubtTable) putDoubt(d *Doubt) {
 func (s *State) Doubt(volume string) (Doubt, bool) { return deref(s.doubts.Get(volume)) }
 
 // Doubts yields the doubts about all volumes, by volume.
-func (s *State) Doubts() iter.Seq[Doubt] { return values(s.doubts) }
+func (s *State) Doubts() iter.Seq[Doubt] { return tree.Values(s.doubts) }
 
 // DoubtCount returns the number of unconfirmed volumes.
 func (s *State) DoubtCount() int { return s.doubts.Len() }

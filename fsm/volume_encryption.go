@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Encryption says how servers encrypt the volumes of a type, in Cinder's terms. The keys are in
@@ -162,7 +164,7 @@ func (s *State) UnusedKeys(keys []string) []string {
 	s.snapshots.Scan(func(_ string, sn *Snapshot) bool { delete(unused, sn.KeyID); return true }) //mutant:key-of-a-snapshot-deleted
 	s.backups.Scan(func(_ string, b *VolumeBackup) bool { delete(unused, b.KeyID); return true })
 	s.operations.Scan(func(_ uint64, op *Operation) bool { delete(unused, op.KeyID); return true })
-	for k := range values(s.retiredKeys) {
+	for k := range tree.Values(s.retiredKeys) {
 		if unused[k.KeyID] && s.needsRetiredKey(&k) {
 			delete(unused, k.KeyID)
 		}

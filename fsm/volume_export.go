@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // The state keeps the connection info of each attachment, so that reading it needs no driver. Some storage
 // also makes up credentials when it connects a server, and cannot tell them again. Members encrypt both
@@ -37,7 +41,7 @@ func (s *State) Sealed() iter.Seq[string] {
 			}
 			return more
 		})
-		for i := range values(s.initiators) {
+		for i := range tree.Values(s.initiators) {
 			if more = more && yield(i.Data); !more {
 				return
 			}

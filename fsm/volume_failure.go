@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Failure is the last operation on a volume or snapshot that failed. The state keeps it
@@ -27,13 +29,13 @@ type Failure struct {
 const failureBits = 62 - maxIndexBits
 
 type failureTable struct {
-	failures   tree[uint64, *Failure]
-	failuresOf tree[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
+	failures   tree.Map[uint64, *Failure]
+	failuresOf tree.Map[string, uint64] // volume id/snapshot id -> number of its failure; without a snapshot it is the volume's
 }
 
 func (t *failureTable) copyFrom(s *State) {
-	t.failures = copyOf(s.failures)
-	t.failuresOf = copyOf(s.failuresOf)
+	t.failures = tree.Copy(s.failures)
+	t.failuresOf = tree.Copy(s.failuresOf)
 }
 
 func (t *failureTable) sections(s *State) []section {
@@ -68,19 +70,19 @@ func (s *State) addFailure(f *Failure, m Meta) {
 
 func (s *State) putFailure(f *Failure) {
 	s.failures.Set(f.Number, f)
-	s.failuresOf.Set(childKey(f.VolumeID, f.SnapshotID), f.Number)
+	s.failuresOf.Set(tree.ChildKey(f.VolumeID, f.SnapshotID), f.Number)
 }
 
 // forgetFailure forgets the failure of a snapshot, or that of a volume if snapshot is
 // empty.
 func (s *State) forgetFailure(volume, snapshot string) {
-	if number, ok := s.failuresOf.Delete(childKey(volume, snapshot)); ok {
+	if number, ok := s.failuresOf.Delete(tree.ChildKey(volume, snapshot)); ok {
 		s.failures.Delete(number)
 	}
 }
 
 func (s *State) failureOf(volume, snapshot string) (Failure, bool) {
-	number, _ := s.failuresOf.Get(childKey(volume, snapshot))
+	number, _ := s.failuresOf.Get(tree.ChildKey(volume, snapshot))
 	return deref(s.failures.Get(number))
 }
 

@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // GroupStatus is Cinder's status of a group.
@@ -62,15 +64,15 @@ type Group struct {
 const maxGroupVolumes = 1000
 
 type groupTable struct {
-	groups         tree[string, *Group]
-	groupOrder     tree[uint64, string]
-	volumesOfGroup tree[string, struct{}] // group id/volume id
+	groups         tree.Map[string, *Group]
+	groupOrder     tree.Map[uint64, string]
+	volumesOfGroup tree.Map[string, struct{}] // group id/volume id
 }
 
 func (t *groupTable) copyFrom(s *State) {
-	t.groups = copyOf(s.groups)
-	t.groupOrder = copyOf(s.groupOrder)
-	t.volumesOfGroup = copyOf(s.volumesOfGroup)
+	t.groups = tree.Copy(s.groups)
+	t.groupOrder = tree.Copy(s.groupOrder)
+	t.volumesOfGroup = tree.Copy(s.volumesOfGroup)
 }
 
 func (t *groupTable) sections(s *State) []section {
@@ -92,13 +94,13 @@ func (s *State) Group(id string) (Group, bool) {
 // Groups yields the groups created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Groups(before uint64) iter.Seq[Group] {
-	return newestFirst(s.groupOrder, s.VisibleGroup, before)
+	return tree.NewestFirst(s.groupOrder, s.VisibleGroup, before)
 }
 
 // GroupVolumes returns the ids of the volumes of a group, in order.
 func (s *State) GroupVolumes(id string) []string {
 	var ids []string
-	eachChild(s.volumesOfGroup, id, func(key string, _ struct{}) bool {
+	tree.EachChild(s.volumesOfGroup, id, func(key string, _ struct{}) bool {
 		ids = append(ids, key[len(id)+1:])
 		return true
 	})
@@ -323,12 +325,12 @@ func (s *State) moveVolume(id, group string, m Meta) {
 		return
 	}
 	if v.GroupID != "" {
-		s.volumesOfGroup.Delete(childKey(v.GroupID, id))
+		s.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, id))
 	}
 	oldSite, oldEpoch := s.reach(v)
 	v.GroupID = intern(group)
 	if group != "" {
-		s.volumesOfGroup.Set(childKey(group, id), struct{}{})
+		s.volumesOfGroup.Set(tree.ChildKey(group, id), struct{}{})
 	}
 	s.putVolume(v, m)
 	if s.has(keepsConnections) {

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // ConsistentReplication is the group spec which demands that all volumes of a group recover to the
 // same moment. It is also the capability with which a driver declares that its storage does that.
@@ -34,7 +38,7 @@ func (s *State) lacksConsistency(g *Group) bool {
 // A non-empty group selects only that one.
 func (s *State) InconsistentGroups(cluster, group string) []Group {
 	var found []Group
-	for g := range values(s.groups) {
+	for g := range tree.Values(s.groups) {
 		if g.Cluster == cluster && !g.Retained && (group == "" || g.ID == group) && s.lacksConsistency(&g) {
 			found = append(found, g)
 		}

@@ -1,6 +1,10 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // DeleteGroup requests the deletion of a group, and of its volumes if Volumes is set.
 // Host is the member that should delete them.
@@ -65,7 +69,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 			return err
 		}
 		snapshots := false
-		eachChild(s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
+		tree.EachChild(s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
 		switch {
 		case s.attached(id) || v.Status == StatusInUse:
 			return groupRefusal(g, GroupHasAttachedVolume)
@@ -84,7 +88,7 @@ func (s *State) volumeGone(v *Volume) {
 	if v.GroupID == "" {
 		return
 	}
-	s.volumesOfGroup.Delete(childKey(v.GroupID, v.ID))
+	s.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, v.ID))
 	g, ok := s.groups.Get(v.GroupID)
 	if ok && (g.Status == GroupDeleting || g.Retained) && len(s.GroupVolumes(g.ID)) == 0 {
 		s.deleteEmpty(new(*g))

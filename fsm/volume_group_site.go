@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // GroupSwitch is a committed failover of a group alone.
@@ -88,7 +90,7 @@ func (s *State) Moves(cluster, group string) iter.Seq[GroupMove] {
 		if !ok {
 			return
 		}
-		for g := range values(s.groups) {
+		for g := range tree.Values(s.groups) {
 			if g.Cluster != cluster || !g.Replicated || group != "" && g.ID != group {
 				continue
 			}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // GroupSnapshot has a snapshot of each volume that a group had. One operation takes them all, and
@@ -27,15 +29,15 @@ type GroupSnapshot struct {
 func (gs *GroupSnapshot) busy() bool { return gs.Status.busy() && !gs.Nominal }
 
 type groupSnapshotTable struct {
-	groupSnapshots     tree[string, *GroupSnapshot]
-	groupSnapshotOrder tree[uint64, string]
-	groupSnapshotsOf   tree[string, uint64] // group id -> how many it has
+	groupSnapshots     tree.Map[string, *GroupSnapshot]
+	groupSnapshotOrder tree.Map[uint64, string]
+	groupSnapshotsOf   tree.Map[string, uint64] // group id -> how many it has
 }
 
 func (t *groupSnapshotTable) copyFrom(s *State) {
-	t.groupSnapshots = copyOf(s.groupSnapshots)
-	t.groupSnapshotOrder = copyOf(s.groupSnapshotOrder)
-	t.groupSnapshotsOf = copyOf(s.groupSnapshotsOf)
+	t.groupSnapshots = tree.Copy(s.groupSnapshots)
+	t.groupSnapshotOrder = tree.Copy(s.groupSnapshotOrder)
+	t.groupSnapshotsOf = tree.Copy(s.groupSnapshotsOf)
 }
 
 func (t *groupSnapshotTable) sections(*State) []section {
@@ -74,7 +76,7 @@ func (s *State) GroupSnapshot(id string) (GroupSnapshot, bool) {
 // GroupSnapshots yields the group snapshots created before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) GroupSnapshots(before uint64) iter.Seq[GroupSnapshot] {
-	return newestFirst(s.groupSnapshotOrder, s.GroupSnapshot, before)
+	return tree.NewestFirst(s.groupSnapshotOrder, s.GroupSnapshot, before)
 }
 
 func noGroupSnapshot(id string) error {

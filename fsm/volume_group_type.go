@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // GroupType is a kind of group that users choose from. If its group specs ask for
@@ -37,17 +39,17 @@ func (t *GroupType) is(key string) bool {
 }
 
 type groupTypeTable struct {
-	groupTypes tree[string, *GroupType]
+	groupTypes tree.Map[string, *GroupType]
 }
 
-func (t *groupTypeTable) copyFrom(s *State) { t.groupTypes = copyOf(s.groupTypes) }
+func (t *groupTypeTable) copyFrom(s *State) { t.groupTypes = tree.Copy(s.groupTypes) }
 
 func (t *groupTypeTable) sections(*State) []section {
 	return []section{sectionOf(15, t.groupTypes, func(v *GroupType) { t.groupTypes.Set(v.ID, v) })}
 }
 
 // GroupTypes yields all group types by id.
-func (s *State) GroupTypes() iter.Seq[GroupType] { return values(s.groupTypes) }
+func (s *State) GroupTypes() iter.Seq[GroupType] { return tree.Values(s.groupTypes) }
 
 // GroupType returns the group type with the given id or name.
 func (s *State) GroupType(idOrName string) (GroupType, bool) {

@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Job is the part of an [Operation] that works on a backup, an image or a migration, perhaps for hours. Any member
 // continues it from what the log has.
@@ -78,11 +82,11 @@ func (s *State) Operation(id uint64) (Operation, bool) { return deref(s.operatio
 
 // Jobs yields the operations that have a [Job], by backup. One that creates a volume passes its job on
 // to a restore.
-func (s *State) Jobs() iter.Seq[Operation] { return values(s.jobs) }
+func (s *State) Jobs() iter.Seq[Operation] { return tree.Values(s.jobs) }
 
 // JobsOf returns the operations that work on a backup. Only restores can be several.
 func (s *State) JobsOf(backup string) (ops []Operation) {
-	eachChild(s.jobs, backup, func(_ string, op *Operation) bool {
+	tree.EachChild(s.jobs, backup, func(_ string, op *Operation) bool {
 		ops = append(ops, *op)
 		return true
 	})

@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // PurgedKey is an encryption key that a purge has made needless, and that may still be in Barbican.
 // An ordinary deletion removes its keys with the user's token, but a purge has no such token.
@@ -16,10 +20,10 @@ type PurgedKey struct {
 const maxPurgedKeys = 16384
 
 type purgedKeyTable struct {
-	purgedKeys tree[string, *PurgedKey] // by project/key
+	purgedKeys tree.Map[string, *PurgedKey] // by project/key
 }
 
-func (t *purgedKeyTable) copyFrom(s *State) { t.purgedKeys = copyOf(s.purgedKeys) }
+func (t *purgedKeyTable) copyFrom(s *State) { t.purgedKeys = tree.Copy(s.purgedKeys) }
 
 func (t *purgedKeyTable) sections(*State) []section {
 	return []section{sectionOf(57, t.purgedKeys, t.putPurgedKey)}
@@ -27,16 +31,16 @@ func (t *purgedKeyTable) sections(*State) []section {
 
 func (t *purgedKeyTable) putPurgedKey(k *PurgedKey) { t.purgedKeys.Set(k.tableKey(), k) }
 
-func (k *PurgedKey) tableKey() string { return childKey(k.ProjectID, k.KeyID) }
+func (k *PurgedKey) tableKey() string { return tree.ChildKey(k.ProjectID, k.KeyID) }
 
 // PurgedKeys yields the keys that await deletion. Check [State.UnusedKeys] before deleting one, because a
 // restored state may name it again.
-func (s *State) PurgedKeys() iter.Seq[PurgedKey] { return values(s.purgedKeys) }
+func (s *State) PurgedKeys() iter.Seq[PurgedKey] { return tree.Values(s.purgedKeys) }
 
 // PurgedKeysOf returns the ids of a project's purged keys, up to a positive limit.
 func (s *State) PurgedKeysOf(project string, limit int) []string {
 	var ids []string
-	eachChild(s.purgedKeys, project, func(_ string, k *PurgedKey) bool {
+	tree.EachChild(s.purgedKeys, project, func(_ string, k *PurgedKey) bool {
 		if !k.Spare {
 			ids = append(ids, k.KeyID)
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // RetiredKey is an encryption key that its record no longer names. A state backup of any age may still name
@@ -43,10 +45,10 @@ const (
 const maxRetiredKeys = 64
 
 type retiredKeyTable struct {
-	retiredKeys tree[string, *RetiredKey] // by record/key/storage/index
+	retiredKeys tree.Map[string, *RetiredKey] // by record/key/storage/index
 }
 
-func (t *retiredKeyTable) copyFrom(s *State) { t.retiredKeys = copyOf(s.retiredKeys) }
+func (t *retiredKeyTable) copyFrom(s *State) { t.retiredKeys = tree.Copy(s.retiredKeys) }
 
 func (t *retiredKeyTable) sections(*State) []section {
 	return []section{sectionOf(54, t.retiredKeys, t.putRetiredKey)}
@@ -56,11 +58,11 @@ func (t *retiredKeyTable) putRetiredKey(k *RetiredKey) { t.retiredKeys.Set(k.tab
 
 // tableKey includes the index, because a revert can bring a key back, which is then retired a second time.
 func (k *RetiredKey) tableKey() string {
-	key := childKey(childKey(k.RecordID, k.KeyID), k.StorageID)
+	key := tree.ChildKey(tree.ChildKey(k.RecordID, k.KeyID), k.StorageID)
 	if k.Index == 0 {
 		return key
 	}
-	return childKey(key, strconv.FormatUint(k.Index, 10))
+	return tree.ChildKey(key, strconv.FormatUint(k.Index, 10))
 }
 
 // compareRetirements orders keys by the log. Those without an index are older than all others.
@@ -70,7 +72,7 @@ func compareRetirements(a, b RetiredKey) int {
 
 // RetiredKeysOf returns the former keys of a volume, the oldest first.
 func (s *State) RetiredKeysOf(volume string) (all []RetiredKey) {
-	eachChild(s.retiredKeys, volume, func(_ string, k *RetiredKey) bool {
+	tree.EachChild(s.retiredKeys, volume, func(_ string, k *RetiredKey) bool {
 		all = append(all, *k)
 		return true
 	})
@@ -123,7 +125,7 @@ func (s *State) retireKeysOfDropped(v *Volume) {
 	if len(s.RetiredKeysOf(v.ID)) == 0 {
 		return
 	}
-	for _, k := range slices.Collect(values(s.retiredKeys)) {
+	for _, k := range slices.Collect(tree.Values(s.retiredKeys)) {
 		if !s.needsRetiredKey(&k) {
 			s.retiredKeys.Delete(k.tableKey())
 		}

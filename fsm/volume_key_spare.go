@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // A scheduled backup shares the key of its volume, which a member can delete in Barbican. So the leader keeps
 // a spare of that key in the nodes' own project. No record names a spare: Barbican finds it by the key's id,
@@ -32,7 +36,7 @@ func (s *State) NeededSpares() map[string]bool {
 	for _, key := range s.KeysToSpare() {
 		needed[key] = true
 	}
-	for k := range values(s.retiredKeys) {
+	for k := range tree.Values(s.retiredKeys) {
 		if k.Cause == KeyUseUnknown {
 			needed[k.KeyID] = true
 		}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // maxReference bounds the reference that tells a driver which data to adopt.
@@ -145,7 +147,7 @@ func (s *State) refuseManaged(reference string) error {
 // refuseAdopting refuses a new volume whose data is being adopted as another volume. An
 // id can come back if a client repeats a request after the log was lost.
 func (s *State) refuseAdopting(id string) (err error) {
-	eachChild(s.adopting, id, func(_, as string) bool {
+	tree.EachChild(s.adopting, id, func(_, as string) bool {
 		err = refuseField(ErrConflict, VolumeBeingAdopted, "id", id, as)
 		return false
 	})
@@ -159,15 +161,15 @@ func (s *State) noteAdoption(v *Volume) {
 		return
 	}
 	if v.unadopted() { //mutant:id-of-an-adoption-given-away
-		s.adopting.Set(childKey(id, v.ID), v.ID)
+		s.adopting.Set(tree.ChildKey(id, v.ID), v.ID)
 	} else {
-		s.adopting.Delete(childKey(id, v.ID))
+		s.adopting.Delete(tree.ChildKey(id, v.ID))
 	}
 }
 
 // forgetAdoption frees the name that a dropped volume was about to take.
 func (s *State) forgetAdoption(v *Volume) {
 	if id, ok := NamedBy(v.Reference); ok {
-		s.adopting.Delete(childKey(id, v.ID))
+		s.adopting.Delete(tree.ChildKey(id, v.ID))
 	}
 }

@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Migration moves a volume to another backend, pool or encryption. A volume with [RoleCopy] is created
 // and filled there. Then one entry swaps what the two records say about the storage, and the
@@ -69,10 +73,10 @@ const (
 )
 
 type migrationTable struct {
-	migrations tree[string, *Migration] // by volume
+	migrations tree.Map[string, *Migration] // by volume
 }
 
-func (t *migrationTable) copyFrom(s *State) { t.migrations = copyOf(s.migrations) }
+func (t *migrationTable) copyFrom(s *State) { t.migrations = tree.Copy(s.migrations) }
 
 func (t *migrationTable) sections(s *State) []section {
 	return []section{sectionOf(46, t.migrations, s.putMigration)}
@@ -82,7 +86,7 @@ func (t *migrationTable) sections(s *State) []section {
 func (s *State) Migration(volume string) (Migration, bool) { return deref(s.migrations.Get(volume)) }
 
 // Migrations yields the unfinished migrations, by volume.
-func (s *State) Migrations() iter.Seq[Migration] { return values(s.migrations) }
+func (s *State) Migrations() iter.Seq[Migration] { return tree.Values(s.migrations) }
 
 func (s *State) putMigration(mg *Migration) {
 	s.dropMigration(mg.VolumeID)

@@ -1,6 +1,10 @@
 package fsm
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // Notice holds the facts of one notification, as they were in the entry that caused it. Its sender
 // gives them Cinder's form. It has no secret: neither a connector nor the credentials of an export.
@@ -103,11 +107,11 @@ func (s *State) describeVolume(n *Notice) {
 func (n *Notice) billed() (key string, status VolumeStatus, created Time) {
 	switch {
 	case n.Volume != nil:
-		return childKey(ofVolume, n.Volume.ID), n.Volume.Status, n.Volume.CreatedAt
+		return tree.ChildKey(ofVolume, n.Volume.ID), n.Volume.Status, n.Volume.CreatedAt
 	case n.Snapshot != nil:
-		return childKey(ofSnapshot, n.Snapshot.ID), n.Snapshot.Status, n.Snapshot.CreatedAt
+		return tree.ChildKey(ofSnapshot, n.Snapshot.ID), n.Snapshot.Status, n.Snapshot.CreatedAt
 	case n.Backup != nil:
-		return childKey(ofBackup, n.Backup.ID), n.Backup.Status, n.Backup.CreatedAt
+		return tree.ChildKey(ofBackup, n.Backup.ID), n.Backup.Status, n.Backup.CreatedAt
 	}
 	return "", "", 0
 }

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Audit says how far the usage audit has got. The leader reads its notices from the records, so they
@@ -51,7 +53,7 @@ func (s *State) billedIDs(kind, from string) iter.Seq[string] {
 	return keysFrom(s.snapshots, from)
 }
 
-func keysFrom[V any](m tree[string, V], from string) iter.Seq[string] {
+func keysFrom[V any](m tree.Map[string, V], from string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		m.Ascend(from, func(key string, _ V) bool { return yield(key) })
 	}
@@ -76,7 +78,7 @@ func (s *State) keepForgotten(before *State, m Meta) {
 	}
 	for _, kind := range auditedKinds() {
 		for id := range before.billedIDs(kind, "") {
-			if _, revived := s.revived.Get(childKey(kind, id)); !revived && !s.hasBilled(kind, id) {
+			if _, revived := s.revived.Get(tree.ChildKey(kind, id)); !revived && !s.hasBilled(kind, id) {
 				s.keepForAudit(new(before.notice(kind, id)), m)
 			}
 		}
@@ -141,7 +143,7 @@ func (s *State) auditKeys(after string, limit int) (keys []string) {
 	}
 	take("", keysFrom(s.deleted, after)) //mutant:deleted-volumes-not-audited
 	for _, kind := range auditedKinds() {
-		prefix := childKey(kind, "")
+		prefix := tree.ChildKey(kind, "")
 		if from, within := strings.CutPrefix(after, prefix); within {
 			take(prefix, s.billedIDs(kind, from))
 		} else if after < prefix {

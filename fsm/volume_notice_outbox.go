@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // MaxOutbox bounds the bytes of the notices that wait for the broker, and again those of the
@@ -51,22 +53,22 @@ func (p *packedNotice) unpack() (n Notice) {
 
 type outboxTable struct {
 	outbox  Outbox
-	notices tree[uint64, *packedNotice]
-	deleted tree[string, *packedNotice] // kind/id of each record that the audit has yet to report
-	revived tree[string, *string]       // kind/id of each deleted record that a restore has brought back
+	notices tree.Map[uint64, *packedNotice]
+	deleted tree.Map[string, *packedNotice] // kind/id of each record that the audit has yet to report
+	revived tree.Map[string, *string]       // kind/id of each deleted record that a restore has brought back
 
 	news *[]Notice // of the entry that is being applied; nil if it tells nothing
 }
 
 func (t *outboxTable) copyFrom(s *State) {
 	t.outbox = s.outbox
-	t.notices = copyOf(s.notices)
-	t.deleted = copyOf(s.deleted)
-	t.revived = copyOf(s.revived)
+	t.notices = tree.Copy(s.notices)
+	t.deleted = tree.Copy(s.deleted)
+	t.revived = tree.Copy(s.revived)
 }
 
 func (t *outboxTable) sections(*State) []section {
-	head := newTree[int, *Outbox]()
+	head := tree.New[int, *Outbox]()
 	if t.outbox.On {
 		head.Set(0, &t.outbox)
 	}
@@ -157,7 +159,7 @@ func (c SetNotifying) apply(s *State, m Meta) error { //nolint:unparam // as all
 	default: // notices continue without the audit
 		s.outbox.Audit = Audit{}
 		s.outbox.DeletedBytes = 0
-		s.deleted = newTree[string, *packedNotice]()
+		s.deleted = tree.New[string, *packedNotice]()
 	}
 	return nil
 }
@@ -182,7 +184,7 @@ func (c StrikeNotices) apply(s *State, _ Meta) error { //nolint:unparam // as al
 // dropOutdatedNotices is for a state that continues from a backup. The deployment that wrote the backup
 // has gone on to send its notices, and to audit the periods since.
 func (s *State) dropOutdatedNotices(now Time) {
-	s.notices = newTree[uint64, *packedNotice]()
+	s.notices = tree.New[uint64, *packedNotice]()
 	s.outbox.Bytes = 0
 	s.outbox.Audit.skipTo(now)
 }
@@ -191,7 +193,7 @@ func (s *State) dropOutdatedNotices(now Time) {
 // it is not billed unless an administrator finds it usable.
 func (s *State) markRevived(kind, id string) {
 	if s.outbox.On {
-		key := childKey(kind, id)
+		key := tree.ChildKey(kind, id)
 		s.revived.Set(key, &key)
 	}
 }

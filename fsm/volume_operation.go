@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Operation is one driver call on a volume, snapshot or group that a member owes. It stays in
@@ -49,17 +51,17 @@ type Operation struct {
 }
 
 type operationTable struct {
-	operations tree[uint64, *Operation]
-	owed       tree[string, uint64]     // host/operation -> operation
-	readers    tree[uint64, *Operation] // those that hold something
-	jobs       tree[string, *Operation] // by backup/operation
+	operations tree.Map[uint64, *Operation]
+	owed       tree.Map[string, uint64]     // host/operation -> operation
+	readers    tree.Map[uint64, *Operation] // those that hold something
+	jobs       tree.Map[string, *Operation] // by backup/operation
 }
 
 func (t *operationTable) copyFrom(s *State) {
-	t.operations = copyOf(s.operations)
-	t.owed = copyOf(s.owed)
-	t.readers = copyOf(s.readers)
-	t.jobs = copyOf(s.jobs)
+	t.operations = tree.Copy(s.operations)
+	t.owed = tree.Copy(s.owed)
+	t.readers = tree.Copy(s.readers)
+	t.jobs = tree.Copy(s.jobs)
 }
 
 func (t *operationTable) sections(s *State) []section {
@@ -121,9 +123,9 @@ func (s *State) putOperation(op *Operation) {
 		s.readers.Set(op.ID, op)
 	}
 	if op.IsListedJob() {
-		s.jobs.Set(childKey(op.Job.BackupID, indexKey(op.ID)), op)
+		s.jobs.Set(tree.ChildKey(op.Job.BackupID, tree.IndexKey(op.ID)), op)
 	}
-	s.owed.Set(childKey(op.Host, indexKey(op.ID)), op.ID)
+	s.owed.Set(tree.ChildKey(op.Host, tree.IndexKey(op.ID)), op.ID)
 	s.reserve(op, op.Reserved) //mutant:extension-not-reserved
 }
 
@@ -148,9 +150,9 @@ func (s *State) dropOperation(op *Operation) {
 	s.operations.Delete(op.ID)
 	s.readers.Delete(op.ID)
 	if op.IsListedJob() {
-		s.jobs.Delete(childKey(op.Job.BackupID, indexKey(op.ID)))
+		s.jobs.Delete(tree.ChildKey(op.Job.BackupID, tree.IndexKey(op.ID)))
 	}
-	s.owed.Delete(childKey(op.Host, indexKey(op.ID)))
+	s.owed.Delete(tree.ChildKey(op.Host, tree.IndexKey(op.ID)))
 }
 
 // replaceOperation stores a changed copy of an operation that the same member still owes.
@@ -173,7 +175,7 @@ func (s *State) Owed(host string, limit int) []Operation {
 // OwedBy yields the operations that a member owes, in the order of [State.Owed].
 func (s *State) OwedBy(host string) iter.Seq[Operation] {
 	return func(yield func(Operation) bool) {
-		eachChild(s.owed, host, func(_ string, id uint64) bool {
+		tree.EachChild(s.owed, host, func(_ string, id uint64) bool {
 			op, ok := s.operations.Get(id)
 			return !ok || yield(*op)
 		})
@@ -182,7 +184,7 @@ func (s *State) OwedBy(host string) iter.Seq[Operation] {
 
 func (s *State) owesAny(host string) bool {
 	any := false
-	eachChild(s.owed, host, func(string, uint64) bool { any = true; return false })
+	tree.EachChild(s.owed, host, func(string, uint64) bool { any = true; return false })
 	return any
 }
 

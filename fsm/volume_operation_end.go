@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // EndOperation reports how the driver call of an operation ended. Epoch is the epoch
 // under which the call began. If a switch was committed since, the report is void and the
@@ -214,7 +218,7 @@ func (s *State) abandonOperation(op *Operation, m Meta) {
 // abandonCopies fails the copies that a recovered state owes. They may have ended in the part of
 // the log that is lost, and servers may have written to the volumes since.
 func (s *State) abandonCopies(m Meta) {
-	for _, op := range slices.Collect(values(s.operations)) {
+	for _, op := range slices.Collect(tree.Values(s.operations)) {
 		if !op.hasFlag(repeatable) {
 			s.abandonOperation(&op, m)
 		}

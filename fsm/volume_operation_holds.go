@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A member repeats an operation after a crash, so its input must stay until the log has its end.
@@ -25,7 +27,7 @@ func (s *State) reads(op *Operation) []string {
 
 func (s *State) sourcesOf(op *Operation) (sources []string) {
 	if op.Lost.Site != "" {
-		return []string{childKey(op.Cluster, op.Lost.Site)}
+		return []string{tree.ChildKey(op.Cluster, op.Lost.Site)}
 	}
 	if op.Point.ID != "" {
 		return []string{op.Point.VolumeID}
@@ -73,7 +75,7 @@ func (s *State) refuseBesideReaders(volume string, op *Operation) error {
 // heldRefusal says that an operation needs a record. It names a scheduled backup, because the volume's owner
 // has not requested that, and the volume's status does not show it.
 func (s *State) heldRefusal(field, id string) error {
-	for op := range values(s.readers) {
+	for op := range tree.Values(s.readers) {
 		if !op.BacksUp() || op.VolumeID != id {
 			continue
 		}
@@ -87,7 +89,7 @@ func (s *State) heldRefusal(field, id string) error {
 // held yields each of the records for each operation that reads it, and as what.
 func (s *State) held(ids ...string) iter.Seq2[string, input] {
 	return func(yield func(string, input) bool) {
-		for op := range values(s.readers) {
+		for op := range tree.Values(s.readers) {
 			for _, id := range s.reads(&op) {
 				if s.has(holdsSources) && slices.Contains(ids, id) && !yield(id, op.Kind.rules().reads) { //mutant:source-not-held
 					return
@@ -99,7 +101,7 @@ func (s *State) held(ids ...string) iter.Seq2[string, input] {
 
 // workedOn reports whether a member owes work on a volume, or on one of its snapshots.
 func (s *State) workedOn(volume string) bool {
-	for op := range values(s.operations) {
+	for op := range tree.Values(s.operations) {
 		if slices.Contains(s.worksOn(&op), volume) {
 			return true
 		}

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // firstOwnPlace is above the place of every imported record, which is a time: see [Arrange].
 const firstOwnPlace = 1 << 52
 
@@ -24,7 +26,7 @@ func (s *State) createdIn(place uint64) uint64 {
 
 // nextIn returns the place of a new record in an order. That is the one of its entry, unless that has
 // made several records: they take the following numbers, until the log has caught up.
-func (s *State) nextIn(order tree[uint64, string], m Meta) uint64 {
+func (s *State) nextIn(order tree.Map[uint64, string], m Meta) uint64 {
 	if !s.has(ordersBatches) {
 		return m.Index
 	}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // LostAt returns the site where a volume was left, if its services cannot reach it since
@@ -119,9 +121,9 @@ func (s *State) activeSiteOf(v *Volume) string {
 func (s *State) noteMissed(r *record) {
 	switch {
 	case r.replicated && r.backend != "":
-		s.missed.Set(childKey(r.clusterName(), r.id), r.backend)
+		s.missed.Set(tree.ChildKey(r.clusterName(), r.id), r.backend)
 	case s.missed.Len() > 0:
-		s.missed.Delete(childKey(r.clusterName(), r.id))
+		s.missed.Delete(tree.ChildKey(r.clusterName(), r.id))
 	}
 }
 
@@ -131,7 +133,7 @@ func (s *State) countMissed(cluster string) (n uint64) {
 		v, ok := s.Volume(id)
 		return ok && v.Missed() && v.HasTenantData()
 	}
-	eachChild(s.missed, cluster, func(key, _ string) bool {
+	tree.EachChild(s.missed, cluster, func(key, _ string) bool {
 		if missed(key[len(cluster)+1:]) {
 			n++
 		}
@@ -139,7 +141,7 @@ func (s *State) countMissed(cluster string) (n uint64) {
 	})
 	if st, ok := s.staged.Get(cluster); ok && st.Epoch != 0 && st.Failed > 0 { // not settled yet
 		st.results.Scan(func(id string, r VolumeResult) bool {
-			if _, counted := s.missed.Get(childKey(cluster, id)); r.Failed && !counted && missed(id) {
+			if _, counted := s.missed.Get(tree.ChildKey(cluster, id)); r.Failed && !counted && missed(id) {
 				n++
 			}
 			return true
@@ -150,7 +152,7 @@ func (s *State) countMissed(cluster string) (n uint64) {
 
 // bound returns the key of a volume among those that only one site stores.
 func (r *record) bound(id string) string {
-	return childKey(childKey(r.clusterName(), r.backend), id)
+	return tree.ChildKey(tree.ChildKey(r.clusterName(), r.backend), id)
 }
 
 // noteBound notes that only one site stores a volume, if that is so.
@@ -163,7 +165,7 @@ func (s *State) noteBound(id string, r *record) {
 // LeftBehind yields the unreplicated volumes that stay at other sites when the whole
 // cluster switches to a site.
 func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
-	all, here := childKey(cluster, ""), childKey(childKey(cluster, site), "")
+	all, here := tree.ChildKey(cluster, ""), tree.ChildKey(tree.ChildKey(cluster, site), "")
 	cause := "it is not replicated" // enters the replicated state
 	if !s.has(trustsDriver) {
 		cause = "its type is not replicated"

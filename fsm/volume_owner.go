@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // Owner is the last owner of a volume or a snapshot. It outlives that record and every restore,
 // because an old backup may bring the record back while some site still has the data.
 type Owner struct {
@@ -16,13 +18,13 @@ type Owner struct {
 const allImported = "/imported"
 
 type ownerTable struct {
-	owners tree[string, *Owner]
+	owners tree.Map[string, *Owner]
 
 	lastTransfer uint64 // the greatest [Owner.Index]
 }
 
 func (t *ownerTable) copyFrom(s *State) {
-	t.owners = copyOf(s.owners)
+	t.owners = tree.Copy(s.owners)
 	t.lastTransfer = s.lastTransfer
 }
 
@@ -89,7 +91,7 @@ func (s *State) takeAway(id string, to owner, group string, m Meta) {
 	s.doubtUse(id)
 	s.followAttachments(v)
 	if v.GroupID != group {
-		s.volumesOfGroup.Delete(childKey(v.GroupID, id))
+		s.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, id))
 		v.GroupID = ""
 	}
 	s.putVolume(v, m)

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Each replica ends at another moment, so the disks of an instance come back from a site loss in a state that no
@@ -113,7 +115,7 @@ func (h *PointHistory) Volumes() []string {
 	return ids
 }
 
-func (h *PointHistory) key() string { return childKey(h.Cluster, h.Set) }
+func (h *PointHistory) key() string { return tree.ChildKey(h.Cluster, h.Set) }
 
 // edit returns a copy whose list of points the caller may change.
 func (h *PointHistory) edit() *PointHistory {
@@ -123,15 +125,15 @@ func (h *PointHistory) edit() *PointHistory {
 }
 
 type pointTable struct {
-	pointHistories tree[string, *PointHistory] // cluster/set
-	pointsOfVolume tree[string, string]        // volume id/cluster/set -> cluster/set
-	clusterPoints  tree[string, *ClusterPoints]
+	pointHistories tree.Map[string, *PointHistory] // cluster/set
+	pointsOfVolume tree.Map[string, string]        // volume id/cluster/set -> cluster/set
+	clusterPoints  tree.Map[string, *ClusterPoints]
 }
 
 func (t *pointTable) copyFrom(s *State) {
-	t.pointHistories = copyOf(s.pointHistories)
-	t.pointsOfVolume = copyOf(s.pointsOfVolume)
-	t.clusterPoints = copyOf(s.clusterPoints)
+	t.pointHistories = tree.Copy(s.pointHistories)
+	t.pointsOfVolume = tree.Copy(s.pointsOfVolume)
+	t.clusterPoints = tree.Copy(s.clusterPoints)
 }
 
 func (t *pointTable) sections(*State) []section {
@@ -146,7 +148,7 @@ func (t *pointTable) putPointHistory(h *PointHistory) {
 	key := h.key()
 	if old, ok := t.pointHistories.Delete(key); ok {
 		for _, id := range old.Volumes() {
-			t.pointsOfVolume.Delete(childKey(id, key))
+			t.pointsOfVolume.Delete(tree.ChildKey(id, key))
 		}
 	}
 	if len(h.Points) == 0 && h.Problem == "" {
@@ -166,13 +168,13 @@ func (t *pointTable) putPointHistory(h *PointHistory) {
 	}
 	t.pointHistories.Set(key, h)
 	for _, id := range h.Volumes() {
-		t.pointsOfVolume.Set(childKey(id, key), key)
+		t.pointsOfVolume.Set(tree.ChildKey(id, key), key)
 	}
 }
 
 // PointHistory returns the points of a set. Without any, the result has only its cluster and set.
 func (s *State) PointHistory(cluster, set string) PointHistory {
-	if h, ok := s.pointHistories.Get(childKey(cluster, set)); ok {
+	if h, ok := s.pointHistories.Get(tree.ChildKey(cluster, set)); ok {
 		return *h
 	}
 	return PointHistory{Cluster: cluster, Set: set}
@@ -181,7 +183,7 @@ func (s *State) PointHistory(cluster, set string) PointHistory {
 // PointHistories yields those of a cluster, by set.
 func (s *State) PointHistories(cluster string) iter.Seq[PointHistory] {
 	return func(yield func(PointHistory) bool) {
-		eachChild(s.pointHistories, cluster, func(_ string, h *PointHistory) bool { return yield(*h) })
+		tree.EachChild(s.pointHistories, cluster, func(_ string, h *PointHistory) bool { return yield(*h) })
 	}
 }
 
@@ -190,7 +192,7 @@ func (s *State) PointHistoriesOf(volume string) (all []PointHistory) {
 	if s.pointsOfVolume.Len() == 0 {
 		return nil
 	}
-	eachChild(s.pointsOfVolume, volume, func(_, key string) bool {
+	tree.EachChild(s.pointsOfVolume, volume, func(_, key string) bool {
 		h, _ := s.pointHistories.Get(key)
 		all = append(all, *h)
 		return true

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // maxAwaitedPoints is how many points of a set may be on their way to the target. Further ones would only queue up.
@@ -178,7 +180,7 @@ func (c ReportPoints) apply(s *State, _ Meta) error {
 		return err
 	}
 	for _, report := range c.Reports {
-		h, ok := s.pointHistories.Get(childKey(cl.Name, report.Set))
+		h, ok := s.pointHistories.Get(tree.ChildKey(cl.Name, report.Set))
 		if !ok {
 			continue
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // RecoveryChoice says which data the disks of an instance have after a forced failover.
@@ -111,7 +113,7 @@ func (s *State) TakesPoints(cluster string) bool {
 
 // keepsPointHistory reports whether the points of any cluster expire by their age.
 func (s *State) keepsPointHistory() bool {
-	for c := range values(s.clusterPoints) {
+	for c := range tree.Values(s.clusterPoints) {
 		if c.Policy.History > 0 {
 			return true
 		}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // MaxPointDisks is how many disks a point can have.
@@ -46,7 +48,7 @@ func (s *State) MayHavePoints() bool {
 
 // PointSets returns the sets of a cluster, by ID. It reads all attachments and disks, so call it on a clone.
 func (s *State) PointSets(cluster string) []PointSet {
-	return s.pointSetsAmong(cluster, s.diskUses(values(s.attachments), s.Disks(), values(s.groups)))
+	return s.pointSetsAmong(cluster, s.diskUses(tree.Values(s.attachments), s.Disks(), tree.Values(s.groups)))
 }
 
 // PointSetsAround returns a part of [State.PointSets], which has every set with one of some volumes or disks. It reads

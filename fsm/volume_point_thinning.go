@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // recentPoints is how many of the newest points a history keeps, whatever their distance.
@@ -53,7 +55,7 @@ func (s *State) isPointInUse(h *PointHistory, p *Point) bool {
 	if r := h.Rollback; r.IsOpen() && (r.Point == p.ID || r.KeepAs == p.ID) {
 		return true
 	}
-	for op := range values(s.readers) {
+	for op := range tree.Values(s.readers) {
 		if op.Point.ID == p.ID {
 			return true
 		}

@@ -6,12 +6,14 @@ import (
 	"math"
 
 	"github.com/tidwall/btree"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // projectIndex orders the records of a table by project and creation, so that a tenant's list reads no other records.
 type projectIndex = ordered[listed]
 
-// copyOfListed is [copyOf] for a tree in the order of [listed.compare].
+// copyOfListed is [tree.Copy] for a tree in the order of [listed.compare].
 func copyOfListed(t ordered[listed]) ordered[listed] {
 	if entries, ok := t.(*btree.BTreeG[listed]); ok {
 		return entries.Copy()
@@ -19,9 +21,9 @@ func copyOfListed(t ordered[listed]) ordered[listed] {
 	return btree.NewBTreeGOptions(func(a, b listed) bool { return a.compare(b) < 0 }, btree.Options{NoLocks: true})
 }
 
-// newestOfProject is [newestFirst] for one project. The caller must still compare the project, because
+// newestOfProject is [tree.NewestFirst] for one project. The caller must still compare the project, because
 // [CompareText] ignores case.
-func newestOfProject[V any](index projectIndex, order tree[uint64, string], get func(string) (V, bool), project string, before uint64) iter.Seq[V] {
+func newestOfProject[V any](index projectIndex, order tree.Map[uint64, string], get func(string) (V, bool), project string, before uint64) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		if index == nil { // in the zero State
 			return

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Consumer says who enforces a [QoS].
@@ -32,17 +34,17 @@ type QoS struct {
 const maxQoSTypes = 1000
 
 type qosTable struct {
-	qos tree[string, *QoS] // by id
+	qos tree.Map[string, *QoS] // by id
 }
 
-func (t *qosTable) copyFrom(s *State) { t.qos = copyOf(s.qos) }
+func (t *qosTable) copyFrom(s *State) { t.qos = tree.Copy(s.qos) }
 
 func (t *qosTable) sections(*State) []section {
 	return []section{sectionOf(29, t.qos, func(q *QoS) { t.qos.Set(q.ID, q) })}
 }
 
 // AllQoS yields every QoS, by id.
-func (s *State) AllQoS() iter.Seq[QoS] { return values(s.qos) }
+func (s *State) AllQoS() iter.Seq[QoS] { return tree.Values(s.qos) }
 
 // QoS returns the QoS with an id.
 func (s *State) QoS(id string) (QoS, bool) { return deref(s.qos.Get(id)) }

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Quota holds the limits that were set for one project.
@@ -42,13 +44,13 @@ const (
 )
 
 type quotaTable struct {
-	quotas tree[string, *Quota] // by project
-	usage  tree[string, Usage]  // by project
+	quotas tree.Map[string, *Quota] // by project
+	usage  tree.Map[string, Usage]  // by project
 }
 
 func (t *quotaTable) copyFrom(s *State) {
-	t.quotas = copyOf(s.quotas)
-	t.usage = copyOf(s.usage)
+	t.quotas = tree.Copy(s.quotas)
+	t.usage = tree.Copy(s.usage)
 }
 
 func (t *quotaTable) sections(*State) []section {
@@ -56,7 +58,7 @@ func (t *quotaTable) sections(*State) []section {
 }
 
 // Quotas yields the limits of every project that has its own, sorted by project.
-func (s *State) Quotas() iter.Seq[Quota] { return values(s.quotas) }
+func (s *State) Quotas() iter.Seq[Quota] { return tree.Values(s.quotas) }
 
 // Quota returns the quota of a project.
 func (s *State) Quota(project string) (Quota, bool) { return deref(s.quotas.Get(project)) }
@@ -190,7 +192,7 @@ func (s *State) use(project, volumeType string, d Usage) {
 
 // typeKey returns the key that counts a project's usage of a volume type. No project can
 // have this name.
-func typeKey(project, volumeType string) string { return childKey(project, "\x00"+volumeType) }
+func typeKey(project, volumeType string) string { return tree.ChildKey(project, "\x00"+volumeType) }
 
 func (s *State) count(key string, d Usage) {
 	u, _ := s.usage.Get(key)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // VolumeStatus is Cinder's status of a volume or a snapshot.
@@ -224,7 +226,7 @@ func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
 // Volumes yields the volumes of users created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Volumes(before uint64) iter.Seq[Volume] {
-	return newestFirst(s.volumeOrder, s.usersVolume, before)
+	return tree.NewestFirst(s.volumeOrder, s.usersVolume, before)
 }
 
 // VolumeCount returns the number of the volumes of users.
@@ -274,10 +276,10 @@ func (s *State) addVolume(v *Volume) {
 // indexVolume notes a new volume with its group and its cluster.
 func (s *State) indexVolume(v *Volume, r *record) {
 	if v.GroupID != "" {
-		s.volumesOfGroup.Set(childKey(v.GroupID, v.ID), struct{}{})
+		s.volumesOfGroup.Set(tree.ChildKey(v.GroupID, v.ID), struct{}{})
 	}
 	if v.NameID != "" {
-		s.renamed.Set(childKey(v.NameID, v.ID), v.ID)
+		s.renamed.Set(tree.ChildKey(v.NameID, v.ID), v.ID)
 	}
 	switch {
 	case v.Retained():
@@ -336,14 +338,14 @@ func (s *State) removeVolume(v *Volume) {
 	s.forgetAdoption(v)
 	s.forgetFailure(v.ID, "")
 	if v.NameID != "" {
-		s.renamed.Delete(childKey(v.NameID, v.ID))
+		s.renamed.Delete(tree.ChildKey(v.NameID, v.ID))
 	}
 	s.use(v.chargedProject(), v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)
 		s.allocate(-1, s.portionOf(old))
 		s.indexes.replace(old, nil)
-		s.missed.Delete(childKey(v.clusterName(), v.ID))
+		s.missed.Delete(tree.ChildKey(v.clusterName(), v.ID))
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 	s.volumeOrder.Delete(v.Index)
@@ -360,7 +362,7 @@ func (s *State) removeVolume(v *Volume) {
 }
 
 // add changes a count, and drops it when it is zero.
-func add(counts tree[string, uint64], key string, by int) {
+func add(counts tree.Map[string, uint64], key string, by int) {
 	n, _ := counts.Get(key)
 	if n += uint64(by); n == 0 { //nolint:gosec // a negative number wraps, and so subtracts
 		counts.Delete(key)

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // LostCopy names data that only a site has which a failover has left.
@@ -74,7 +76,7 @@ func (c RescueVolume) takeSource(s *State, v *Volume) error {
 
 // refuseRescuing returns an error while a new volume needs what only a site has.
 func (s *State) refuseRescuing(cluster, site string) error {
-	if s.refuseHeld("", childKey(cluster, site)) != nil {
+	if s.refuseHeld("", tree.ChildKey(cluster, site)) != nil {
 		return refuseField(ErrConflict, RescueUnderWay, "backend_id", site, cluster)
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // A retained volume is one that a user has deleted, and whose data Lockstep still keeps. No driver is
@@ -36,7 +38,7 @@ func (s *State) isRetained(volume string) bool {
 // expiryKey orders the retained volumes of a cluster by expiry. Those without one come last.
 func (v *Volume) expiryKey() string {
 	expiry := uint64(v.Retention.ExpiresAt) - 1 //nolint:gosec // zero wraps to the greatest value
-	return childKey(v.clusterName(), childKey(indexKey(expiry), v.ID))
+	return tree.ChildKey(v.clusterName(), tree.ChildKey(tree.IndexKey(expiry), v.ID))
 }
 
 // RetainedVolumes yields the retained volumes, by cluster and then by expiry.
@@ -82,7 +84,7 @@ func (s *State) VisibleGroup(id string) (Group, bool) {
 // VolumeSnapshots returns the ids of all snapshots of a volume.
 func (s *State) VolumeSnapshots(volume string) []string {
 	var ids []string
-	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		ids = append(ids, key[len(volume)+1:])
 		return true
 	})

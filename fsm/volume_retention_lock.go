@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // While retention is locked, a request that would destroy retained data or shorten its retention only
@@ -58,7 +60,7 @@ func changeKey(kind ChangeKind, subject string) string {
 		kind = ChangePurgeBackup
 	case ChangeSetRetention, ChangeSetSchedule, ChangeUnfollowVolume, ChangePurgeVolume, ChangePurgeBackup, ChangeSetPoints:
 	}
-	return childKey(string(kind), subject)
+	return tree.ChildKey(string(kind), subject)
 }
 
 func (t *retentionTable) putDelayedChange(c *DelayedChange) {
@@ -66,7 +68,7 @@ func (t *retentionTable) putDelayedChange(c *DelayedChange) {
 }
 
 // DelayedChanges yields the changes that wait for the retention lock.
-func (s *State) DelayedChanges() iter.Seq[DelayedChange] { return values(s.delayedChanges) }
+func (s *State) DelayedChanges() iter.Seq[DelayedChange] { return tree.Values(s.delayedChanges) }
 
 // DelayedChangeCount returns their number.
 func (s *State) DelayedChangeCount() int { return s.delayedChanges.Len() }
@@ -105,7 +107,7 @@ func (s *State) cancelChange(kind ChangeKind, subject string) {
 	s.delayedChanges.Delete(changeKey(kind, subject))
 }
 
-func (s *State) cancelAllChanges() { s.delayedChanges = newTree[string, *DelayedChange]() }
+func (s *State) cancelAllChanges() { s.delayedChanges = tree.New[string, *DelayedChange]() }
 
 // makeDueChanges leaves a change that the state refuses for the next advance of the clock. For example, a
 // backup waits until its increments are gone.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // RetentionScope says which deleted volumes are retained.
@@ -64,15 +66,15 @@ func (p RetentionPolicy) isWeakerThan(other RetentionPolicy) bool {
 const wholeDeployment = ""
 
 type retentionTable struct {
-	retentionPolicy tree[string, *RetentionPolicy] // empty in an upgraded deployment, until an operator sets the policy
-	retentionClock  tree[string, *retentionClock]
-	delayedChanges  tree[string, *DelayedChange] // see changeKey
+	retentionPolicy tree.Map[string, *RetentionPolicy] // empty in an upgraded deployment, until an operator sets the policy
+	retentionClock  tree.Map[string, *retentionClock]
+	delayedChanges  tree.Map[string, *DelayedChange] // see changeKey
 }
 
 func (t *retentionTable) copyFrom(s *State) {
-	t.retentionPolicy = copyOf(s.retentionPolicy)
-	t.retentionClock = copyOf(s.retentionClock)
-	t.delayedChanges = copyOf(s.delayedChanges)
+	t.retentionPolicy = tree.Copy(s.retentionPolicy)
+	t.retentionClock = tree.Copy(s.retentionClock)
+	t.delayedChanges = tree.Copy(s.delayedChanges)
 }
 
 func (t *retentionTable) sections(*State) []section {

@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // maxPurges bounds the expired volumes that a cluster deletes at once, so that users' operations need not wait.
@@ -109,7 +111,7 @@ func (s *State) planPurge(cl *Cluster, now Time) Command {
 	}
 	var due []string
 	underWay := 0
-	eachChild(s.retained, cl.Name, func(_, id string) bool {
+	tree.EachChild(s.retained, cl.Name, func(_, id string) bool {
 		v, _ := s.stored(id)
 		if v.busy() {
 			underWay++

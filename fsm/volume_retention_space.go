@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // With [RetentionPolicy].WithinPool, a deleted volume stays for its whole period unless its pool runs out of
@@ -57,7 +59,7 @@ func (s *State) limitRetainedByPools(m Meta) {
 	if !s.RetentionPolicy().WithinPool {
 		return
 	}
-	for cl := range values(s.clusters) {
+	for cl := range tree.Values(s.clusters) {
 		for _, measured := range s.Space(cl.Name).Pools {
 			// Count what was purged since the measurement, but no creation: a new volume may be thin.
 			held := s.Allocation(cl.Name, measured.Pool)
@@ -79,7 +81,7 @@ func (s *State) limitRetainedByPools(m Meta) {
 // long-lived one. It assumes that each frees its whole size, and the next measurement corrects that.
 func (s *State) purgeForSpace(cluster, pool string, shortage Amount, m Meta) {
 	var candidates []Volume
-	eachChild(s.retained, cluster, func(_, id string) bool {
+	tree.EachChild(s.retained, cluster, func(_, id string) bool {
 		v, _ := s.stored(id)
 		_, isElsewhere := s.lostAt(&v)
 		switch {

@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // To Cinder's clients a retained volume is gone, so they expect to change or delete its type. But a driver
@@ -43,7 +45,7 @@ func (s *State) retypeRetained(from, to string, m Meta) {
 
 // retainVolumeType gives the retained volumes and groups of a type a copy, before the type changes or goes.
 func (s *State) retainVolumeType(t VolumeType, m Meta) {
-	groups := slices.DeleteFunc(slices.Collect(values(s.groups)), func(g Group) bool {
+	groups := slices.DeleteFunc(slices.Collect(tree.Values(s.groups)), func(g Group) bool {
 		return s.holdsTypes(&g) || !slices.Contains(g.VolumeTypes, t.ID)
 	})
 	if len(groups)+len(s.retainedOfType(t.Name)) == 0 {
@@ -69,7 +71,7 @@ func (s *State) retainGroupType(t GroupType, m Meta) {
 	kept.ID, kept.Name = retainedTypeName(t.Name, m)
 	kept.Private = true
 	kept.Retained = true
-	for _, g := range slices.Collect(values(s.groups)) {
+	for _, g := range slices.Collect(tree.Values(s.groups)) {
 		if g.GroupType == t.ID {
 			g.GroupType = kept.ID
 			s.putGroup(&g, m)

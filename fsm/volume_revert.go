@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // RevertVolume gives an available volume the data of its latest snapshot, which must have its size.
 type RevertVolume struct {
 	ID         string `cbor:"1,keyasint"`
@@ -35,7 +37,7 @@ func (v *Volume) reverting() bool { return v.Copying && v.Status == StatusRevert
 // LatestSnapshot returns the id of the newest snapshot of a volume, or an empty string.
 func (s *State) LatestSnapshot(volume string) (id string) {
 	var newest uint64
-	eachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
+	tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		if sn, ok := s.snapshots.Get(key[len(volume)+1:]); ok && sn.Index > newest {
 			id, newest = sn.ID, sn.Index
 		}

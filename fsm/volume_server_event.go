@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // ServerEvent is news about a volume that Nova must get. The entry that ends the operation records
 // it, so no crash loses it.
@@ -27,10 +31,10 @@ const (
 const maxServerEvents = 4096
 
 type serverEventTable struct {
-	serverEvents tree[uint64, *ServerEvent]
+	serverEvents tree.Map[uint64, *ServerEvent]
 }
 
-func (t *serverEventTable) copyFrom(s *State) { t.serverEvents = copyOf(s.serverEvents) }
+func (t *serverEventTable) copyFrom(s *State) { t.serverEvents = tree.Copy(s.serverEvents) }
 
 func (t *serverEventTable) sections(*State) []section {
 	return []section{sectionOf(31, t.serverEvents, func(e *ServerEvent) { t.serverEvents.Set(e.Number, e) })}
@@ -38,7 +42,7 @@ func (t *serverEventTable) sections(*State) []section {
 
 // ServerEvents returns the oldest events that Nova has not got, up to limit.
 func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
-	for e := range values(s.serverEvents) {
+	for e := range tree.Values(s.serverEvents) {
 		if len(owed) >= limit {
 			break
 		}
@@ -74,7 +78,7 @@ func (s *State) oweNova(e ServerEvent, m Meta) {
 
 // withdrawEvents drops the events of one name about a volume.
 func (s *State) withdrawEvents(volume, name string) {
-	for _, e := range slices.Collect(values(s.serverEvents)) {
+	for _, e := range slices.Collect(tree.Values(s.serverEvents)) {
 		if e.VolumeID == volume && e.Name == name {
 			s.serverEvents.Delete(e.Number)
 		}

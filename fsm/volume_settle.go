@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // MaxSettled is how many volumes one [SettleVolumes] may name.
 const MaxSettled = 1000
 
@@ -33,7 +35,7 @@ func (c SettleVolumes) apply(s *State, m Meta) error {
 // Settling returns the ids of the volumes that are being settled.
 func (s *State) Settling() map[string]bool {
 	owed := map[string]bool{}
-	for op := range values(s.readers) {
+	for op := range tree.Values(s.readers) {
 		if op.Kind == OpSettleVolume {
 			owed[op.VolumeID] = true
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Snapshot is a snapshot of a volume. While a failover has put the volume out of reach,
@@ -43,17 +45,17 @@ type Snapshot struct {
 func (sn *Snapshot) busy() bool { return sn.Status.busy() && !sn.Nominal }
 
 type snapshotTable struct {
-	snapshots     tree[string, *Snapshot]
-	snapshotOrder tree[uint64, string]
-	snapshotsOf   tree[string, struct{}] // volume id/snapshot id
+	snapshots     tree.Map[string, *Snapshot]
+	snapshotOrder tree.Map[uint64, string]
+	snapshotsOf   tree.Map[string, struct{}] // volume id/snapshot id
 
 	snapshotsByProject projectIndex
 }
 
 func (t *snapshotTable) copyFrom(s *State) {
-	t.snapshots = copyOf(s.snapshots)
-	t.snapshotOrder = copyOf(s.snapshotOrder)
-	t.snapshotsOf = copyOf(s.snapshotsOf)
+	t.snapshots = tree.Copy(s.snapshots)
+	t.snapshotOrder = tree.Copy(s.snapshotOrder)
+	t.snapshotsOf = tree.Copy(s.snapshotsOf)
 	t.snapshotsByProject = copyOfListed(s.snapshotsByProject)
 }
 
@@ -98,7 +100,7 @@ func noSnapshot(id string) error {
 // Snapshots yields the snapshots created before a log index, newest first. A before of
 // zero starts with the newest.
 func (s *State) Snapshots(before uint64) iter.Seq[Snapshot] {
-	return newestFirst(s.snapshotOrder, s.VisibleSnapshot, before)
+	return tree.NewestFirst(s.snapshotOrder, s.VisibleSnapshot, before)
 }
 
 // SnapshotsIn yields the snapshots of a cluster that are on its storage or should be, by id.
@@ -227,7 +229,7 @@ func (s *State) announce(snapshot string, status VolumeStatus, m Meta) {
 func (s *State) addSnapshot(sn *Snapshot) {
 	s.setSnapshot(sn)
 	s.snapshotOrder.Set(sn.Index, sn.ID)
-	s.snapshotsOf.Set(childKey(sn.VolumeID, sn.ID), struct{}{})
+	s.snapshotsOf.Set(tree.ChildKey(sn.VolumeID, sn.ID), struct{}{})
 	s.chargeSnapshot(sn, Usage{Snapshots: 1, Gigabytes: sn.Size})
 }
 
@@ -259,7 +261,7 @@ func (s *State) removeSnapshot(sn *Snapshot) {
 		s.snapshotsByProject.Delete(listed{old.ProjectID, old.Index})
 	}
 	s.snapshotOrder.Delete(sn.Index)
-	s.snapshotsOf.Delete(childKey(sn.VolumeID, sn.ID))
+	s.snapshotsOf.Delete(tree.ChildKey(sn.VolumeID, sn.ID))
 }
 
 // EditSnapshot changes the description of a snapshot.

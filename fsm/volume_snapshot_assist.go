@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // Assist says how far Nova has got with its part of a snapshot. If a volume is a chain of files,
 // only the hypervisor can move a running server to another file. The operation holds Nova's
 // report, so that a repeated call still finds it.
@@ -23,7 +25,7 @@ func (s *State) AssistOf(snapshot string) (Assist, bool) {
 }
 
 func (s *State) assistable(snapshot string) (Operation, bool) {
-	for op := range values(s.operations) {
+	for op := range tree.Values(s.operations) {
 		if op.SnapshotID == snapshot && (op.Kind == OpCreateSnapshot || op.Kind == OpDeleteSnapshot) {
 			return op, true
 		}

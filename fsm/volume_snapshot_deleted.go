@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // DeletedSnapshot remembers that a user has deleted a snapshot of a replicated volume. Replication
@@ -21,13 +23,13 @@ type DeletedSnapshot struct {
 const maxDeletedSnapshots = 16384
 
 type deletedSnapshotTable struct {
-	deletedSnapshots tree[string, *DeletedSnapshot] // volume id/snapshot id
-	deletionOrder    tree[uint64, *DeletedSnapshot]
+	deletedSnapshots tree.Map[string, *DeletedSnapshot] // volume id/snapshot id
+	deletionOrder    tree.Map[uint64, *DeletedSnapshot]
 }
 
 func (t *deletedSnapshotTable) copyFrom(s *State) {
-	t.deletedSnapshots = copyOf(s.deletedSnapshots)
-	t.deletionOrder = copyOf(s.deletionOrder)
+	t.deletedSnapshots = tree.Copy(s.deletedSnapshots)
+	t.deletionOrder = tree.Copy(s.deletionOrder)
 }
 
 func (t *deletedSnapshotTable) sections(*State) []section {
@@ -35,19 +37,19 @@ func (t *deletedSnapshotTable) sections(*State) []section {
 }
 
 func (t *deletedSnapshotTable) putDeletedSnapshot(d *DeletedSnapshot) {
-	t.deletedSnapshots.Set(childKey(d.VolumeID, d.ID), d)
+	t.deletedSnapshots.Set(tree.ChildKey(d.VolumeID, d.ID), d)
 	t.deletionOrder.Set(d.Number, d)
 }
 
 func (t *deletedSnapshotTable) forgetDeletedSnapshot(volume, id string) {
-	if d, ok := t.deletedSnapshots.Delete(childKey(volume, id)); ok {
+	if d, ok := t.deletedSnapshots.Delete(tree.ChildKey(volume, id)); ok {
 		t.deletionOrder.Delete(d.Number)
 	}
 }
 
 // deletedSnapshotsOf returns the remembered deletions of a volume's snapshots, by id.
 func (t *deletedSnapshotTable) deletedSnapshotsOf(volume string) (all []DeletedSnapshot) {
-	eachChild(t.deletedSnapshots, volume, func(_ string, d *DeletedSnapshot) bool {
+	tree.EachChild(t.deletedSnapshots, volume, func(_ string, d *DeletedSnapshot) bool {
 		all = append(all, *d)
 		return true
 	})
@@ -99,7 +101,7 @@ func (s *State) ReturnedSnapshotsOf(volume string) []DeletedSnapshot {
 // MayHaveReturned reports whether a snapshot was deleted, but not at the site that has its volume
 // now. It is false for a volume that is out of reach, and for a snapshot that has a record again.
 func (s *State) MayHaveReturned(volume, id string) bool {
-	d, deleted := s.deletedSnapshots.Get(childKey(volume, id))
+	d, deleted := s.deletedSnapshots.Get(tree.ChildKey(volume, id))
 	_, hasRecord := s.snapshots.Get(id)
 	v, exists := s.stored(volume)
 	if !deleted || hasRecord || !exists {
@@ -137,7 +139,7 @@ func (c SnapshotsDeletedAgain) apply(s *State, _ Meta) error {
 			continue
 		}
 		v, _ := s.Volume(ref.VolumeID)
-		d, _ := deref(s.deletedSnapshots.Get(childKey(ref.VolumeID, ref.ID)))
+		d, _ := deref(s.deletedSnapshots.Get(tree.ChildKey(ref.VolumeID, ref.ID)))
 		d.Sites = append(slices.Clip(d.Sites), v.Site)
 		if slices.ContainsFunc(allSites, func(site string) bool { return !slices.Contains(d.Sites, site) }) {
 			s.putDeletedSnapshot(&d)

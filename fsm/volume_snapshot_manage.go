@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"errors"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // ManageSnapshot requests the adoption of a snapshot that the storage has of a volume. Its
@@ -33,7 +35,7 @@ func (c ManageSnapshot) apply(s *State, m Meta) error {
 // managesSnapshot reports whether a reference names a snapshot that has a record, or is about to get
 // one. The driver would take the data away from that record.
 func (s *State) managesSnapshot(volume, reference string) bool {
-	for op := range values(s.operations) {
+	for op := range tree.Values(s.operations) {
 		if sn, ok := s.snapshots.Get(op.SnapshotID); ok && sn.VolumeID == volume && sn.Reference == reference {
 			return true
 		}

@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/fxamacker/cbor/v2"
+import (
+	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // VolumeResult records what a failover did to one volume. Only volumes that differ from
 // the rest have one.
@@ -25,23 +29,23 @@ type stage struct {
 	At       Time           `cbor:"5,keyasint,omitempty"`
 	Group    string         `cbor:"6,keyasint,omitempty"` // the only group whose results count; empty if all count
 	Named    []FailedVolume `cbor:"7,keyasint,omitempty"` // the first volumes that failed
-	results  tree[string, VolumeResult]
+	results  tree.Map[string, VolumeResult]
 }
 
 // clone returns a copy of st that the caller may change.
 func (st *stage) clone() *stage {
 	next := new(*st)
-	next.results = copyOf(st.results)
+	next.results = tree.Copy(st.results)
 	return next
 }
 
 type stageTable struct {
-	staged tree[string, *stage] // by cluster
+	staged tree.Map[string, *stage] // by cluster
 }
 
 // copyFrom copies each stage, because results are added to it in place.
 func (t *stageTable) copyFrom(s *State) {
-	t.staged = newTree[string, *stage]()
+	t.staged = tree.New[string, *stage]()
 	s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
 }
 

@@ -1,6 +1,10 @@
 package fsm
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // VolumeNamed returns the volume whose name on the storage is reference, if it has a record.
 func (s *State) VolumeNamed(reference string) (id string, managed bool) {
@@ -9,7 +13,7 @@ func (s *State) VolumeNamed(reference string) (id string, managed bool) {
 		ids = append(ids, usual)
 	}
 	for _, candidate := range ids {
-		eachChild(s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
+		tree.EachChild(s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
 		if r, ok := s.volumes.Get(candidate); ok && (id == "" || r.coldest().nameID == "") { // a migration swaps two names
 			return candidate, true
 		}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Suspect is the finding of a drill or of the background verification that the copy of a volume at a site
@@ -24,13 +26,13 @@ type Suspect struct {
 	Untested bool `cbor:"8,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
-func (f *Suspect) key() string { return childKey(f.VolumeID, f.Site) }
+func (f *Suspect) key() string { return tree.ChildKey(f.VolumeID, f.Site) }
 
 type suspectTable struct {
-	suspects tree[string, *Suspect] // volume id/backend id
+	suspects tree.Map[string, *Suspect] // volume id/backend id
 }
 
-func (t *suspectTable) copyFrom(s *State) { t.suspects = copyOf(s.suspects) }
+func (t *suspectTable) copyFrom(s *State) { t.suspects = tree.Copy(s.suspects) }
 
 func (t *suspectTable) sections(*State) []section {
 	return []section{sectionOf(38, t.suspects, func(f *Suspect) { t.suspects.Set(f.key(), f) })}
@@ -38,7 +40,7 @@ func (t *suspectTable) sections(*State) []section {
 
 // SuspectsOf returns the findings about a volume, by site.
 func (s *State) SuspectsOf(volume string) (all []Suspect) {
-	eachChild(s.suspects, volume, func(_ string, f *Suspect) bool { all = append(all, *f); return true })
+	tree.EachChild(s.suspects, volume, func(_ string, f *Suspect) bool { all = append(all, *f); return true })
 	return all
 }
 
@@ -46,7 +48,7 @@ func (s *State) SuspectsOf(volume string) (all []Suspect) {
 // a group, or of the whole cluster.
 func (s *State) Suspects(cluster, group, site string) iter.Seq[Suspect] {
 	return func(yield func(Suspect) bool) {
-		for f := range values(s.suspects) {
+		for f := range tree.Values(s.suspects) {
 			if f.Site == site && s.wouldPromote(f.VolumeID, cluster, group, site) && !yield(f) {
 				return
 			}
@@ -62,7 +64,7 @@ func (s *State) wouldPromote(volume, cluster, group, site string) bool {
 
 // noteDifference records a finding of the verification. It keeps what drills have found.
 func (s *State) noteDifference(volume, site, problem string, m Meta) {
-	f, _ := deref(s.suspects.Get(childKey(volume, site)))
+	f, _ := deref(s.suspects.Get(tree.ChildKey(volume, site)))
 	f.VolumeID = volume
 	f.Site = site
 	f.Problem = problem
@@ -74,7 +76,7 @@ func (s *State) noteDifference(volume, site, problem string, m Meta) {
 
 // clearSuspectBefore deletes a finding that is older than a full pass, and reports whether there was one.
 func (s *State) clearSuspectBefore(volume, site string, passBeganIn uint64) bool {
-	f, found := s.suspects.Get(childKey(volume, site))
+	f, found := s.suspects.Get(tree.ChildKey(volume, site))
 	if !found || f.FoundIn > passBeganIn {
 		return false
 	}

@@ -6,24 +6,26 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 	"github.com/tidwall/btree"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 type volumeTable struct {
-	volumes      tree[string, *record]
-	volumeOrder  tree[uint64, string] // request index -> id, oldest first
-	byCluster    ordered[*record]     // the volumes again, by cluster and id
+	volumes      tree.Map[string, *record]
+	volumeOrder  tree.Map[uint64, string] // request index -> id, oldest first
+	byCluster    ordered[*record]         // the volumes again, by cluster and id
 	indexes      volumeIndexes
-	volumesIn    tree[string, uint64]     // cluster -> number of volumes
-	disksIn      tree[string, uint64]     // cluster -> how many of those are Nova's disks
-	boundVolumes tree[string, struct{}]   // cluster/backend id/volume id of each volume that only one site stores
-	missed       tree[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
-	adopting     tree[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
-	renamed      tree[string, string]     // name id/volume id -> volume id
-	internal     tree[string, struct{}]   // the ids of the volumes with a role, except retained ones and disks
-	disks        tree[string, string]     // instance/volume id -> volume id, for each volume with [RoleDisk]
-	retained     tree[string, string]     // cluster/expiry/volume id -> volume id
-	allocated    tree[string, Allocation] // by cluster/pool
-	growing      tree[string, int64]      // volume id -> GiB by which it is being extended
+	volumesIn    tree.Map[string, uint64]     // cluster -> number of volumes
+	disksIn      tree.Map[string, uint64]     // cluster -> how many of those are Nova's disks
+	boundVolumes tree.Map[string, struct{}]   // cluster/backend id/volume id of each volume that only one site stores
+	missed       tree.Map[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
+	adopting     tree.Map[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
+	renamed      tree.Map[string, string]     // name id/volume id -> volume id
+	internal     tree.Map[string, struct{}]   // the ids of the volumes with a role, except retained ones and disks
+	disks        tree.Map[string, string]     // instance/volume id -> volume id, for each volume with [RoleDisk]
+	retained     tree.Map[string, string]     // cluster/expiry/volume id -> volume id
+	allocated    tree.Map[string, Allocation] // by cluster/pool
+	growing      tree.Map[string, int64]      // volume id -> GiB by which it is being extended
 }
 
 // ordered is a tree of values that are their own keys. It is an interface for the same reason as [entries].
@@ -37,7 +39,7 @@ type ordered[V any] interface {
 	Descend(from V, yield func(V) bool)
 }
 
-// copyOfRecords is [copyOf] for volumes in the order of [record.before].
+// copyOfRecords is [tree.Copy] for volumes in the order of [record.before].
 func copyOfRecords(t ordered[*record]) ordered[*record] {
 	if records, ok := t.(*btree.BTreeG[*record]); ok {
 		return records.Copy()
@@ -46,21 +48,21 @@ func copyOfRecords(t ordered[*record]) ordered[*record] {
 }
 
 func (t *volumeTable) copyFrom(s *State) {
-	t.volumes = copyOf(s.volumes)
-	t.volumeOrder = copyOf(s.volumeOrder)
+	t.volumes = tree.Copy(s.volumes)
+	t.volumeOrder = tree.Copy(s.volumeOrder)
 	t.byCluster = copyOfRecords(s.byCluster)
 	t.indexes = s.indexes.copy()
-	t.volumesIn = copyOf(s.volumesIn)
-	t.disksIn = copyOf(s.disksIn)
-	t.boundVolumes = copyOf(s.boundVolumes)
-	t.missed = copyOf(s.missed)
-	t.adopting = copyOf(s.adopting)
-	t.renamed = copyOf(s.renamed)
-	t.internal = copyOf(s.internal)
-	t.disks = copyOf(s.disks)
-	t.retained = copyOf(s.retained)
-	t.allocated = copyOf(s.allocated)
-	t.growing = copyOf(s.growing)
+	t.volumesIn = tree.Copy(s.volumesIn)
+	t.disksIn = tree.Copy(s.disksIn)
+	t.boundVolumes = tree.Copy(s.boundVolumes)
+	t.missed = tree.Copy(s.missed)
+	t.adopting = tree.Copy(s.adopting)
+	t.renamed = tree.Copy(s.renamed)
+	t.internal = tree.Copy(s.internal)
+	t.disks = tree.Copy(s.disks)
+	t.retained = tree.Copy(s.retained)
+	t.allocated = tree.Copy(s.allocated)
+	t.growing = tree.Copy(s.growing)
 }
 
 func (t *volumeTable) sections(s *State) []section {

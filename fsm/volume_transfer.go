@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // StatusAwaitingTransfer is the status of a volume that has a [Transfer].
@@ -22,15 +24,15 @@ type Transfer struct {
 }
 
 type transferTable struct {
-	transfers     tree[string, *Transfer]
-	transferOrder tree[uint64, string]
-	transferOf    tree[string, *Transfer] // by volume
+	transfers     tree.Map[string, *Transfer]
+	transferOrder tree.Map[uint64, string]
+	transferOf    tree.Map[string, *Transfer] // by volume
 }
 
 func (t *transferTable) copyFrom(s *State) {
-	t.transfers = copyOf(s.transfers)
-	t.transferOrder = copyOf(s.transferOrder)
-	t.transferOf = copyOf(s.transferOf)
+	t.transfers = tree.Copy(s.transfers)
+	t.transferOrder = tree.Copy(s.transferOrder)
+	t.transferOf = tree.Copy(s.transferOf)
 }
 
 func (t *transferTable) sections(*State) []section {
@@ -64,7 +66,7 @@ func (s *State) Transfer(id string) (Transfer, bool) { return deref(s.transfers.
 // Transfers yields the transfers created before a log index, newest first. A before of zero
 // starts with the newest.
 func (s *State) Transfers(before uint64) iter.Seq[Transfer] {
-	return newestFirst(s.transferOrder, s.Transfer, before)
+	return tree.NewestFirst(s.transferOrder, s.Transfer, before)
 }
 
 func noTransfer(id string) error {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Some storage keeps the volumes of each project in an account, whose password opens them all. A volume that
@@ -21,10 +23,10 @@ type StorageTransfer struct {
 }
 
 type storageTransferTable struct {
-	storageTransfers tree[string, *StorageTransfer] // by volume
+	storageTransfers tree.Map[string, *StorageTransfer] // by volume
 }
 
-func (t *storageTransferTable) copyFrom(s *State) { t.storageTransfers = copyOf(s.storageTransfers) }
+func (t *storageTransferTable) copyFrom(s *State) { t.storageTransfers = tree.Copy(s.storageTransfers) }
 
 func (t *storageTransferTable) sections(*State) []section {
 	return []section{sectionOf(111, t.storageTransfers, t.putStorageTransfer)}
@@ -45,7 +47,7 @@ const CauseStorageTransfer = "storage_transfer"
 // FailedStorageTransfers yields the unfinished transfers whose call has failed, by volume.
 func (s *State) FailedStorageTransfers() iter.Seq[StorageTransfer] {
 	return func(yield func(StorageTransfer) bool) {
-		for st := range values(s.storageTransfers) {
+		for st := range tree.Values(s.storageTransfers) {
 			if v, _ := s.stored(st.VolumeID); st.FailedAt != 0 && !v.Retained() && !yield(st) {
 				return
 			}
@@ -127,7 +129,7 @@ func (s *State) planStorageTransfer(now Time) Command {
 	if s.move.Phase != "" {
 		return nil
 	}
-	for st := range values(s.storageTransfers) {
+	for st := range tree.Values(s.storageTransfers) {
 		if s.dueStorageTransfer(&st, now) != nil {
 			return TransferAtStorage{VolumeID: st.VolumeID}
 		}

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // VolumeType is a kind of volume that users choose from. One whose extra spec
@@ -49,17 +51,17 @@ func (t *VolumeType) is(key string) bool {
 }
 
 type volumeTypeTable struct {
-	volumeTypes tree[string, *VolumeType] // by id
+	volumeTypes tree.Map[string, *VolumeType] // by id
 }
 
-func (t *volumeTypeTable) copyFrom(s *State) { t.volumeTypes = copyOf(s.volumeTypes) }
+func (t *volumeTypeTable) copyFrom(s *State) { t.volumeTypes = tree.Copy(s.volumeTypes) }
 
 func (t *volumeTypeTable) sections(*State) []section {
 	return []section{sectionOf(7, t.volumeTypes, func(v *VolumeType) { t.volumeTypes.Set(v.ID, v) })}
 }
 
 // VolumeTypes yields all volume types by id.
-func (s *State) VolumeTypes() iter.Seq[VolumeType] { return values(s.volumeTypes) }
+func (s *State) VolumeTypes() iter.Seq[VolumeType] { return tree.Values(s.volumeTypes) }
 
 // VolumeType returns the volume type with the given id or name.
 func (s *State) VolumeType(idOrName string) (VolumeType, bool) {
@@ -128,7 +130,7 @@ func (c DeleteVolumeType) apply(s *State, m Meta) error {
 
 func (s *State) dropVolumeType(id string) {
 	for _, project := range s.TypeProjects(id) {
-		s.grants.Delete(childKey(id, project))
+		s.grants.Delete(tree.ChildKey(id, project))
 	}
 	if q, ok := s.QoSOfType(id); ok {
 		s.disassociate(&q, id)

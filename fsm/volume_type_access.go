@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/lockstep-storage/lockstep/fsm/internal/tree"
+
 // TypeAccess lets a project use a private volume type.
 type TypeAccess struct {
 	TypeID    string `cbor:"1,keyasint"`
@@ -7,26 +9,26 @@ type TypeAccess struct {
 }
 
 type grantTable struct {
-	grants tree[string, *TypeAccess] // by type id/project
+	grants tree.Map[string, *TypeAccess] // by type id/project
 }
 
-func (t *grantTable) copyFrom(s *State) { t.grants = copyOf(s.grants) }
+func (t *grantTable) copyFrom(s *State) { t.grants = tree.Copy(s.grants) }
 
 func (t *grantTable) sections(*State) []section {
 	return []section{sectionOf(27, t.grants, t.putGrant)}
 }
 
-func (t *grantTable) putGrant(g *TypeAccess) { t.grants.Set(childKey(g.TypeID, g.ProjectID), g) }
+func (t *grantTable) putGrant(g *TypeAccess) { t.grants.Set(tree.ChildKey(g.TypeID, g.ProjectID), g) }
 
 // TypeOpenTo reports whether a project may use a volume type.
 func (s *State) TypeOpenTo(t *VolumeType, project string) bool {
-	_, granted := s.grants.Get(childKey(t.ID, project))
+	_, granted := s.grants.Get(tree.ChildKey(t.ID, project))
 	return !t.Private || granted
 }
 
 // TypeProjects returns the projects that were given access to a volume type, sorted.
 func (s *State) TypeProjects(typeID string) (projects []string) {
-	eachChild(s.grants, typeID, func(_ string, g *TypeAccess) bool {
+	tree.EachChild(s.grants, typeID, func(_ string, g *TypeAccess) bool {
 		projects = append(projects, g.ProjectID)
 		return true
 	})
@@ -55,7 +57,7 @@ func (c SetTypeAccess) apply(s *State, _ Meta) error {
 	case has && c.Granted:
 		return refuseField(ErrExists, TypeAccessExists, "project", c.ProjectID, t.ID)
 	case has:
-		s.grants.Delete(childKey(t.ID, c.ProjectID))
+		s.grants.Delete(tree.ChildKey(t.ID, c.ProjectID))
 	case c.Granted:
 		s.putGrant(&TypeAccess{TypeID: t.ID, ProjectID: c.ProjectID})
 	default:

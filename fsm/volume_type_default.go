@@ -1,6 +1,10 @@
 package fsm
 
-import "iter"
+import (
+	"iter"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
+)
 
 // ProjectDefault is the type that a project's volumes get in place of the default type.
 type ProjectDefault struct {
@@ -9,10 +13,10 @@ type ProjectDefault struct {
 }
 
 type defaultTable struct {
-	defaults tree[string, *ProjectDefault] // by project
+	defaults tree.Map[string, *ProjectDefault] // by project
 }
 
-func (t *defaultTable) copyFrom(s *State) { t.defaults = copyOf(s.defaults) }
+func (t *defaultTable) copyFrom(s *State) { t.defaults = tree.Copy(s.defaults) }
 
 func (t *defaultTable) sections(*State) []section {
 	return []section{sectionOf(28, t.defaults, func(d *ProjectDefault) { t.defaults.Set(d.ProjectID, d) })}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Nova and most users name no volume type, so the default type decides whether their data survive a site loss.
@@ -127,7 +129,7 @@ func (s *State) checkReplicatedCopy(original, replicated *VolumeType, schedules 
 // canReplicate reports whether a cluster with a replication target is of the backend that a type names, if any.
 func (s *State) canReplicate(t *VolumeType) bool {
 	at, namesBackend := findPair(t.ExtraSpecs, specBackendName)
-	for cl := range values(s.clusters) {
+	for cl := range tree.Values(s.clusters) {
 		if s.hasTargets(cl.Name) && (!namesBackend || s.isOfBackend(cl.Name, t.ExtraSpecs[at].Value)) {
 			return true
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // Passes, findings and requests are ordered by log indexes, because they come from several nodes, whose
@@ -51,10 +53,10 @@ type volumeVerification struct {
 }
 
 type verificationTable struct {
-	verifications tree[string, *volumeVerification]
+	verifications tree.Map[string, *volumeVerification]
 }
 
-func (t *verificationTable) copyFrom(s *State) { t.verifications = copyOf(s.verifications) }
+func (t *verificationTable) copyFrom(s *State) { t.verifications = tree.Copy(s.verifications) }
 
 func (t *verificationTable) sections(s *State) []section {
 	return []section{sectionOf(71, t.verifications, s.putVerification)}
@@ -129,7 +131,7 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 		source := cl.siteOf(s.replicaGroup(v))
 		cluster := s.ClusterVerification(cl.Name)
 		stored, _ := deref(s.verifications.Get(v.ID))
-		_, sourceFaulty := s.suspects.Get(childKey(v.ID, v.Site))
+		_, sourceFaulty := s.suspects.Get(tree.ChildKey(v.ID, v.Site))
 		if block, isBlocked := s.Divergence(v.ID, v.Site); isBlocked && stored.TrustedIn < block.Index {
 			sourceFaulty = true
 		}
@@ -145,7 +147,7 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 			if s.createdIn(v.Index) < cluster.RequestedIn {
 				status.RequestedIn = max(status.RequestedIn, cluster.RequestedIn)
 			}
-			_, status.Faulty = s.suspects.Get(childKey(v.ID, site))
+			_, status.Faulty = s.suspects.Get(tree.ChildKey(v.ID, site))
 			status.MayRepair = !sourceFaulty || status.VerifiedAt != 0 //mutant:repair-from-a-faulty-volume
 			status.Trusted = stored.TrustedIn > status.EndedPass
 			if !yield(status) {
@@ -304,7 +306,7 @@ func (c RequestVerification) apply(s *State, m Meta) error {
 		stored.RequestedIn = m.Index
 		if v, _ := s.Volume(id); c.TrustVolumes {
 			stored.TrustedIn = m.Index
-			s.suspects.Delete(childKey(id, v.Site))
+			s.suspects.Delete(tree.ChildKey(id, v.Site))
 		}
 		s.putVerification(&stored)
 	}

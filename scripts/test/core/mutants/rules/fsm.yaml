@@ -356,7 +356,7 @@
 - name: foreign-admitted
   guarantee: G10
   rule: a driver of a member on other storage is not called
-  new: 'if bound, ok := s.sites.Get(childKey(cl.Name, id.BackendID)); !ok || bound.Identity == "" {'
+  new: 'if bound, ok := s.sites.Get(tree.ChildKey(cl.Name, id.BackendID)); !ok || bound.Identity == "" {'
   tests: ['./fsm Site|Foreign|Storage']
 
 - name: ahead-fails-over
@@ -683,7 +683,7 @@
 - name: forgotten-site-follows
   guarantee: data
   rule: storage that appears at a forgotten site takes no planned failover before a resync
-  new: 's.oldSites.Delete(childKey(site.Cluster, site.BackendID))'
+  new: 's.oldSites.Delete(tree.ChildKey(site.Cluster, site.BackendID))'
   tests: [./fsm ForgottenOldSite]
 
 - name: left-behind-keeps-the-storage
