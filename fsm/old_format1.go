@@ -6,6 +6,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/lockstep-storage/lockstep/fsm/internal/dedup"
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
@@ -288,7 +289,7 @@ func (s *State) restoreEitherRequests(data *cbor.RawMessage) error {
 		old.remember(&s.requests)
 		return nil
 	}
-	var rec requestsRecord
+	var rec dedup.Record
 	if err := cbor.Unmarshal(*data, &rec); err != nil {
 		return err
 	}

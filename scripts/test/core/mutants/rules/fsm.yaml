@@ -176,7 +176,7 @@
 - name: requests-forgotten-early
   guarantee: G7
   rule: a request id is remembered for ten minutes
-  new: 'rememberedFor = Time(7 * time.Minute / time.Microsecond)'
+  new: 'rememberedFor = int64(7 * time.Minute / time.Microsecond)'
   tests: [./fsm TestG7_]
 
 - name: requests-remembered-by-count
@@ -188,19 +188,19 @@
 - name: requests-without-bound
   guarantee: limits
   rule: the number of remembered request ids is bounded
-  new: 'if r.age-g.ended <= rememberedFor {'
-  tests: [./fsm TestRequests]
+  new: 'if s.age-g.ended <= rememberedFor {'
+  tests: [./fsm/internal/dedup TestRequests]
 
 - name: request-clock-of-one-leader
   guarantee: G7
   rule: a leader whose clock is ahead does not make the log forget request ids early
-  new: 'r.age += max(at-r.clock, 0)'
+  new: 's.age += max(at-s.clock, 0)'
   tests: [./fsm TestG7_]
 
 - name: request-key-reused
   guarantee: G7
   rule: an idempotency key that is used again for another request is refused
-  new: 'case a.asked() != asked && a == 0:'
+  new: 'case match == dedup.Reused && id.Key == 0:'
   tests: [./fsm TestG7_]
 
 - name: failure-staged-twice-counts-twice

@@ -1,4 +1,4 @@
-package fsm
+package dedup
 
 import (
 	"math/bits"
