@@ -51,7 +51,10 @@ func (s *State) recordMissed(v *Volume) {
 func (s *State) placeStaged() {
 	s.staged.Scan(func(cluster string, st *stage) bool {
 		if f, ok := s.unfinished(cluster); ok {
-			tree.Copy(st.results).Scan(func(_ string, r VolumeResult) bool { st.add(s.locateResult(f, r)); return true })
+			tree.Copy(st.results).Scan(func(_ string, r VolumeResult) bool {
+				st.add(s.locateResult(f, r))
+				return true
+			})
 		}
 		return true
 	})

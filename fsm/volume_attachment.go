@@ -135,9 +135,7 @@ func (s *State) StorageOf(cluster string) (vendor, protocol string) {
 }
 
 func (s *State) attached(volumeID string) bool {
-	found := false
-	tree.EachChild(s.attachmentsOf, volumeID, func(string, string) bool { found = true; return false })
-	return found
+	return tree.HasChild(s.attachmentsOf, volumeID)
 }
 
 func (s *State) putAttachment(a *Attachment) {

@@ -68,12 +68,10 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 		if err := cmp.Or(s.refuseLost(&v), s.RefuseUnconfirmed(id)); err != nil { //mutant:lost-group-deleted
 			return err
 		}
-		snapshots := false
-		tree.EachChild(s.snapshotsOf, id, func(string, struct{}) bool { snapshots = true; return false })
 		switch {
 		case s.attached(id) || v.Status == StatusInUse:
 			return groupRefusal(g, GroupHasAttachedVolume)
-		case snapshots:
+		case tree.HasChild(s.snapshotsOf, id):
 			return groupRefusal(g, GroupHasSnapshots)
 		case v.busy() && v.Status != StatusDeleting:
 			return groupRefusal(g, GroupHasBusyVolume, id, v.Status)

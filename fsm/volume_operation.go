@@ -183,9 +183,7 @@ func (s *State) OwedBy(host string) iter.Seq[Operation] {
 }
 
 func (s *State) owesAny(host string) bool {
-	any := false
-	tree.EachChild(s.owed, host, func(string, uint64) bool { any = true; return false })
-	return any
+	return tree.HasChild(s.owed, host)
 }
 
 // Owes reports whether a member still owes an operation.

@@ -165,7 +165,8 @@ func (s *State) noteBound(id string, r *record) {
 // LeftBehind yields the unreplicated volumes that stay at other sites when the whole
 // cluster switches to a site.
 func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
-	all, here := tree.ChildKey(cluster, ""), tree.ChildKey(tree.ChildKey(cluster, site), "")
+	all := tree.ChildKey(cluster, "")
+	here := tree.ChildKey(tree.ChildKey(cluster, site), "")
 	cause := "it is not replicated" // enters the replicated state
 	if !s.has(trustsDriver) {
 		cause = "its type is not replicated"

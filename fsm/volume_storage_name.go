@@ -13,7 +13,10 @@ func (s *State) VolumeNamed(reference string) (id string, managed bool) {
 		ids = append(ids, usual)
 	}
 	for _, candidate := range ids {
-		tree.EachChild(s.renamed, candidate, func(_, volume string) bool { id = volume; return false })
+		tree.EachChild(s.renamed, candidate, func(_, volume string) bool {
+			id = volume
+			return false
+		})
 		if r, ok := s.volumes.Get(candidate); ok && (id == "" || r.coldest().nameID == "") { // a migration swaps two names
 			return candidate, true
 		}

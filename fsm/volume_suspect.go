@@ -40,7 +40,10 @@ func (t *suspectTable) sections(*State) []section {
 
 // SuspectsOf returns the findings about a volume, by site.
 func (s *State) SuspectsOf(volume string) (all []Suspect) {
-	tree.EachChild(s.suspects, volume, func(_ string, f *Suspect) bool { all = append(all, *f); return true })
+	tree.EachChild(s.suspects, volume, func(_ string, f *Suspect) bool {
+		all = append(all, *f)
+		return true
+	})
 	return all
 }
 

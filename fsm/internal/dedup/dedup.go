@@ -121,7 +121,7 @@ func (s *Set) Lookup(id ID) (outcome uint8, match Match) {
 	return 0, Unseen
 }
 
-// Add remembers an id with its outcome. At is the time of the request's log entry, or zero if it has none.
+// Add remembers an id with its outcome. At is the time of the request's log entry, or zero if it is unknown.
 func (s *Set) Add(id ID, outcome uint8, at int64) {
 	s.tick(at)
 	s.current().ids.Set(id.Key, id.content|answer(outcome))

@@ -22,7 +22,8 @@ func (s *Set) has(request string) bool {
 func TestRequestsAreBounded(t *testing.T) {
 	t.Parallel()
 	s := NewSet()
-	s.most, s.ofGeneration = 1000, 100
+	s.most = 1000
+	s.ofGeneration = 100
 	s.remembers(1, 5000)
 	count := 0
 	for _, g := range s.generations {

@@ -121,6 +121,16 @@ func EachChild[V any](m Map[string, V], parent string, fn func(key string, value
 	})
 }
 
+// HasChild reports whether parent has any entry.
+func HasChild[V any](m Map[string, V], parent string) bool {
+	found := false
+	EachChild(m, parent, func(string, V) bool {
+		found = true
+		return false
+	})
+	return found
+}
+
 // Values yields the records of a tree in the order of their keys.
 func Values[K cmp.Ordered, V any](m Map[K, *V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
