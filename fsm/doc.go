@@ -68,5 +68,9 @@
 //
 // A layer uses no function, field or constant of a higher one, although its records may carry a
 // higher record. Every layer may use state.go, the calls upward in joints.go, and the files old_*.go,
-// by which logs of earlier formats replay. layers_test.go enforces that.
+// by which logs of earlier formats replay. layers_test.go enforces that, and DESIGN.md says why
+// the layers are not packages.
+//
+// Below the layers are two packages that know nothing of the state: internal/tree has the copy-on-write
+// map of all tables, and internal/dedup has the set of request ids.
 package fsm
