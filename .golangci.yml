@@ -202,7 +202,7 @@ linters:
           msg: a sleep cannot be cancelled; select on a timer and the context
         - pattern: ^context\.(Background|TODO)$
           msg: a context comes from the caller; only a command makes one
-        - pattern: ^fsm\.State\.(Apply|Clone)$
+        - pattern: ^fsm\.State\.(Apply|Clone|PlanAfter)$
           pkg: lockstep/fsm$
           msg: readers share a state, and even a clone writes to it
     revive:

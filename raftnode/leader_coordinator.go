@@ -182,7 +182,7 @@ func (lead *leadership) plan() (plan []fsm.Command, changed <-chan struct{}) {
 	// so that no change after the copy is missed.
 	changed = lead.node.replica.ViewClusters(func(*fsm.State) {})
 	s := lead.node.Clone()
-	return s.PlanAfter(reports, lead.observe(s)), changed
+	return s.PlanAfter(reports, lead.observe(s)), changed //nolint:forbidigo // no reader has this copy
 }
 
 // decisionsAtOnce is how many clusters' decisions the leader commits together. After the loss
