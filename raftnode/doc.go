@@ -26,6 +26,6 @@
 //	identity_  each peer's proof of its name and data directory
 //	rpc_       the questions that nodes ask each other
 //	disk_      snapshots and free space
-//	upgrade_   log formats, and peers of the first release
+//	upgrade_   log formats, and peers of outdated releases
 //	recovery_  a new start after the majority is lost
 package raftnode

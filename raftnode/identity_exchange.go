@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -33,7 +34,8 @@ func (n *Node) probePeers(ctx context.Context, expelled func()) {
 	defer stop()
 	for {
 		servers := n.probeDuePeers(ctx)
-		if n.outnumberedByFirstRelease(servers) {
+		if err := n.checkOutdatedMajority(servers); err != nil {
+			n.expelled.set(err)
 			expelled()
 			return
 		}
@@ -164,10 +166,10 @@ func (n *Node) probeAndRecord(ctx context.Context, hint identity.Peer) {
 	if ctx.Err() != nil {
 		return
 	}
-	alreadyLogged := n.roster.RunsFirstRelease(hint.ID)
+	alreadyLogged := n.roster.IsOutdated(hint.ID)
 	n.roster.Record(hint, probed, time.Now())
-	if !alreadyLogged && n.roster.RunsFirstRelease(hint.ID) {
-		n.logger.Error("refused a peer", "peer", hint.ID, "error", identity.ErrFirstRelease)
+	if !alreadyLogged && n.roster.IsOutdated(hint.ID) {
+		n.logger.Error("refused a peer", "peer", hint.ID, "error", identity.ErrOutdated)
 	}
 }
 
@@ -188,9 +190,11 @@ func (n *Node) probe(ctx context.Context, hint identity.Peer) roster.ProbeResult
 	var wg sync.WaitGroup
 	for i, address := range addresses {
 		wg.Go(func() {
-			raw, err := requestIdentity(ctx, n.asker, hint.ID, address, request)
+			raw, err := n.asker.Ask(ctx, hint.ID, address, methodWho, request)
 			if err == nil {
 				responses[i], err = roster.DecodeResponse(raw, hint.ID, n.cfg.Deployment)
+			} else if errors.Is(err, fsm.ErrInvalid) && n.wasOutdated(hint.ID) {
+				err = identity.ErrOutdated // it does not even know the question
 			}
 			if err != nil {
 				errs[i] = fmt.Errorf("ask node %s at %s who it is: %w", hint.ID, address, err)
@@ -220,7 +224,7 @@ func (n *Node) apiAddresses(hint identity.Peer) (addresses []string) {
 
 // registeredAPI returns the host:port that a node has registered for its API.
 func (n *Node) registeredAPI(id string) (address string) {
-	if n.mayRunFirstRelease(id) { // gossip has no address of such a node, and the log may not be applied yet
+	if n.wasOutdated(id) { // such a node is probed before Raft runs, so the log may not be applied yet
 		return identity.APIAddress(n.cfg.directories.Registration(id).API)
 	}
 	node, _ := n.registration(id)

@@ -75,6 +75,13 @@ type expulsion struct {
 	why   error
 }
 
+// set records a reason for which this node stops at once.
+func (e *expulsion) set(why error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.why = why
+}
+
 // Expelled returns why the other nodes refuse this one, or nil if they accept it. If they
 // keep refusing, the node soon stops.
 func (n *Node) Expelled() error {

@@ -15,7 +15,7 @@ type DiskError = disk.Error
 
 // DataError is the reason why a process does not start: its data directory is damaged, in
 // use, belongs to another node, or is newer than this release. It is also the reason to
-// stop if the other nodes refuse this one for good, or run the release df4a9ef.
+// stop if the other nodes refuse this one for good, or if most of them run an outdated release.
 type DataError struct {
 	Dir string // the data directory
 	Err error  // names the file, the problem and the remedy

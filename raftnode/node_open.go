@@ -99,15 +99,6 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 		}
 	}()
 
-	// Only a node that has never probed a peer of a later release looks for the first release. So a
-	// node that is started with the first release by mistake cannot block an upgraded one.
-	checkFirstRelease := !roster.FileExists(place.Dir)
-	if checkFirstRelease {
-		if err := checkSeedsForFirstRelease(ctx, place, cfg); err != nil {
-			return nil, &DataError{Dir: place.Dir, Err: err}
-		}
-	}
-
 	// The lock comes first, because only its owner may read or write the directory.
 	if p.claim, err = disk.OpenClaim(place.Dir, cfg.Deployment, cfg.ID); err != nil {
 		return nil, openError(place.Dir, err)
@@ -128,7 +119,7 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	undo = append(undo, p.wire.Close)
 
 	// Gossip comes last, because it tells the others where the transport listens.
-	if err := p.openGossip(place, &cfg, checkFirstRelease); err != nil {
+	if err := p.openGossip(place, &cfg); err != nil {
 		return nil, err
 	}
 	undo = append(undo, p.gossip.Close)
@@ -136,10 +127,8 @@ func Open(ctx context.Context, place Place, cfg Config) (_ *Process, err error) 
 	if err := p.start(place, cfg); err != nil {
 		return nil, err
 	}
-	if checkFirstRelease {
-		if err := p.checkPeersForFirstRelease(ctx); err != nil {
-			return nil, errors.Join(&DataError{Dir: place.Dir, Err: err}, p.raft.Shutdown().Error())
-		}
+	if err := p.checkPeersAtStart(ctx); err != nil {
+		return nil, errors.Join(&DataError{Dir: place.Dir, Err: err}, p.raft.Shutdown().Error())
 	}
 	p.started.Store(p.Node)
 	p.watch.QuorumWithoutSelf = p.hasQuorumWithoutSelf
@@ -216,7 +205,7 @@ func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err err
 }
 
 // openGossip starts gossip, and tells the others about this node.
-func (p *Process) openGossip(place Place, cfg *Config, checkFirstRelease bool) error {
+func (p *Process) openGossip(place Place, cfg *Config) error {
 	hasState, err := cfg.Storage.hasState()
 	if err != nil {
 		return err
@@ -226,20 +215,19 @@ func (p *Process) openGossip(place Place, cfg *Config, checkFirstRelease bool) e
 		Version: cfg.Release, Expect: cfg.Expect, HasState: hasState, Directory: cfg.Directory.ID,
 	}
 	p.gossip, err = gossip.New(gossip.Config{
-		Bind:              place.Gossip,
-		Advertise:         place.GossipAdv,
-		Node:              cfg.ID,
-		Meta:              cfg.Meta,
-		Seeds:             place.Seeds,
-		Resolver:          place.Names,
-		KnownAddresses:    p.knownGossip,
-		IsMember:          p.hasRegistered,
-		IsMemberAddress:   p.HasAddress,
-		Keys:              place.GossipKeys,
-		Refused:           place.GossipRefused,
-		CheckFirstRelease: checkFirstRelease,
-		ProbeEvery:        cfg.Timing.Heartbeat / 2,
-		Logger:            cfg.Logger,
+		Bind:            place.Gossip,
+		Advertise:       place.GossipAdv,
+		Node:            cfg.ID,
+		Meta:            cfg.Meta,
+		Seeds:           place.Seeds,
+		Resolver:        place.Names,
+		KnownAddresses:  p.knownGossip,
+		IsMember:        p.hasRegistered,
+		IsMemberAddress: p.HasAddress,
+		Keys:            place.GossipKeys,
+		Refused:         place.GossipRefused,
+		ProbeEvery:      cfg.Timing.Heartbeat / 2,
+		Logger:          cfg.Logger,
 	})
 	cfg.Discovery = p.gossip
 	return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,7 +33,7 @@ type site struct {
 	api  map[string]*Process
 	raft map[string]string // address by node, if they keep it
 
-	first sync.Map // its keys are the API addresses that answer like the release df4a9ef
+	outdated sync.Map // by API address, the log format that an outdated release reads there
 }
 
 // siteAsker sends the questions of one process to the others.
@@ -44,8 +43,8 @@ type siteAsker struct {
 }
 
 func (s siteAsker) Ask(ctx context.Context, _, address, method string, body []byte) ([]byte, error) {
-	if _, ok := s.first.Load(address); ok {
-		return nil, &fsm.Refusal{Code: fsm.ErrInvalid, Message: fmt.Sprintf("method %q is not known to this release: invalid", method)}
+	if format, ok := s.outdated.Load(address); ok {
+		return outdatedAnswer(address, format.(uint8))
 	}
 	s.mu.Lock()
 	p, ok := s.api[address]

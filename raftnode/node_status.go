@@ -87,7 +87,7 @@ type PeerStatus struct {
 	Format      int
 	SlowSync    time.Duration // how long a sync of its disk takes; 0 unless that is slow
 
-	Incompatible bool // it runs 0.1.0, which does not work with later releases
+	Incompatible bool // its release is too old to work with this one
 }
 
 // Peers returns the nodes in the Raft configuration, sorted by id.
@@ -117,15 +117,15 @@ func (n *Node) Peers() ([]PeerStatus, error) {
 func (n *Node) fillPeerStatus(p *PeerStatus) {
 	reported, _ := n.roster.LastIdentity(p.ID)
 	p.Alive, p.LastContact, p.Failure = n.roster.Reachability(p.ID)
-	p.Incompatible = n.roster.RunsFirstRelease(p.ID)
+	p.Incompatible = n.roster.IsOutdated(p.ID)
 
 	// A failed dial takes precedence over a failed probe, unless the dial may be long ago.
-	// Followers do not dial, and no node dials a peer of the first release.
+	// Followers do not dial, and no node connects to an outdated peer.
 	p.Dialled = p.Raft
 	if n.cfg.wire != nil {
 		var dialFailure string
 		p.Dialled, dialFailure = n.cfg.wire.Dialled(p.ID, p.Raft)
-		dialIsStale := (p.Alive && n.raft.State() == raft.Follower) || n.roster.RunsFirstRelease(p.ID)
+		dialIsStale := (p.Alive && n.raft.State() == raft.Follower) || n.roster.IsOutdated(p.ID)
 		if !dialIsStale {
 			p.Failure = cmp.Or(dialFailure, p.Failure)
 		}

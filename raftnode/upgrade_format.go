@@ -102,8 +102,8 @@ func (n *Node) metaOf(id string) identity.Meta {
 
 // checkCanFinalize returns why a format cannot be finalized because of a member, or nil.
 func (n *Node) checkCanFinalize(id string, format uint8) error {
-	if n.roster.RunsFirstRelease(id) {
-		return refuseNode(id, "node %q runs release 0.1.0: stop it, install the new release, and start it again", id)
+	if n.roster.IsOutdated(id) {
+		return refuseNode(id, "node %q cannot take part: %v", id, identity.ErrOutdated)
 	}
 	if alive, _, _ := n.roster.Reachability(id); !alive && id != n.cfg.ID {
 		return refuseNode(id, "node %q does not answer, so it is not known whether it reads log format %d: "+

@@ -16,7 +16,10 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/roster"
 )
 
-// mixed tells a story of three nodes. Those in old run a release that reads only the first
+// previousFormat is the newest log format that the previous release reads.
+const previousFormat = fsm.Format - 1
+
+// mixed tells a story of three nodes. Those in old run a release that reads only the previous
 // log format, until they are taken out of old and started again.
 func mixed(t *testing.T, name string, after time.Duration, old map[string]bool, tell func(t *testing.T, f *fleet)) {
 	t.Helper()
@@ -26,7 +29,8 @@ func mixed(t *testing.T, name string, after time.Duration, old map[string]bool, 
 			tell(t, startAdapted(t, 3, 3, func(_ *fleet, n *fleetNode, cfg *Config) {
 				cfg.FinalizeAfter, cfg.Meta.Version = after, "new"
 				if old[n.id] {
-					cfg.Meta.Format, cfg.Meta.Version = 1, "old"
+					cfg.Meta.Format = int(previousFormat)
+					cfg.Meta.Version = "old"
 				}
 			}))
 		})
@@ -63,7 +67,7 @@ func TestNewDeploymentUsesTheNewestCommonFormat(t *testing.T) {
 		}
 	})
 	mixed(t, "of nodes of two releases", 0, map[string]bool{"b": true}, func(_ *testing.T, f *fleet) {
-		f.use(1)
+		f.use(previousFormat)
 		f.propose(f.follower(), newcomer("x"))
 	})
 }
@@ -73,10 +77,10 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 	old := map[string]bool{"c": true}
 	mixed(t, "by an operator", 0, old, func(t *testing.T, f *fleet) {
 		a, c := f.nodes[0], f.nodes[2]
-		wish := fsm.SetVote{Node: "c", Vote: fsm.VotePreferred, Reason: "new disk"}
+		wish := fsm.ReplicateDefaultType{}
 		for _, n := range f.nodes[:2] {
-			if err := n.SetVote(t.Context(), "", wish); !errors.Is(err, fsm.ErrNotFinalized) {
-				t.Errorf("a field that the release of c does not read, through %s: %v", n.id, err)
+			if _, err := n.Propose(t.Context(), "", wish); !errors.Is(err, fsm.ErrNotFinalized) {
+				t.Errorf("a command that the release of c does not read, through %s: %v", n.id, err)
 			}
 			if err := n.FinalizeFormat(t.Context(), fsm.Format); fsm.CodeOf(err) != fsm.ErrConflict || !strings.Contains(err.Error(), `node "c" runs release old`) {
 				t.Errorf("through %s: %v", n.id, err)
@@ -84,7 +88,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		}
 		f.until("it says why not", func() bool {
 			u, err := a.Upgrade()
-			return err == nil && u.Finalized == 1 && u.Next == fsm.Format && u.Nodes[0].Problem == "" && strings.Contains(u.Nodes[2].Problem, "install the new release")
+			return err == nil && u.Finalized == previousFormat && u.Next == fsm.Format && u.Nodes[0].Problem == "" && strings.Contains(u.Nodes[2].Problem, "install the new release")
 		})
 		f.kill(c)
 		f.until("a leader", func() bool { return f.leader() != nil })
@@ -94,7 +98,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		delete(old, "c")
 		f.restart(c)
 		<-time.After(5 * time.Minute)
-		f.use(1)
+		f.use(previousFormat)
 		if err := f.follower().FinalizeFormat(t.Context(), fsm.Format); err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +106,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		if err := c.FinalizeFormat(t.Context(), fsm.Format); err != nil {
 			t.Errorf("once more: %v", err)
 		}
-		if err := f.follower().SetVote(t.Context(), "", wish); err != nil {
+		if _, err := f.follower().Propose(t.Context(), "", wish); errors.Is(err, fsm.ErrNotFinalized) {
 			t.Error(err)
 		}
 	})
@@ -112,7 +116,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 			delete(late, n.id)
 			f.restart(n)
 			<-time.After(100 * time.Second)
-			f.use(1)
+			f.use(previousFormat)
 		}
 		f.until("each node says when", func() bool {
 			return !slices.ContainsFunc(f.nodes, func(n *fleetNode) bool {
@@ -123,7 +127,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		silent := f.follower()
 		f.kill(silent)
 		<-time.After(3 * time.Minute)
-		if got := f.leader().finalizedFormat(); got != 1 {
+		if got := f.leader().finalizedFormat(); got != previousFormat {
 			t.Errorf("format %d was finalized although %s does not answer", got, silent.id)
 		}
 		f.start(silent)
@@ -184,13 +188,13 @@ func TestReleaseThatIsTooOldStops(t *testing.T) {
 func TestEntriesHaveNoNewerFormatThanTheDeployment(t *testing.T) {
 	t.Parallel()
 	mixed(t, "forged by a member", 0, map[string]bool{"c": true}, func(t *testing.T, f *fleet) {
-		f.use(1)
+		f.use(previousFormat)
 		leader := f.leader()
 		entry, err := fsm.Encode(fsm.Meta{}, newcomer("x"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		entry[0] = 2
+		entry[0] = fsm.Format
 		if _, err := leader.Answer(t.Context(), f.follower().id, methodApply, entry); err != nil {
 			t.Fatal(err)
 		}
@@ -200,7 +204,7 @@ func TestEntriesHaveNoNewerFormatThanTheDeployment(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if last.Data[0] != 1 {
+		if last.Data[0] > previousFormat {
 			t.Errorf("an entry of format %d is in the log", last.Data[0])
 		}
 	})
@@ -211,7 +215,7 @@ func TestFormatIsNotFinalizedByARequestThatHasEnded(t *testing.T) {
 	t.Parallel()
 	old := map[string]bool{"c": true}
 	mixed(t, "while a member is down", 0, old, func(t *testing.T, f *fleet) {
-		f.use(1)
+		f.use(previousFormat)
 		delete(old, "c")
 		f.restart(f.nodes[2])
 		<-time.After(time.Minute)
@@ -219,11 +223,11 @@ func TestFormatIsNotFinalizedByARequestThatHasEnded(t *testing.T) {
 		f.kill(f.follower())
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := leader.finalize(ctx, 2); err == nil {
+		if _, err := leader.finalize(ctx, fsm.Format); err == nil {
 			t.Error("the request succeeded")
 		}
 		<-time.After(time.Minute)
-		if got := leader.finalizedFormat(); got != 1 {
+		if got := leader.finalizedFormat(); got != previousFormat {
 			t.Errorf("format %d is in use", got)
 		}
 	})

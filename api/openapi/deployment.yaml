@@ -565,7 +565,7 @@ components:
         api: text
         gossip: text
         suffrage: {type: string, enum: [voter, nonvoter]}
-        vote?: {type: string, enum: [able, silent, emptied, incompatible], description: "Whether a voter can vote. It cannot if it does not answer, has lost its data directory, or runs the release 0.1.0."}
+        vote?: {type: string, enum: [able, silent, emptied, incompatible], description: "Whether a voter can vote. It cannot if it does not answer, has lost its data directory, or runs a release before 0.6.0."}
         no_vote: {is: text, description: Why it does not vote; empty for a voter.}
         site: {is: text, description: Where the node stands; empty if that is not configured.}
         leader: boolean

@@ -1,9 +1,6 @@
 package preflight
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // Node is a node of the deployment, as one node sees it.
 type Node struct {
@@ -12,14 +9,8 @@ type Node struct {
 	Voter     bool
 	Alive     bool
 	LastIndex uint64 // of its log
-	Failure   string // why it does not answer
 
-	Incompatible bool // it runs [FirstRelease]
-}
-
-// runsFirstRelease falls back on the text of the failure, which is all that older nodes and callers give.
-func (n Node) runsFirstRelease() bool {
-	return n.Incompatible || strings.Contains(n.Failure, "release "+FirstRelease)
+	Incompatible bool // its release is too old to work with this one
 }
 
 // Vote says whether a voter can vote, or why it cannot.
@@ -30,13 +21,7 @@ const (
 	CanVote      Vote = "able"
 	Silent       Vote = "silent"       // it does not answer, and may still have its data
 	Emptied      Vote = "emptied"      // it answers with an empty log, so the others ignore its vote
-	Incompatible Vote = "incompatible" // it runs [FirstRelease]
-)
-
-// The release whose nodes do not work with later ones.
-const (
-	FirstVersion = "0.1.0"   // its name for people
-	FirstRelease = "df4a9ef" // its commit, by which nodes report it
+	Incompatible Vote = "incompatible" // its release is too old to work with this one
 )
 
 // Voter is a node that has a vote in the Raft configuration.
@@ -50,7 +35,7 @@ type Votes []Voter
 
 // CountVotes returns the voters among the nodes, in their order.
 func CountVotes(nodes []Node) Votes {
-	// A node that knows voters has a log. If it lists none, its release does not report logs.
+	// A node that knows voters has a log. If it lists none, the logs are not known.
 	logsKnown := slices.ContainsFunc(nodes, func(n Node) bool { return n.LastIndex > 0 })
 	var votes Votes
 	for _, n := range nodes {
@@ -58,7 +43,7 @@ func CountVotes(nodes []Node) Votes {
 		switch {
 		case !n.Voter:
 			continue
-		case n.runsFirstRelease():
+		case n.Incompatible:
 			vote = Incompatible
 		case !n.Alive:
 			vote = Silent

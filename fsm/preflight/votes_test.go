@@ -14,12 +14,12 @@ func TestWhichVotersCanVote(t *testing.T) {
 		want   preflight.Vote
 		quorum bool
 	}{
-		"it answers":                 {9, preflight.Node{Voter: true, Alive: true, LastIndex: 3}, preflight.CanVote, true},
-		"it does not answer":         {9, preflight.Node{Voter: true, LastIndex: 9}, preflight.Silent, false},
-		"its directory was emptied":  {9, preflight.Node{Voter: true, Alive: true}, preflight.Emptied, false},
-		"it runs the first release":  {9, preflight.Node{Voter: true, Failure: "it runs the release df4a9ef"}, preflight.Incompatible, false},
-		"the first release lists it": {0, preflight.Node{Voter: true, Alive: true}, preflight.CanVote, true},
-		"it is a spare":              {9, preflight.Node{Alive: true, LastIndex: 9}, "", false},
+		"it answers":                {9, preflight.Node{Voter: true, Alive: true, LastIndex: 3}, preflight.CanVote, true},
+		"it does not answer":        {9, preflight.Node{Voter: true, LastIndex: 9}, preflight.Silent, false},
+		"its directory was emptied": {9, preflight.Node{Voter: true, Alive: true}, preflight.Emptied, false},
+		"its release is too old":    {9, preflight.Node{Voter: true, Incompatible: true}, preflight.Incompatible, false},
+		"no log is known":           {0, preflight.Node{Voter: true, Alive: true}, preflight.CanVote, true},
+		"it is a spare":             {9, preflight.Node{Alive: true, LastIndex: 9}, "", false},
 	} {
 		tc.peer.ID = "peer"
 		votes := preflight.CountVotes([]preflight.Node{{ID: "self", Voter: true, Alive: true, LastIndex: tc.ownLog}, {ID: "dead", Voter: true}, tc.peer})

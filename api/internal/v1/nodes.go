@@ -111,7 +111,7 @@ type Peer struct {
 	SlowSync    time.Duration  // how long a sync of its disk takes; 0 unless that is slow
 	Upkeep      *client.Upkeep // nil if the node has not told it
 
-	Incompatible bool // it runs 0.1.0, which does not work with later releases
+	Incompatible bool // its release is too old to work with this one
 }
 
 // Nodes returns the peers as a preflight sees them.
@@ -120,7 +120,7 @@ func Nodes(peers []Peer) []preflight.Node {
 	for i, p := range peers {
 		nodes[i] = preflight.Node{
 			ID: p.ID, Site: p.Site, Voter: p.Voter, Alive: p.Alive, LastIndex: p.LastIndex,
-			Failure: p.Failure, Incompatible: p.Incompatible,
+			Incompatible: p.Incompatible,
 		}
 	}
 	return nodes

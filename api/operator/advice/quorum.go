@@ -51,7 +51,6 @@ func votesOf(peers []client.Peer) preflight.Votes {
 			Voter:     p.Suffrage == "voter",
 			Alive:     p.Alive,
 			LastIndex: p.LastIndex,
-			Failure:   p.Error,
 
 			Incompatible: p.Vote == string(preflight.Incompatible),
 		})
@@ -63,7 +62,7 @@ func votesOf(peers []client.Peer) preflight.Votes {
 func (q Quorum) whyCannotVote(p client.Peer) string {
 	switch q.votes.Of(p.ID) {
 	case preflight.Incompatible:
-		return "runs the release " + preflight.FirstVersion + ", and all nodes must stop for this upgrade"
+		return "runs a release that is too old to work with the others"
 	case preflight.Emptied:
 		return "answers, but its data directory was emptied, so it has lost its vote"
 	case preflight.Silent:
@@ -83,7 +82,7 @@ func (q Quorum) Holds() bool { return q.votes.Quorum() }
 func (q Quorum) margin() int {
 	margin := q.votes.Margin()
 	// Only the node knows whether a returned voter's data directory counts yet.
-	if q.status.Node != "" && !q.FirstRelease() {
+	if q.status.Node != "" {
 		margin = min(margin, max(q.status.FailureTolerance, 0))
 	}
 	return margin
@@ -116,7 +115,7 @@ func (q Quorum) Node(p client.Peer) Sentence {
 	vote := q.votes.Of(p.ID)
 	switch {
 	case vote == preflight.Incompatible:
-		return say(Bad, "runs %s", preflight.FirstVersion)
+		return say(Bad, "runs an old release")
 	case !p.Alive:
 		return say(Bad, "does not answer")
 	case vote == preflight.Emptied:
@@ -199,14 +198,14 @@ func (q Quorum) Slow() []Step {
 // voterSteps returns how to bring the missing voters back, or else how to do without them.
 func (q Quorum) voterSteps() (steps []Step) {
 	isOutsider := q.status.Expelled || (q.Voters == 0 && q.status.NotStarted == "")
-	mayMixReleases := len(q.votersWith(preflight.Incompatible)) > 0 || (!q.Holds() && q.FirstRelease())
+	mixesReleases := len(q.votersWith(preflight.Incompatible)) > 0
 	unreachable := q.votersWith(preflight.Silent)
 	switch {
 	case isOutsider: // NoLeader says to ask another node
 		return nil
 	case q.Voters == 0:
 		return q.bootstrapSteps()
-	case mayMixReleases: // it is unknown which node has the newest data
+	case mixesReleases: // it is unknown which node has the newest data
 		return []Step{{Level: Bad, Action: "start every agent with the same release: see docs/upgrade.md"}}
 	case q.Holds() && len(unreachable) == 0: // the leader re-adds an emptied node
 		return nil
@@ -311,14 +310,6 @@ func (q Quorum) Newest() []client.Peer {
 		return cmp.Or(cmp.Compare(b.LastTerm, a.LastTerm), cmp.Compare(b.LastIndex, a.LastIndex))
 	})
 	return able
-}
-
-// FirstRelease reports whether the answering node runs [preflight.FirstRelease]. That release
-// says neither where logs end nor where nodes are dialled.
-func (q Quorum) FirstRelease() bool {
-	return slices.ContainsFunc(q.peers, func(p client.Peer) bool {
-		return p.ID == q.status.Node && p.Format == 1 && p.LastIndex == 0 && p.Dialled == ""
-	})
 }
 
 // Led reports whether the answering node hears from a leader. A node remembers a lost leader

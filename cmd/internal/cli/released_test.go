@@ -40,28 +40,22 @@ func TestAScriptRemovesOnlyANodeThatIsDownWithoutYes(t *testing.T) {
 	}
 }
 
-// Neither release can tell how much of the log a node of df4a9ef has.
-func TestStatusAdvisesNoRecoveryAmongNodesOfTheFirstRelease(t *testing.T) {
+// An outdated node may have the newest data.
+func TestStatusAdvisesNoRecoveryBesideAnOutdatedNode(t *testing.T) {
 	t.Parallel()
-	for name, peers := range map[string][]client.Peer{
-		"asked at one": {{ID: "a", Alive: true, Format: 1}, {ID: "b"}, {ID: "c"}},
-		"asked beside one": {
-			{ID: "a", Alive: true, Format: 2, LastIndex: 7}, {ID: "b", Error: "it runs the release df4a9ef, and so on"}, {ID: "c"},
-		},
-	} {
-		for i := range peers {
-			peers[i].Suffrage = "voter"
-		}
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			_ = json.NewEncoder(w).Encode(map[string]any{"node": "a", "term": 2, "peers": peers})
-		}))
-		_, stdout, stderr := run(t, s.URL, "status")
-		s.Close()
-		if !strings.Contains(stdout, "all nodes must stop") || !strings.Contains(stdout, "1 of 3 voters") || strings.Contains(stdout, "recover") ||
-			!strings.Contains(stdout, "release 0.1.0") ||
-			!strings.Contains(stdout, "next: start every agent with the same release") {
-			t.Errorf("%s: %s%s", name, stdout, stderr)
-		}
+	peers := []client.Peer{
+		{ID: "a", Suffrage: "voter", Alive: true, Format: 7, LastIndex: 7},
+		{ID: "b", Suffrage: "voter", Vote: "incompatible"},
+		{ID: "c", Suffrage: "voter"},
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(map[string]any{"node": "a", "term": 2, "peers": peers})
+	}))
+	defer s.Close()
+	_, stdout, stderr := run(t, s.URL, "status")
+	if !strings.Contains(stdout, "too old") || !strings.Contains(stdout, "1 of 3 voters") || strings.Contains(stdout, "recover") ||
+		!strings.Contains(stdout, "next: start every agent with the same release") {
+		t.Errorf("got %s%s", stdout, stderr)
 	}
 }
 

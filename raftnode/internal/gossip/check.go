@@ -28,7 +28,7 @@ const (
 	msgPushPull
 	msgCompound
 	_ // user message
-	msgCompressed
+	_ // compressed message
 	msgEncrypt
 	msgNack
 	msgHasCRC

@@ -56,19 +56,18 @@ var _ [memberlist.MetaMaxSize - identity.MaxMeta]struct{}
 // Config holds the settings with which a node finds the others. Fields without a default
 // are required.
 type Config struct {
-	Bind              string                 // host:port for TCP and UDP; port 0 selects a free one
-	Advertise         string                 // ip:port that the others use; default: the listening address
-	Node              string                 // the name of this node
-	Meta              identity.Meta          // what this node tells the others about itself
-	Seeds             []string               // host:port of some other nodes; the node's own address is ignored
-	Resolver          Resolver               // of the seeds' names; default: the system's
-	KnownAddresses    func() []string        // returns further addresses, from the replicated state; optional
-	IsMember          func(node string) bool // reports whether a node is registered; default: no node is
-	Keys              [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
-	IsMemberAddress   func(netip.Addr) bool  // reports whether a member has registered the address; optional
-	Refused           func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
-	CheckFirstRelease bool                   // make sure that a node does not run the release df4a9ef before joining it
-	Logger            hclog.Logger
+	Bind            string                 // host:port for TCP and UDP; port 0 selects a free one
+	Advertise       string                 // ip:port that the others use; default: the listening address
+	Node            string                 // the name of this node
+	Meta            identity.Meta          // what this node tells the others about itself
+	Seeds           []string               // host:port of some other nodes; the node's own address is ignored
+	Resolver        Resolver               // of the seeds' names; default: the system's
+	KnownAddresses  func() []string        // returns further addresses, from the replicated state; optional
+	IsMember        func(node string) bool // reports whether a node is registered; default: no node is
+	Keys            [][]byte               // decrypt gossip; the first one also encrypts; none: plain text
+	IsMemberAddress func(netip.Addr) bool  // reports whether a member has registered the address; optional
+	Refused         func(connlimit.Reason) // called for every stream that is rejected or displaced; optional
+	Logger          hclog.Logger
 
 	// ProbeEvery is the time between two probes of other nodes, at least 300ms. A node has half
 	// of it to answer.
@@ -83,15 +82,14 @@ type Resolver interface {
 // List tells which nodes exist, where they are, and whether they seem to be alive. All of
 // this is a hint: no guarantee may depend on it.
 type List struct {
-	list              *memberlist.Memberlist
-	delegate          *delegate
-	addr              string // ip:port that the others use
-	seeds             []string
-	resolver          Resolver
-	knownAddresses    func() []string
-	checkFirstRelease bool
-	logger            hclog.Logger
-	keys              *memberlist.Keyring // nil: gossip is unencrypted
+	list           *memberlist.Memberlist
+	delegate       *delegate
+	addr           string // ip:port that the others use
+	seeds          []string
+	resolver       Resolver
+	knownAddresses func() []string
+	logger         hclog.Logger
+	keys           *memberlist.Keyring // nil: gossip is unencrypted
 
 	update  sync.Mutex             // serializes UpdateMeta
 	problem atomic.Pointer[string] // see [List.Problem]; never nil
@@ -108,11 +106,10 @@ func New(cfg Config) (*List, error) {
 		return nil, err
 	}
 	g := &List{
-		seeds:             slices.Clone(cfg.Seeds),
-		resolver:          cmp.Or[Resolver](cfg.Resolver, net.DefaultResolver),
-		knownAddresses:    cfg.KnownAddresses,
-		checkFirstRelease: cfg.CheckFirstRelease,
-		logger:            cfg.Logger.Named("gossip"),
+		seeds:          slices.Clone(cfg.Seeds),
+		resolver:       cmp.Or[Resolver](cfg.Resolver, net.DefaultResolver),
+		knownAddresses: cfg.KnownAddresses,
+		logger:         cfg.Logger.Named("gossip"),
 	}
 	g.problem.Store(new(string))
 	if g.knownAddresses == nil {
@@ -200,7 +197,6 @@ func splitIPPort(field, addr string) (host string, port int, err error) {
 // announces that this node leaves, and closes gossip.
 func (g *List) Run(ctx context.Context) error {
 	failed := 0
-	var refusal sync.Once
 	wait := minJoinInterval
 	for ctx.Err() == nil {
 		err := g.join(ctx)
@@ -211,10 +207,7 @@ func (g *List) Run(ctx context.Context) error {
 		}
 
 		// Report a failure that lasts.
-		switch {
-		case errors.Is(err, identity.ErrFirstRelease):
-			refusal.Do(func() { g.logger.Error("refused to join", "error", err) })
-		case failed == joinFailuresBeforeWarning:
+		if failed == joinFailuresBeforeWarning {
 			g.logger.Warn("some seeds unreachable, retrying", "error", err)
 		}
 		problem := ""
@@ -246,9 +239,6 @@ func (g *List) Problem() string { return *g.problem.Load() }
 // explainJoinError returns an error of [List.join] for users. A node closes a stream that none of
 // its keys decrypts, without an answer.
 func explainJoinError(err error) string {
-	if errors.Is(err, identity.ErrFirstRelease) {
-		return "a node answers, but " + identity.ErrFirstRelease.Error()
-	}
 	text := identity.ShortText(err.Error())
 	if errors.Is(err, io.EOF) || strings.HasSuffix(text, io.EOF.Error()) {
 		text += ": if a node runs there, give this one the same gossip.key_file"
@@ -279,23 +269,13 @@ func (g *List) join(ctx context.Context) error {
 		if ctx.Err() != nil {
 			break
 		}
-		errs = append(errs, g.joinOne(ctx, addr))
+		errs = append(errs, g.joinOne(addr))
 	}
 	return errors.Join(errs...)
 }
 
-// joinOne exchanges the lists with one node. A node of the release df4a9ef would understand this
-// one's list, and its leader would add this node, which never understands the answers.
-func (g *List) joinOne(ctx context.Context, addr string) error {
-	if g.checkFirstRelease {
-		first, err := firstRelease(ctx, addr, g.delegate.deployment, g.keys)
-		if len(first) > 0 {
-			err = identity.ErrFirstRelease
-		}
-		if err != nil {
-			return fmt.Errorf("join %s: %w", addr, err)
-		}
-	}
+// joinOne exchanges the lists with one node.
+func (g *List) joinOne(addr string) error {
 	_, err := g.list.Join([]string{addr})
 	return cmp.Or(errors.Unwrap(err), err) // without memberlist's wrapper around a single error
 }

@@ -93,8 +93,13 @@ func DecodeMeta(raw []byte) (Meta, error) {
 	return m, nil
 }
 
-// ErrFirstRelease says that another node runs the release df4a9ef. That release shares the
-// handshake of Raft with the later ones, but neither their gossip nor their questions.
-// Nodes and clients of all releases recognise it by the words in parentheses.
-var ErrFirstRelease = errors.New("it runs 0.1.0 (release df4a9ef), and all nodes must stop for this upgrade: " +
-	"see docs/upgrade.md")
+// The oldest release that a peer may run, which is the previous one. Nodes recognise it by the
+// newest log format that it reads.
+const (
+	OldestPeerRelease = "0.6.0"
+	OldestPeerFormat  = 6
+)
+
+// ErrOutdated says that a peer runs a release before [OldestPeerRelease].
+var ErrOutdated = errors.New("it runs a release before " + OldestPeerRelease +
+	": stop it, install the new release, and start it again; see docs/upgrade.md")

@@ -57,13 +57,6 @@ type file struct {
 	logger hclog.Logger
 }
 
-// FileExists reports whether a data directory has a saved roster. It has one once its node has
-// probed a peer, unless either of them ran the release df4a9ef.
-func FileExists(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, fileName))
-	return err == nil
-}
-
 // Open returns the roster that was saved in a data directory.
 func Open(dir, deployment string, logger hclog.Logger) *Roster {
 	f := &file{path: filepath.Join(dir, fileName), logger: logger}

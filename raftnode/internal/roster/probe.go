@@ -38,8 +38,7 @@ type Identity struct {
 	// SlowSync is how long a sync of the node's disk takes. It is 0 unless the disk is slow.
 	SlowSync time.Duration `cbor:"14,keyasint,omitempty"`
 
-	// FinalizedFormat is the log format of the deployment. It is 0 from a release that reads only
-	// the first format.
+	// FinalizedFormat is the log format of the deployment.
 	FinalizedFormat uint8 `cbor:"11,keyasint,omitempty"`
 
 	// FinalizesIn is the time until this leader finalizes the next format. It is 0 if it will not.
@@ -105,11 +104,12 @@ type ProbeResult struct {
 	response   Response // the whole response that contains verified
 	unverified Identity // has another data directory; zero if verified is set
 	olderCopy  Identity // has an older copy of the registered data directory, which counts as a failure
+	tooOld     Identity // is of an outdated release, which counts as a failure
 
 	// These fields are set only if both verified and unverified are zero.
 	failure        string
 	notListening   bool // nothing listens at any address
-	firstRelease   bool // the failure is [identity.ErrFirstRelease]
+	outdated       bool // the failure is [identity.ErrOutdated]
 	badCertificate bool // a certificate was invalid, or from another CA
 }
 
@@ -138,10 +138,14 @@ func EvaluateProbe(known fsm.Directory, responses []Response, errs []error) (res
 	return result
 }
 
-// addResponse classifies a response by its data directory. It returns an error for an older copy.
+// addResponse classifies a response by its data directory. It returns an error for an older copy,
+// and for an outdated release.
 func (p *ProbeResult) addResponse(response Response, known fsm.Directory) error {
 	presented := response.Directory()
 	switch {
+	case response.Meta.Format < identity.OldestPeerFormat:
+		p.tooOld = response.Identity
+		return identity.ErrOutdated
 	case presented.Follows(known):
 		if p.verified.Node == "" || response.Start > p.verified.Start {
 			p.verified = response.Identity
@@ -167,10 +171,10 @@ func (p *ProbeResult) setFailure(errs []error) {
 	mayBeListening := func(err error) bool { return !isNotListening(err) }
 	p.notListening = !slices.ContainsFunc(errs, mayBeListening)
 	p.badCertificate = slices.ContainsFunc(errs, isCertificateError)
-	p.firstRelease = errors.Is(err, identity.ErrFirstRelease)
+	p.outdated = errors.Is(err, identity.ErrOutdated)
 	switch {
-	case p.firstRelease:
-		err = identity.ErrFirstRelease
+	case p.outdated:
+		err = identity.ErrOutdated
 	case p.badCertificate:
 		err = fmt.Errorf("the certificates of the two nodes are not from one CA, or one has expired or is revoked: %w", err)
 	default:

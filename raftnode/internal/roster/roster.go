@@ -35,9 +35,10 @@ type peerState struct {
 	probedAt     time.Time
 	hint         identity.Peer // what gossip reported at that time
 	reachable    bool
-	failure      string // why the node was unreachable
-	notListening bool   // nothing listened at any of its addresses
-	firstRelease bool   // it responded like the release df4a9ef
+	failure      string   // why the node was unreachable
+	notListening bool     // nothing listened at any of its addresses
+	outdated     bool     // it runs a release before [identity.OldestPeerRelease]
+	tooOld       Identity // what such a node reported, if it knows the question
 
 	// The last successful probe of this process.
 	answeredAt time.Time
@@ -54,6 +55,9 @@ type peerState struct {
 
 // lastIdentity returns the identity in the node's last response, verified or not.
 func (p *peerState) lastIdentity() Identity {
+	if p.outdated && p.tooOld.Node != "" {
+		return p.tooOld
+	}
 	if p.unverified.Node != "" {
 		return p.unverified
 	}
@@ -90,8 +94,9 @@ func (r *Roster) Record(hint identity.Peer, result ProbeResult, now time.Time) {
 	peer.reachable = result.Answered()
 	peer.failure = result.failure
 	peer.notListening = result.notListening
-	peer.firstRelease = result.firstRelease
-	if reported := cmp.Or(result.verified, result.unverified, result.olderCopy); reported.Node != "" { //mutant:later-incarnation-forgotten,recovered-copy-unheard
+	peer.outdated = result.outdated
+	peer.tooOld = result.tooOld
+	if reported := cmp.Or(result.verified, result.unverified, result.olderCopy, result.tooOld); reported.Node != "" { //mutant:later-incarnation-forgotten,recovered-copy-unheard
 		peer.incarnation = reported.Meta.Incarnation
 	}
 
@@ -227,15 +232,15 @@ func (r *Roster) ProbeConclusive(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	peer, ok := r.nodes[id]
-	return ok && (peer.reachable || peer.notListening)
+	return ok && (peer.reachable || peer.outdated || peer.notListening)
 }
 
-// RunsFirstRelease reports whether a node responded to the last probe like the release df4a9ef.
-func (r *Roster) RunsFirstRelease(id string) bool {
+// IsOutdated reports whether the last probe of a node failed with [identity.ErrOutdated].
+func (r *Roster) IsOutdated(id string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	peer, ok := r.nodes[id]
-	return ok && peer.firstRelease
+	return ok && peer.outdated
 }
 
 // LastContact returns when a node last responded to this one, even before a restart of this

@@ -151,7 +151,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	switch {
 	case h.NotCurrent != "":
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Broken, Message: h.NotCurrent + ": 'lockstep status' says what to do"})
-	case h.FailureTolerance == 0 && len(h.Peers) > 1 && !advice.QuorumOf(h.Status, h.Peers).FirstRelease():
+	case h.FailureTolerance == 0 && len(h.Peers) > 1:
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Warning, Message: h.Leader + " leads, but the loss of one more voter would stop all changes"})
 	default:
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Sound, Message: h.Leader + " leads"})

@@ -59,9 +59,7 @@ func printGlance(w *term.Screen, h health) {
 
 // printDeployment prints the quorum, and why the node that has answered is not ready.
 func printDeployment(w *term.Screen, h health, q advice.Quorum) {
-	if q.FirstRelease() {
-		w.Hang(factRow("upgrade", advice.Sentence{Level: advice.Warn, Text: firstReleaseNote}))
-	} else if h.without == nil { // otherwise printVoters says more
+	if h.without == nil { // otherwise printVoters says more
 		w.Hang(factRow("quorum", q.Count()))
 	}
 	if isMemberError := notReady(h) != h.NotReady; h.NotReady != "" && !isMemberError {

@@ -16,7 +16,6 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/nodes"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
-	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // health is the output of the status command.
@@ -31,8 +30,6 @@ type health struct {
 
 	without *term.Leaderless // the error behind NotCurrent, for the exit code
 }
-
-const firstReleaseNote = "all nodes must stop to leave the release " + preflight.FirstVersion + ": see docs/upgrade.md"
 
 // watchEvery is the pause between two screens of status --watch.
 const watchEvery = 2 * time.Second
@@ -175,9 +172,7 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 	if h.NotReady != "" {
 		t.Add("not ready", notReady(h))
 	}
-	if q.FirstRelease() {
-		t.Add("upgrade", firstReleaseNote)
-	} else if h.without == nil { // otherwise printVoters says more
+	if h.without == nil { // otherwise printVoters says more
 		t.Add("quorum", q.Count().Text)
 		t.Add("voters", q.Count().More)
 	}

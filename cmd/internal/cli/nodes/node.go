@@ -139,8 +139,7 @@ func cannotRevoke(a *term.App, cmd *cobra.Command) bool {
 	return upgrade.Finalized > 0 && upgrade.Finalized < revocationFormat
 }
 
-// confirmPeerRemoval lets a script remove a node that is down without --yes, as the release
-// df4a9ef does.
+// confirmPeerRemoval lets a script remove a node that is down without --yes.
 func confirmPeerRemoval(a *term.App, cmd *cobra.Command, ok term.Consent, id string) error {
 	if !a.CanAsk() && ok == (term.Consent{}) {
 		if up, err := staysUp(a, cmd, id); err != nil || !up {

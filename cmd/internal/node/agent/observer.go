@@ -131,7 +131,7 @@ func (o *observer) nodes() (nodes []preflight.Node) {
 	for _, p := range peers {
 		nodes = append(nodes, preflight.Node{
 			ID: p.ID, Site: p.Site, Voter: p.Voter, Alive: p.Alive, LastIndex: p.End.Index,
-			Failure: p.Failure, Incompatible: p.Incompatible,
+			Incompatible: p.Incompatible,
 		})
 	}
 	return nodes

@@ -43,11 +43,11 @@
 - name: later-incarnation-forgotten
   guarantee: G13
   rule: a node that has heard of a recovery stays out when that peer falls silent
-  new: 'if reported := cmp.Or(result.verified, result.unverified, result.olderCopy); true {'
+  new: 'if reported := cmp.Or(result.verified, result.unverified, result.olderCopy, result.tooOld); true {'
   tests: [./scripts/test/core/sim LostMajorityRemembers]
 
 - name: recovered-copy-unheard
   guarantee: G13
   rule: a node hears of a recovery also from an older copy of a peer's data directory
-  new: 'if reported := cmp.Or(result.verified, result.unverified); reported.Node != "" {'
+  new: 'if reported := cmp.Or(result.verified, result.unverified, result.tooOld); reported.Node != "" {'
   tests: [./scripts/test/core/sim LostMajorityRemembers]
