@@ -65,8 +65,7 @@ type readRequester struct {
 	termResponse
 }
 
-// readerTerm returns the body of this node's request for a read index. Earlier releases neither
-// send nor read it.
+// readerTerm returns the body of this node's request for a read index.
 func (n *Node) readerTerm() termResponse {
 	if n.cfg.watch.Unusable() {
 		return termResponse{}

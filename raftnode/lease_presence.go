@@ -14,7 +14,7 @@ type Presence struct {
 	LastSeen fsm.Time `cbor:"2,keyasint"` // when it last requested a lease that was granted; zero if unknown
 
 	// GivenUpIn is the longest time for which a failover still waits for the service. It is
-	// zero if none waits, and from leaders of the first release.
+	// zero if none waits.
 	GivenUpIn time.Duration `cbor:"3,keyasint,omitempty"`
 }
 

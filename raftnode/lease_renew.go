@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -35,9 +34,6 @@ func (l *Lease) ask(ctx context.Context) (uint64, error) {
 	l.asking.Store(true)
 	defer l.asking.Store(false)
 	outcomes, err := l.node.renewals.get(ctx, struct{}{})
-	if errors.Is(err, fsm.ErrInvalid) { // the leader runs an earlier release
-		return l.askAlone(ctx)
-	}
 	if err != nil {
 		return 0, err
 	}

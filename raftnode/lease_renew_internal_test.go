@@ -83,19 +83,6 @@ func TestRenewalsOfSeveralServices(t *testing.T) {
 			t.Error("a lease that the leader did not grant is held")
 		}
 	})
-	story(t, "a leader of an earlier release is asked for each", 3, 3, func(t *testing.T, f *fleet) {
-		f.losing(func(_, _, method string) error {
-			if method == methodLeaseAll {
-				return fsm.ErrInvalid
-			}
-			return nil
-		})
-		sound := manyLeases(t, f, f.follower())
-		<-time.After(2 * fleetLease().Duration)
-		if !holds(sound[0]) {
-			t.Error("no lease")
-		}
-	})
 	story(t, "a node asks only for its own", 3, 3, func(t *testing.T, f *fleet) {
 		leader, n := f.leader(), f.follower()
 		outcomes, err := leader.handleLeaseBatch(t.Context(), n.id, []leaseRequest{f.question(f.service(leader), leader.id)})

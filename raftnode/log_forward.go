@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 
@@ -108,12 +107,6 @@ func (f *forwarder) forward(ctx context.Context, all []forwardedEntry) {
 		entries[i] = c.entry
 	}
 	answers, err := askLeader[[]applyOutcome](ctx, f.node, methodApplyAll, entries)
-	if errors.Is(err, fsm.ErrInvalid) { // the leader has just returned with an earlier release
-		for _, c := range all {
-			f.forward(ctx, []forwardedEntry{c})
-		}
-		return
-	}
 	for i, c := range all {
 		switch {
 		case err != nil:

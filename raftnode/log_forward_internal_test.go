@@ -17,12 +17,8 @@ import (
 func TestManyCommandsAtAFollower(t *testing.T) {
 	t.Parallel()
 	story(t, "share messages", 3, 3, func(t *testing.T, f *fleet) {
-		n, leader := f.follower(), f.leader()
+		n := f.follower()
 		host := f.service(n)
-		f.until("it knows the leader's release", func() bool {
-			said, _ := n.roster.LastIdentity(leader.id)
-			return said.AcceptsBatches
-		})
 		var alone, shared atomic.Int64
 		queued := make(chan struct{}) // closed once every command waits
 		f.tamper(func(_, _, method string, answer []byte) ([]byte, error) {

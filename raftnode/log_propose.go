@@ -84,7 +84,7 @@ func (n *Node) submit(ctx context.Context, entry []byte) (applyResponse, error) 
 		defer cancel()
 		return n.apply(ctx, n.cfg.ID, entry)
 	}
-	if leader, _ := n.roster.LastIdentity(before.leader); leader.AcceptsBatches {
+	if before.leader != "" {
 		return n.forwarder.send(ctx, entry)
 	}
 	return askLeader[applyResponse](ctx, n, methodApply, entry)

@@ -54,7 +54,7 @@ type leaseRequest struct {
 	ClockError float64       `cbor:"5,keyasint,omitempty"`
 	Cluster    string        `cbor:"6,keyasint,omitempty"` // the cluster in the service's configuration
 	Applied    uint64        `cbor:"7,keyasint,omitempty"` // how far the member's node has applied the log
-	Holder     uint64        `cbor:"8,keyasint,omitempty"` // identifies the process that asks; 0 from earlier releases
+	Holder     uint64        `cbor:"8,keyasint,omitempty"` // identifies the process that asks
 }
 
 // leaseReturn gives a lease back to the leader of a term.
@@ -112,8 +112,7 @@ type termResponse struct {
 	// EarlierTermAge is a lower bound of the time since the node last confirmed an earlier term.
 	EarlierTermAge time.Duration `cbor:"4,keyasint,omitempty"`
 
-	// Leases has such times by service. It is nil unless the request has Inherits, and from
-	// earlier releases.
+	// Leases has such times by service. It is nil unless the request has Inherits.
 	Leases *lease.ConfirmationAges `cbor:"5,keyasint,omitempty"`
 }
 

@@ -145,7 +145,7 @@ type Fallback struct {
 	RescuedID  string    `json:"rescued_id"` // the volume that is made of this backup already, if any
 
 	ProjectID string         `json:"project_id"`
-	Scope     string         `json:"scope"` // as in [BackupRescue]; empty from a node before 0.5.0
+	Scope     string         `json:"scope"` // as in [BackupRescue]
 	Skipped   SkippedBackups `json:"skipped,omitzero"`
 
 	// NeedsConsent says that the rescue would block the volume, although its cluster still works.

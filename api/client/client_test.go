@@ -189,6 +189,9 @@ func TestRefusals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			node := server(t, func(w http.ResponseWriter, _ *http.Request) {
+				if tc.want.Code == client.CodeIdentity { // Cinder's body has no room for it
+					w.Header().Set(client.HeaderErrorCause, tc.want.Code)
+				}
 				w.WriteHeader(tc.status)
 				_, _ = io.WriteString(w, tc.body)
 			})

@@ -33,7 +33,7 @@ type Status struct {
 	Move                string   `json:"move,omitempty"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
 
 	// AwaitedNodes is how many more nodes with bootstrap_expect must start before the deployment does.
-	// It is nil without NotStarted, and from nodes before 0.5.0.
+	// It is nil without NotStarted.
 	AwaitedNodes *int `json:"awaited_nodes,omitempty"`
 
 	// RequestsExpireIn is how long a failover or run may still begin after its caller has given up.
@@ -121,7 +121,7 @@ type Peer struct {
 	// SlowSync is how long a sync of the node's disk takes. It is empty below 100ms.
 	SlowSync string `json:"slow_sync,omitempty"`
 
-	// Upkeep is nil if the node has not told it. Releases before 0.4.0 never do.
+	// Upkeep is nil if the node has not told it.
 	Upkeep *Upkeep `json:"upkeep,omitempty"`
 }
 
@@ -246,11 +246,11 @@ type Cluster struct {
 	// node has no member in the cluster.
 	Replication []Replication `json:"replication"`
 
-	// LastFailover is the ID of the latest failover, which may have ended. Earlier releases omit it.
+	// LastFailover is the ID of the latest failover, which may have ended.
 	LastFailover string `json:"last_failover,omitempty"`
 
 	// Outlook has an entry for each site, the primary first. Only [Client.Cluster] and
-	// [Client.AllClusters] ask for it, and nodes of earlier releases omit it.
+	// [Client.AllClusters] ask for it.
 	Outlook []Outlook `json:"outlook,omitempty"`
 
 	// Situation comes with Outlook, and is opaque. See [HeaderSituation].
@@ -277,7 +277,7 @@ type Cluster struct {
 	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
 	StaleDisks       int `json:"stale_disks,omitempty"`       // Nova's own disks whose server is at a former primary; counted likewise
 
-	// These two come only with Outlook, and not from nodes before 0.6.0. Coverage is also nil without a leader,
+	// These two come only with Outlook. Coverage is also nil without a leader,
 	// and while a large deployment counts anew after a change.
 	Coverage     *Coverage        `json:"coverage,omitempty"`
 	LastFinished *FailoverSummary `json:"last_finished,omitempty"` // the newest failover of the whole cluster that has ended

@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"net/http"
-	"slices"
 	"time"
 )
 
@@ -168,8 +167,7 @@ func (c *Client) FindDrills(ctx context.Context, q DrillQuery) iter.Seq2[Run, er
 			query.Set("reports", "true")
 		}
 		page, err := ask[DrillPage](ctx, c, request{method: http.MethodGet, path: "/v1/drills", query: query})
-		unasked := func(r Run) bool { return !q.Selects(r.Cluster, r.RequestedAt) } // a node of 0.3.0 ignores the period
-		return slices.DeleteFunc(page.Drills, unasked), page.Next, err
+		return page.Drills, page.Next, err
 	})
 }
 

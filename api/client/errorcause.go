@@ -1,10 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
-	"regexp"
-	"strings"
 )
 
 // Headers of an error response. Cinder's error body has only a message, so both APIs send these
@@ -44,67 +43,8 @@ const (
 	SubjectVolumeType  = "volume_type"
 )
 
-// readCause sets Cause and Subject. It needs Code and Message for the responses of older nodes.
+// readCause sets Cause and Subject. A response without a cause, such as that of a proxy, has Code as its cause.
 func (e *Error) readCause(header http.Header) {
-	e.Cause = header.Get(HeaderErrorCause)
-	if e.Cause == "" {
-		e.Cause, e.Subject = legacyCause(e.Code, e.Message)
-		return
-	}
+	e.Cause = cmp.Or(header.Get(HeaderErrorCause), e.Code)
 	e.Subject, _ = url.PathUnescape(header.Get(HeaderErrorSubject)) // empty if malformed
-}
-
-// legacyCause is the fallback for nodes before 0.5.0, which send no cause. It matches the messages of
-// those releases, so it must not follow a later rewording.
-func legacyCause(code, message string) (cause, subject string) {
-	switch code {
-	case CodeNoLeader:
-		if strings.HasPrefix(message, "Keystone ") || strings.HasPrefix(message, "Too many tokens") {
-			return CodeIdentity, ""
-		}
-		if strings.Contains(message, "is moving") {
-			return CodeMoving, ""
-		}
-	case CodeFailingOver:
-		if match := regexp.MustCompile(`failover ([\w-]+) (of|is) `).FindStringSubmatch(message); match != nil {
-			return code, match[1]
-		}
-	case CodeNotFound:
-		return legacyNotFoundCause(message)
-	case CodeInvalid:
-		return legacyInvalidCause(message)
-	}
-	return code, ""
-}
-
-func legacyNotFoundCause(message string) (cause, subject string) {
-	if strings.HasPrefix(message, "There is no route /v1/") {
-		return CodeUnknownRoute, ""
-	}
-	if strings.HasPrefix(message, "Volume type ") {
-		return CodeNotFound, SubjectVolumeType
-	}
-	subjects := map[string]string{
-		"policy": SubjectAutoPolicy, "Backup": SubjectBackup, "failover": SubjectFailover,
-		"Group": SubjectGroup, "job": SubjectJob, "node": SubjectNode,
-		"run": SubjectRun, "Snapshot": SubjectSnapshot, "Volume": SubjectVolume,
-	}
-	firstWord, _, _ := strings.Cut(message, " ")
-	return CodeNotFound, subjects[firstWord]
-}
-
-func legacyInvalidCause(message string) (cause, subject string) {
-	switch {
-	case strings.Contains(message, "policy on-demand"):
-		return CodeNeedsMigration, ""
-	case strings.Contains(message, "on frozen storage backends"):
-		return CodeFrozen, ""
-	case strings.Contains(message, "No service found"):
-		return CodeNotFound, ""
-	}
-	match := regexp.MustCompile(`"?([^\s"]+@[^\s"]+)"? is (disabled|frozen)`).FindStringSubmatch(message)
-	if match == nil {
-		return CodeInvalid, ""
-	}
-	return match[2], match[1]
 }

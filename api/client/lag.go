@@ -15,7 +15,7 @@ type LagHistory struct {
 	MaxLoss string    `json:"max_loss,omitempty"` // as promised now
 	Sites   []SiteLag `json:"sites"`              // the targets, and the site in use if it was one
 
-	Step   string     `json:"step,omitempty"`   // 1m or 1h; nodes before 0.6.0 omit it, and know only minutes
+	Step   string     `json:"step,omitempty"`   // 1m or 1h
 	Events []LagEvent `json:"events,omitempty"` // the newest failovers and drills of the period
 }
 

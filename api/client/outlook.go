@@ -23,7 +23,7 @@ type Outlook struct {
 
 	Drillable bool `json:"drillable,omitempty"` // a drill of the site would be admitted now, and has volumes to copy
 
-	// Readiness is zero for the active site, and in the answer of a node before 0.5.0.
+	// Readiness is zero for the active site.
 	Readiness Readiness `json:"readiness,omitzero"`
 }
 

@@ -21,7 +21,7 @@ type Upkeep struct {
 	// also empty if Nova does not answer.
 	DownComputeHosts []string `json:"down_compute_hosts,omitempty"`
 
-	// Catalog is nil without Keystone, with openstack.check_catalog off, and from nodes before 0.6.0.
+	// Catalog is nil without Keystone, and with openstack.check_catalog off.
 	Catalog *Catalog `json:"catalog,omitempty"`
 }
 
@@ -44,7 +44,7 @@ type VolumeEndpoint struct {
 // The values of [VolumeEndpoint].Result.
 const (
 	EndpointOwn     = "own"     // this deployment answers
-	EndpointForeign = "foreign" // Cinder, another deployment, or a node before 0.6.0 answers
+	EndpointForeign = "foreign" // Cinder or another deployment answers
 	EndpointUnknown = "unknown"
 )
 

@@ -573,7 +573,7 @@ components:
         last_contact: duration
         slow_sync?: {is: duration, description: How long a sync of the node's disk takes. It is absent below 100ms.}
         upkeep?:
-          description: What the node last said of itself, some seconds ago if it is alive. Releases before 0.4.0 say nothing.
+          description: What the node last said of itself, some seconds ago if it is alive.
           record:
             lost_entries?: {is: text, description: "Path of a state backup on the node, with committed entries that the leader lacks."}
             backups:

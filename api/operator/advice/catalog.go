@@ -7,9 +7,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// firstFormatWithIdentity is the log format of the first release that confirms its deployment at an endpoint.
-const firstFormatWithIdentity = 6
-
 const catalogGuide = "see docs/openstack.md#catalog-check"
 
 // VolumeEndpoints says for each volume endpoint in Keystone's catalog whether it leads to this
@@ -50,16 +47,12 @@ func isAnswered(e client.VolumeEndpoint) bool {
 
 func (q Quorum) foreignEndpoint(url string) Sentence {
 	s := Sentence{Text: "the volume endpoint " + url + " is not this deployment"}
-	isOlderRelease := func(p client.Peer) bool { return p.Alive && p.Format > 0 && p.Format < firstFormatWithIdentity }
-	switch {
-	case q.status.Move != "":
+	if q.status.Move != "" {
 		s.Text += ", as expected during a migration"
-	case slices.ContainsFunc(q.peers, isOlderRelease):
-		s.Text = "the volume endpoint " + url + " cannot be checked until all nodes are upgraded"
-	default:
-		s.Level = Bad
-		s.More = "stop Cinder if it runs, and point the load balancer or the catalog at the nodes: " + catalogGuide
+		return s
 	}
+	s.Level = Bad
+	s.More = "stop Cinder if it runs, and point the load balancer or the catalog at the nodes: " + catalogGuide
 	return s
 }
 

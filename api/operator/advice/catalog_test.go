@@ -46,9 +46,6 @@ func TestOnlyAConfirmedVolumeEndpointIsGood(t *testing.T) {
 		"during an import": {
 			peers: []client.Peer{reporting(foreign)}, move: client.MoveImporting, want: levels{advice.Unknown}, text: "during a migration",
 		},
-		"an older node may have answered": {
-			peers: []client.Peer{reporting(foreign), {Alive: true, Format: 5}}, want: levels{advice.Unknown}, text: "upgraded",
-		},
 		"the catalog is unusable": {
 			peers: []client.Peer{reporting(), failingCatalog(client.Access{})}, want: levels{advice.Warn}, text: "could not be checked",
 		},

@@ -148,7 +148,7 @@ func failoverFact(cl client.Cluster) Fact {
 	f := cl.LastFinished
 	if f == nil {
 		fact.Text = "none"
-		if cl.Epoch > 1 { // the history has dropped it, or the node runs an earlier release
+		if cl.Epoch > 1 { // the history has dropped it
 			fact.Text = "unknown"
 		}
 		return fact

@@ -120,7 +120,7 @@ func TestNodesGetTheStepThatCanWork(t *testing.T) {
 		"":                                              {a, b, {ID: "joining", Alive: true}},
 		"status --addr HOST:PORT | state restore --help": nil,
 	} {
-		status := client.Status{Node: "a", NotStarted: "2 of 3 expected nodes are here, start 1 more agent"}
+		status := client.Status{Node: "a", NotStarted: "2 of 3 expected nodes are here, start 1 more agent", AwaitedNodes: new(1)}
 		if got := remedies(advice.QuorumOf(status, peers).Next()); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

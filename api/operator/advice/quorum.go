@@ -244,10 +244,7 @@ func (q Quorum) bootstrapSteps() []Step {
 
 // awaitsExpectedNodes reports whether the answering node has found fewer nodes than bootstrap_expect.
 func (q Quorum) awaitsExpectedNodes() bool {
-	if q.status.AwaitedNodes == nil { // fallback for nodes before 0.5.0
-		return strings.Contains(q.status.NotStarted, "expected nodes")
-	}
-	return *q.status.AwaitedNodes > 0
+	return q.status.AwaitedNodes != nil && *q.status.AwaitedNodes > 0
 }
 
 // thirdVoterSteps returns the step for two voters without a further node that could get a vote.

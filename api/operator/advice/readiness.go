@@ -45,7 +45,7 @@ func (s Site) readiness(cl client.Cluster) client.Readiness {
 		return r
 	}
 
-	// Fallback for a node before 0.5.0, which sends only its measurement and the last reported readiness.
+	// A cluster that was read without its outlook has only the measurement and the last reported readiness.
 	replicates := s.State == client.SiteFollowing || (s.Measured != nil && s.Measured.Untold)
 	switch {
 	case slices.Contains(cl.NotReady, s.Name), s.Measured != nil && !s.Measured.Reachable:

@@ -204,11 +204,7 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 
 // warningStep splits a warning into its problem and its remedy.
 func warningStep(w client.ServerNote) Step {
-	remedy := w.Remedy
-	if i := strings.LastIndex(w.Message, ": "); remedy == "" && i >= 0 { // fallback for nodes before 0.5.0
-		remedy = w.Message[i+len(": "):]
-	}
-	return Step{Level: Warn, Problem: strings.TrimSuffix(w.Message, ": "+remedy), Action: remedy}
+	return Step{Level: Warn, Problem: strings.TrimSuffix(w.Message, ": "+w.Remedy), Action: w.Remedy}
 }
 
 // ServerStakes returns the risks of a run, for the confirmation prompt.

@@ -109,11 +109,11 @@ func (s Site) outlook(cl client.Cluster) client.Outlook {
 	if o, ok := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == s.Name }); ok {
 		return o
 	}
-	return s.legacyOutlook(cl)
+	return s.measuredOutlook(cl)
 }
 
-// legacyOutlook is the fallback for a node of an earlier release, which sends only its measurement.
-func (s Site) legacyOutlook(cl client.Cluster) client.Outlook {
+// measuredOutlook judges a site by its measurement, for a cluster that was read without its outlook.
+func (s Site) measuredOutlook(cl client.Cluster) client.Outlook {
 	o := client.Outlook{State: client.SiteUnknown}
 	switch {
 	case s.InUse && !cl.Down():

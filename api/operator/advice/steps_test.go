@@ -67,11 +67,11 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
 			down + "\nfix what the members report, or switch over without loss: lockstep switchover c site-b", "site-b planned",
 		},
-		"down, at an earlier release": {client.Cluster{Members: failing}, maybeLost, "site-b forced"},
-		"down, at an earlier release, without a way out": {
+		"down, without an outlook": {client.Cluster{Members: failing}, maybeLost, "site-b forced"},
+		"down, without an outlook, without a way out": {
 			client.Cluster{Members: failing, NotReady: []string{"site-b"}}, down + "\nfix what the members report", "",
 		},
-		"down, at an earlier release, with a target that answers": {
+		"down, without an outlook, with a target that answers": {
 			client.Cluster{Members: failing, NotReady: []string{"site-b"}, Replication: []client.Replication{{BackendID: "site-b", Reachable: true}}}, maybeLost, "site-b forced",
 		},
 		"disabled by a failed failover": {
@@ -101,7 +101,7 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 			client.Cluster{Members: working, OutOfReach: 1, LastFailover: "f7"},
 			"1 volume of c stayed at another site, out of reach\nlockstep history failovers show f7, to see what the last failover left behind", "",
 		},
-		"volumes elsewhere, at an earlier release": {
+		"volumes elsewhere, without an outlook": {
 			client.Cluster{Members: working, OutOfReach: 2},
 			"2 volumes of c stayed at another site, out of reach\nlockstep history failovers list --cluster c, to find the failover whose record says why", "",
 		},

@@ -14,8 +14,7 @@ const (
 	// CertificateNotice is how many days before its end a certificate is worth a warning.
 	CertificateNotice = 30
 
-	certificateAlarm      = 3 // days, as for the critical alert
-	firstFormatWithUpkeep = 4 // the log format of the first release that reports its upkeep
+	certificateAlarm = 3 // days, as for the critical alert
 )
 
 // Upkeep returns the steps for expiring certificates, missing state backups, access policies that differ
@@ -116,16 +115,12 @@ func describeExpiry(c client.Certificate) string {
 // Backups returns the steps for state backups that fail, are stale, or are not set up.
 // One live node that saves them is enough.
 func Backups(peers []client.Peer) (steps []Step) {
-	var unreported []string
-	var anyOldRelease, anyDisabled, anyEnabled bool
+	var anyUnknown, anyDisabled, anyEnabled bool
 	for _, p := range peers {
 		switch {
 		case !p.Alive:
 		case p.Upkeep == nil:
-			unreported = append(unreported, p.ID)
-			if p.Format > 0 && p.Format < firstFormatWithUpkeep {
-				anyOldRelease = true
-			}
+			anyUnknown = true
 		case p.Upkeep.Backups.Directory == "":
 			anyDisabled = true
 		default:
@@ -135,13 +130,7 @@ func Backups(peers []client.Peer) (steps []Step) {
 			}
 		}
 	}
-	switch {
-	case anyOldRelease:
-		steps = append(steps, Step{
-			Level:   Unknown,
-			Problem: "backups and certificates of " + strings.Join(unreported, ", ") + " are unknown until all nodes run 0.4.0 or later",
-		})
-	case anyDisabled && !anyEnabled && unreported == nil:
+	if anyDisabled && !anyEnabled && !anyUnknown {
 		steps = append(steps, Step{
 			Level:   Warn,
 			Problem: "no running node saves state backups",

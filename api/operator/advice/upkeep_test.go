@@ -22,7 +22,7 @@ func TestUpkeepWarnsOfWhatIsMissingOrEnds(t *testing.T) {
 	}{
 		{nodes: []*client.Upkeep{ends("node", 30), {}}},
 		{nodes: []*client.Upkeep{{}, {}}, want: "warn: no running node saves state backups"},
-		{nodes: []*client.Upkeep{{}, nil}, want: ": backups and certificates of n1 are unknown"},
+		{nodes: []*client.Upkeep{{}, nil}},
 		{nodes: []*client.Upkeep{{Backups: saves}, {Backups: client.Backups{Directory: "/b", Error: "full"}}}, want: "warn: n1 saves no state backups: full"},
 		{nodes: []*client.Upkeep{ends("node", 29), ends("node", 29)}, want: "warn: the certificate expires in 29 days, on 0001-01-01, at n0, n1; lockstep security tls renew DIR"},
 		{nodes: []*client.Upkeep{ends("ca", 20), ends("ca", 2)}, want: "bad: the CA certificate expires in 2 days, on 0001-01-01, at n1;"},
@@ -32,7 +32,7 @@ func TestUpkeepWarnsOfWhatIsMissingOrEnds(t *testing.T) {
 	} {
 		var peers []client.Peer
 		for i, u := range test.nodes {
-			peers = append(peers, client.Peer{ID: fmt.Sprint("n", i), Suffrage: "voter", Alive: !test.down, LastIndex: 1, Format: 3, Upkeep: u})
+			peers = append(peers, client.Peer{ID: fmt.Sprint("n", i), Suffrage: "voter", Alive: !test.down, LastIndex: 1, Upkeep: u})
 		}
 		var got []string
 		for _, s := range advice.Upkeep(peers) {

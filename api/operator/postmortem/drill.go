@@ -56,7 +56,7 @@ func sentence(s advice.Sentence) string {
 // oldest says how far the replicas were behind, if the driver knows that of any.
 func oldest(d *client.Drill) string {
 	most, err := time.ParseDuration(d.Oldest)
-	if err != nil { // as from a node of 0.3.0
+	if err != nil { // the drill has no known age
 		most = -1
 	}
 	for _, v := range d.Volumes {

@@ -80,6 +80,21 @@ func (mux cannedAPI) says(pattern string, status int, body any) {
 	})
 }
 
+// lacks answers that an object of some kind does not exist.
+func (mux cannedAPI) lacks(pattern, kind, detail string) {
+	mux.HandleFunc(pattern, func(w http.ResponseWriter, _ *http.Request) {
+		setCause(w, client.CodeNotFound, kind)
+		w.WriteHeader(http.StatusNotFound)
+		_ = json.NewEncoder(w).Encode(refusalBody(http.StatusNotFound, "not_found", detail))
+	})
+}
+
+// setCause sets the headers with which a node explains a refusal.
+func setCause(w http.ResponseWriter, cause, subject string) {
+	w.Header().Set(client.HeaderErrorCause, cause)
+	w.Header().Set(client.HeaderErrorSubject, subject)
+}
+
 type jsonObject map[string]any
 
 func refusalBody(status int, code, detail string) jsonObject {
@@ -109,7 +124,7 @@ func (mux cannedAPI) addDeployment() {
 		}
 		_ = json.NewEncoder(w).Encode(jsonObject{"failovers": list})
 	})
-	mux.says("GET /v1/failovers/none", 404, refusalBody(404, "not_found", `failover "none" could not be found`))
+	mux.lacks("GET /v1/failovers/none", client.SubjectFailover, `failover "none" could not be found`)
 	mux.says("POST /v1/failovers/f1/abort", 409, refusalBody(409, "conflict", "failover f1 is done already"))
 	mux.HandleFunc("POST /v1/failovers", request)
 	mux.says("GET /v1/clusters", 200, jsonObject{"clusters": []client.Cluster{truth}})
@@ -150,6 +165,7 @@ func (mux cannedAPI) addVolumes() {
 		var body struct{ Volume client.VolumeRequest }
 		_ = json.NewDecoder(r.Body).Decode(&body)
 		if body.Volume.VolumeType == "nope" {
+			setCause(w, client.CodeNotFound, client.SubjectVolumeType)
 			w.WriteHeader(http.StatusNotFound)
 			_ = json.NewEncoder(w).Encode(jsonObject{"itemNotFound": jsonObject{"code": 404, "message": "Volume type with name nope could not be found."}})
 			return
@@ -167,6 +183,7 @@ func (mux cannedAPI) addAdministration() {
 		var body client.Subject
 		_ = json.NewDecoder(r.Body).Decode(&body)
 		if body.Cluster+body.Host == "nope@x" {
+			setCause(w, client.CodeNotFound, "")
 			w.WriteHeader(http.StatusBadRequest)
 			_ = json.NewEncoder(w).Encode(jsonObject{"badRequest": jsonObject{"code": 400, "message": "No service found with cluster=nope@x"}})
 		}
@@ -175,13 +192,8 @@ func (mux cannedAPI) addAdministration() {
 	mux.says("PUT /v3/clusters/enable", 200, nil)
 	mux.says("GET /v1/failovers/old", 200, client.Failover{ID: "old", Cluster: "dev@files", From: "default", Phase: "aborted"})
 	mux.says("DELETE /v1/clusters/nope/sites/x", 404, refusalBody(404, "not_found", `cluster "nope" could not be found`))
-	mux.HandleFunc("DELETE /v1/clusters/dev@files/sites/nope", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set(client.HeaderErrorCause, client.CodeNotFound)
-		w.Header().Set(client.HeaderErrorSubject, client.SubjectSite)
-		w.WriteHeader(http.StatusNotFound)
-		_ = json.NewEncoder(w).Encode(refusalBody(404, "not_found", "no such site"))
-	})
-	mux.says("DELETE /v1/peers/nope", 404, refusalBody(404, "not_found", `node "nope" could not be found`))
+	mux.lacks("DELETE /v1/clusters/dev@files/sites/nope", client.SubjectSite, "no such site")
+	mux.lacks("DELETE /v1/peers/nope", client.SubjectNode, `node "nope" could not be found`)
 	mux.says("GET /v3/types", 200, jsonObject{"volume_types": []jsonObject{
 		{"id": "t1", "name": "replicated", "is_public": true, "extra_specs": jsonObject{"replication_enabled": "<is> True"}},
 		{"id": "t2", "name": "ordinary", "is_public": true, "extra_specs": jsonObject{}},
@@ -223,6 +235,7 @@ func request(w http.ResponseWriter, r *http.Request) {
 	case "n@b":
 		status, body = http.StatusNotFound, map[string]any{"code": "not_found", "detail": `cluster or host "n@b" could not be found`}
 	case "busy@b":
+		setCause(w, client.CodeFailingOver, "f4")
 		status, body = http.StatusConflict, map[string]any{"code": "failing_over", "detail": "failover f4 is promoting"}
 	}
 	w.WriteHeader(status)

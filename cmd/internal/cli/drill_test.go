@@ -26,7 +26,11 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 			t.Errorf("it asks for %s", body)
 		}
 		if req.Method == http.MethodGet && req.URL.Path == "/v1/drills" {
-			answer = map[string]any{"drills": []client.Run{r}}
+			drills := []client.Run{r}
+			if strings.HasPrefix(req.URL.Query().Get("since"), "299") { // centuries ahead, in any time zone
+				drills = nil
+			}
+			answer = map[string]any{"drills": drills}
 		}
 		_ = json.NewEncoder(w).Encode(answer)
 	}))

@@ -11,8 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// brokenNode serves a volume and a snapshot in error. With nil, it is of an earlier release
-// and cannot say why.
+// brokenNode serves a volume and a snapshot in error. With nil, it does not say why.
 func brokenNode(t *testing.T, why *client.VolumeProblem) string {
 	t.Helper()
 	mux := http.NewServeMux()
@@ -45,7 +44,7 @@ func TestVolumeInErrorSaysWhy(t *testing.T) {
 	}
 	for line, want := range map[string]struct {
 		code          int
-		says, earlier string
+		says, without string
 	}{
 		"volume show db":                   {term.ExitDone, "reason       its creation failed: no space\n", "status       error\n"},
 		"volume show db -o yaml":           {term.ExitDone, "reason: \"its creation failed: no space\"\n", "reason: \"\"\n"},
@@ -57,7 +56,7 @@ func TestVolumeInErrorSaysWhy(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
-			for why, text := range map[*client.VolumeProblem]string{&why: want.says, nil: want.earlier} {
+			for why, text := range map[*client.VolumeProblem]string{&why: want.says, nil: want.without} {
 				code, stdout, stderr := run(t, brokenNode(t, why), strings.Fields(line)...)
 				if code != want.code || !strings.Contains(stdout+stderr, text) {
 					t.Errorf("got exit code %d, want %d and %q:\n%s%s", code, want.code, text, stdout, stderr)

@@ -62,6 +62,7 @@ func TestStatusAdvisesNoRecoveryBesideAnOutdatedNode(t *testing.T) {
 func TestCommandThatANodeLacksLeadsToTheUpgrade(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		setCause(w, client.CodeUnknownRoute, "")
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusNotFound)
 		fmt.Fprintf(w, `{"status": 404, "code": "not_found", "detail": "There is no route %s."}`, r.URL.Path)

@@ -151,7 +151,7 @@ type listedBackup struct {
 // withPlacements adds what Cinder's list of backups omits, as far as the user may see it.
 func withPlacements(ctx context.Context, c *client.Client, backups []client.VolumeBackup) ([]listedBackup, error) {
 	placements, err := c.BackupPlacements(ctx)
-	isHidden := hidesClusters(err) // from a user, or by a node before 0.5.0
+	isHidden := hidesClusters(err) // from a user
 	if err != nil && !isHidden {
 		return nil, err
 	}

@@ -197,17 +197,17 @@ func (r *backupRescue) checkAndStart(ctx context.Context, f *client.Fallback) (e
 	if r.all {
 		request.Scope = r.scope()
 	}
-	if f.Scope != "" { // a node before 0.5.0 cannot check, and refuses any option
-		checked, err := r.PlanBackupRescue(ctx, r.cluster, request)
-		if err != nil {
-			return err
-		}
-		if len(checked) != 1 {
-			return errors.New("the node cannot check backups: finish the upgrade, or ask one node only")
-		}
-		*f = checked[0]
-		request.BackupID = f.BackupID
+
+	checked, err := r.PlanBackupRescue(ctx, r.cluster, request)
+	if err != nil {
+		return err
 	}
+	if len(checked) != 1 {
+		return fmt.Errorf("the node has answered with %d volumes instead of one: repeat the command", len(checked))
+	}
+	*f = checked[0]
+	request.BackupID = f.BackupID
+
 	if !r.plan && f.BackupID != "" && f.RescuedID == "" {
 		f.RescuedID, err = r.StartBackupRescue(ctx, r.cluster, request)
 	}

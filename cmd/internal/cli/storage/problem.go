@@ -14,7 +14,7 @@ import (
 // inError reports whether a status of a volume or snapshot says that something went wrong.
 func inError(status string) bool { return strings.HasPrefix(status, "error") }
 
-// problemOf returns why a volume is in error. A node of an earlier release cannot say it.
+// problemOf returns why a volume is in error. It is zero for a volume that has just been deleted.
 func problemOf(ctx context.Context, c *client.Client, id string) (client.VolumeProblem, error) {
 	p, err := c.VolumeProblem(ctx, id)
 	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeNotFound {

@@ -63,7 +63,7 @@ func retentionCancelCommand(a *term.App) *cobra.Command {
 // changesAfterRequest returns the waiting changes after a request that the node has accepted.
 func changesAfterRequest(ctx context.Context, c *client.Client) ([]client.DelayedChange, error) {
 	changes, err := c.DelayedChanges(ctx)
-	if err != nil && !hidesClusters(err) { // a node before 0.6.0 has no lock
+	if err != nil && !hidesClusters(err) { // a user may not see the changes
 		return nil, fmt.Errorf("the request was accepted, but may wait for the retention lock: %w", err)
 	}
 	return changes, nil

@@ -13,7 +13,7 @@ const (
 )
 
 // NovaDisks stands among a guest's volumes for its disks in Nova's own RBD pool, which have no serial number.
-// Guards store it. It is no valid ID, so a guard of 0.5.0 never asks about it.
+// Guards store it. It is no valid ID, so no volume can have it.
 const NovaDisks = "nova:disks"
 
 // Use is a guest's use of a volume.

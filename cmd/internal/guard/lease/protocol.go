@@ -51,7 +51,7 @@ type Order struct {
 	Mode    Mode     `json:"mode"`
 	Hold    bool     `json:"hold,omitempty"`   // resume no guest, because the log may have forgotten a fence
 	Exempt  []string `json:"exempt,omitempty"` // IDs of the volumes, and [ExemptDisks], for which no guest is stopped
-	Disks   bool     `json:"disks,omitempty"`  // also stop the guests that have [NovaDisks]; guards of 0.5.0 ignore it
+	Disks   bool     `json:"disks,omitempty"`  // also stop the guests that have [NovaDisks]
 
 	// StartsCompute lets nova-compute run again on a host that stays fenced. Guards of 0.6.0 ignore it.
 	StartsCompute bool `json:"starts_compute,omitempty"`
@@ -88,7 +88,7 @@ type Answer struct {
 	Addresses []string `json:"addresses"`       // host:port of their APIs, as far as they are known
 	Order     *Order   `json:"order,omitempty"` // only if the guard has not obeyed all of it
 
-	// Refused has the uses of the request that this host may no longer make. Nodes of 0.5.0 refuse none.
+	// Refused has the uses of the request that this host may no longer make.
 	Refused []Use `json:"refused,omitempty"`
 
 	// Revoked has at most [MaxRevoked] keys whose revocation is committed. Guards of 0.6.0 ignore it.

@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 	"github.com/lockstep-storage/lockstep/cmd/internal/ticks"
-	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
@@ -78,13 +77,12 @@ func (u *Upkeep) ask(ctx context.Context, p raftnode.PeerStatus) {
 	ctx, cancel := context.WithTimeout(ctx, upkeepEvery)
 	defer cancel()
 	answer, err := u.question.ask(ctx, p, struct{}{})
+	if err != nil {
+		return // the last answer stays
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if err == nil {
-		u.told[p.ID] = answer
-	} else if p.Format < int(fsm.Format) { // it may have gone back to a release without the question
-		delete(u.told, p.ID)
-	}
+	u.told[p.ID] = answer
 }
 
 // keepOnly forgets the nodes that were removed.
