@@ -50,7 +50,7 @@ func TestReleasedDriversWork(t *testing.T) {
 
 // The agent cannot speak the protocol of such a release. It says so once, and leaves the sites alone.
 func TestDriversOfAnotherProtocolAreRefused(t *testing.T) {
-	eachRelease(t, needsStop, func(t *testing.T, r version) {
+	eachRelease(t, isFirst, func(t *testing.T, r version) {
 		const advice = "docs/upgrade.md"
 		d := plan(t, tree, 1)
 		n := d.nodes[0]

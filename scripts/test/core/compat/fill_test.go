@@ -37,7 +37,7 @@ type filled struct {
 func fill(t *testing.T, r version) *filled {
 	t.Helper()
 	d := &filled{deployment: plan(t, r, 3), release: r}
-	if r.upgrade == rolling { // these have metrics
+	if !isFirst(r) { // these have metrics
 		d.extra = object{
 			"site": "berlin", "webhooks": object{"pager": object{"exec": "/bin/true"}}, "snapshots": object{"directory": d.path("backups")},
 		}

@@ -27,7 +27,7 @@ func TestReleasedGoldenFilesStay(t *testing.T) {
 				want, err := fs.ReadFile(released, name)
 				must(t, err)
 				kept := name
-				if r.upgrade == withStop { // the next release has other files of the same names
+				if isFirst(r) { // the next release has other files of the same names
 					kept = path.Join(path.Dir(name), r.name, path.Base(name))
 				}
 				if got, err := fs.ReadFile(now, kept); err != nil || !bytes.Equal(got, want) {

@@ -33,6 +33,9 @@ const (
 	rolling  = "rolling"
 )
 
+// firstRelease is 0.1.0. It has another driver protocol, and neither state backups nor an audit log.
+const firstRelease = "df4a9ef"
+
 // firstDocumented is release 0.6.0. Programs that follow its user docs, or those of a later release, keep working.
 const firstDocumented = "2084af5c"
 
@@ -158,6 +161,7 @@ func buildRelease(ctx context.Context, r version) (string, error) {
 
 // These select releases.
 func anyRelease(version) bool     { return true }
+func isFirst(r version) bool      { return r.name == firstRelease }
 func isDocumented(r version) bool { return r.isDocumented }
 func isRolling(r version) bool    { return r.upgrade == rolling }
 func needsStop(r version) bool    { return r.upgrade == withStop }

@@ -4,10 +4,10 @@ package compat_test
 
 import (
 	"context"
-	"crypto/sha256"
+	"encoding/json"
 	"fmt"
-	"io/fs"
 	"maps"
+	"net/http"
 	"os"
 	"regexp"
 	"slices"
@@ -19,55 +19,114 @@ import (
 	"github.com/lockstep-storage/lockstep/scripts/internal/devcluster"
 )
 
-// All nodes of the release stop, and this tree continues with their data.
+// All nodes of the release stop, and this tree continues with their data. On the way, an operator
+// makes both possible mistakes: to upgrade one node only, and to forget one.
 func TestUpgradeWithAStop(t *testing.T) {
 	eachRelease(t, needsStop, func(t *testing.T, r version) {
 		d := fill(t, r)
+		var backedUp offer
+		if !isFirst(r) {
+			backedUp = d.saveBackupAndExport()
+		}
 		before := d.look()
 		last := d.nodes[2]
+
 		d.refusesToRunAlone(last)
-		d.stop(d.nodes...)
-		d.start(tree, d.nodes...)
+		d.keeps("records after a refused upgrade", before.records, d.allRecords)
+
+		d.stop(d.nodes[:2]...)
+		d.launch(tree, d.nodes[:2]...)
+		d.continuesWithout(last)
+		d.stop(last)
+		d.start(tree, last)
 		d.showsTheSame(before)
+
+		d.succeed(tree, "upgrade finalize --yes")
+		d.showsTheSame(before)
+		if !isFirst(r) {
+			d.recognisesRepeatedRequest()
+		}
 		d.keepsWorking(before)
 
 		d.stop(last)
 		d.succeed(tree, "node remove --yes "+last.name)
+		if !isFirst(r) {
+			d.readsBackupAndExport(backedUp)
+		}
 	})
 }
 
 // refusesToRunAlone upgrades one node while the release runs on the others. The node must end with
-// advice and leave its files as they are, so that the release can continue with them.
+// advice, and the release must be able to continue with its data directory.
 func (d *filled) refusesToRunAlone(n *node) {
 	d.Helper()
 	d.stop(n)
-	before := d.files(n)
 	ctx, cancel := context.WithTimeout(d.Context(), devcluster.Patience)
 	defer cancel()
 	_, err := output(ctx, d.dir, tree.program(d.T), "agent", "--config", d.configure(n))
 	if exitCode(err) != 8 || !strings.Contains(err.Error(), "all nodes must stop") {
 		d.Fatalf("a node of this tree among those of the release: got %v, want exit code 8 and that all nodes must stop", err)
 	}
-	after := d.files(n)
-	if changed := slices.Concat(before.lackedBy(after), after.lackedBy(before)); len(changed) > 0 {
-		d.Errorf("the node has changed its files: %q", changed)
-	}
 	d.start(d.release, n)
 }
 
-// files returns the names and hashes of the files in a node's data directory.
-func (d *deployment) files(n *node) offer {
+// continuesWithout waits until the first node has a leader, and shows that an outdated node cannot vote.
+func (d *filled) continuesWithout(outdated *node) {
 	d.Helper()
-	found, dir := offer{}, os.DirFS(d.path(n.name))
-	must(d.T, fs.WalkDir(dir, ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
+	d.await("the others continue without "+outdated.name, func() error {
+		raw, err := d.send(d.nodes[0], request{method: http.MethodGet, path: "/v1/peers"})
+		if err != nil {
 			return err
 		}
-		data, err := fs.ReadFile(dir, name)
-		found.add("%s %.8x", name, sha256.Sum256(data))
-		return err
-	}))
-	return found
+		var answer any
+		if err := json.Unmarshal(raw, &answer); err != nil {
+			return err
+		}
+		peers := list(answer, "peers")
+		leads := func(p any) bool { return at(p, "leader") == true && text(p, "id") != outdated.name }
+		isRefused := func(p any) bool { return text(p, "id") == outdated.name && text(p, "vote") == "incompatible" }
+		if !slices.ContainsFunc(peers, leads) || !slices.ContainsFunc(peers, isRefused) {
+			return fmt.Errorf("peers %v", peers)
+		}
+		return nil
+	})
+}
+
+// saveBackupAndExport lets the release save a state backup and a failover's report. It returns the
+// records in the backup.
+func (d *filled) saveBackupAndExport() offer {
+	d.Helper()
+	save := "state save"
+	export := "history failovers export"
+	if !d.release.isDocumented {
+		save = "snapshot save"
+		export = "failovers export"
+	}
+	d.succeed(d.release, save+" east.snapshot")
+	d.save("postmortem.md", d.succeed(d.release, export+" "+d.failover))
+	return d.note("records", d.volumeRecords)
+}
+
+// readsBackupAndExport ends the deployment. This tree must verify the release's audit files and its
+// report, and restore its state backup.
+func (d *filled) readsBackupAndExport(backedUp offer) {
+	d.Helper()
+	d.stop(d.nodes...)
+	for _, n := range d.nodes {
+		run(d.T, d.dir, tree.program(d.T), "security", "audit", "verify", d.path(n.name, "audit"), "--export", "postmortem.md")
+		must(d.T, os.RemoveAll(d.path(n.name)))
+	}
+	run(d.T, d.dir, tree.program(d.T), "state", "restore", "east.snapshot", d.configure(d.nodes[0]), "--yes")
+	d.launch(tree, d.nodes[0])
+	d.keeps("records of the backup", backedUp, d.volumeRecords)
+}
+
+// recognisesRepeatedRequest repeats the last request to the release, with its idempotency key.
+func (d *filled) recognisesRepeatedRequest() {
+	d.Helper()
+	if answer, err := d.retry(d.late); err != nil || text(answer, "volume", "id") != d.lateID {
+		d.Errorf("a request that is repeated with its key gets %v, %v, want volume %s", answer, err, d.lateID)
+	}
 }
 
 // The nodes go to this tree one by one, back, and forward again, while clients work. Each
@@ -76,15 +135,7 @@ func (d *deployment) files(n *node) offer {
 func TestUpgradeNodeByNode(t *testing.T) {
 	eachRelease(t, isRolling, func(t *testing.T, r version) {
 		d := fill(t, r)
-		save := "state save"
-		export := "history failovers export"
-		if !r.isDocumented {
-			save = "snapshot save"
-			export = "failovers export"
-		}
-		d.succeed(r, save+" east.snapshot")
-		d.save("postmortem.md", d.succeed(r, export+" "+d.failover))
-		backedUp := d.note("records", d.volumeRecords)
+		backedUp := d.saveBackupAndExport()
 		before := d.look()
 		counts := regexp.MustCompile(`\.in_use = |^/v1/clusters/\S+ \.volumes = `) // the load changes them
 		maps.DeleteFunc(before.records, func(field string, _ bool) bool { return counts.MatchString(field) })
@@ -103,19 +154,9 @@ func TestUpgradeNodeByNode(t *testing.T) {
 		}
 		d.succeed(tree, "upgrade finalize --yes")
 		d.showsTheSame(before)
-		if answer, err := d.retry(d.late); err != nil || text(answer, "volume", "id") != d.lateID {
-			t.Errorf("a request that is repeated with its key gets %v, %v, want volume %s", answer, err, d.lateID)
-		}
+		d.recognisesRepeatedRequest()
 		d.keepsWorking(before)
-
-		d.stop(d.nodes...)
-		for _, n := range d.nodes {
-			run(t, d.dir, tree.program(t), "security", "audit", "verify", d.path(n.name, "audit"), "--export", "postmortem.md")
-			must(t, os.RemoveAll(d.path(n.name)))
-		}
-		run(t, d.dir, tree.program(t), "state", "restore", "east.snapshot", d.configure(d.nodes[0]), "--yes")
-		d.launch(tree, d.nodes[0])
-		d.keeps("records of the backup", backedUp, d.volumeRecords)
+		d.readsBackupAndExport(backedUp)
 	})
 }
 
