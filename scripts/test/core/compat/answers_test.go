@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 )
 
 var (
@@ -46,6 +47,9 @@ func (d *deployment) records(routes ...string) (offer, error) {
 				return
 			}
 			o.add("%s", path)
+			if reason, ok := value.(string); ok && strings.HasSuffix(path, ".reason") {
+				value = strings.ReplaceAll(reason, "the primary site", primary) // since 0.7.0, sentences name that site so
+			}
 			if value != nil && fields(value) == nil && list(value) == nil { // a later version may fill what is null
 				o.add("%s = %#v", path, value)
 			}
