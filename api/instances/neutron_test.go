@@ -23,7 +23,7 @@ type withNeutron struct {
 	mu       sync.Mutex
 	agents   []instances.Agent
 	lostAt   map[string]time.Time // by host
-	gateway  *instances.Gateway     // nil: the cloud has no router
+	gateway  *instances.Gateway   // nil: the cloud has no router
 	assigned []string             // the router's hosts; nil for a Neutron that does not tell
 	inactive []string             // servers whose ports stay down
 	requests int

@@ -23,9 +23,9 @@ type twoSites struct {
 	*novatest.Sites
 
 	log     *cloud
-	stalled string                       // a cluster whose failover makes no progress
+	stalled string                         // a cluster whose failover makes no progress
 	before  func(string, instances.Action) // sees each action that names a host
-	crashes func() bool                  // whether the member dies after such an action
+	crashes func() bool                    // whether the member dies after such an action
 	runs    int
 
 	compute         instances.Compute // what Lockstep talks to; a test may wrap it

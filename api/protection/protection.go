@@ -15,7 +15,7 @@ import (
 type Input struct {
 	State    *fsm.State                    // no other goroutine may use it
 	Evidence map[string]preflight.Evidence // by cluster
-	Nova     instances.Compute               // may be nil; it is only read
+	Nova     instances.Compute             // may be nil; it is only read
 
 	// ServerCauses returns further reasons why a server is not known to be protected. It may be nil.
 	ServerCauses func(*instances.Server) []client.Cause

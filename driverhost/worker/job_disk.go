@@ -150,6 +150,7 @@ type nullDisk struct{}
 func (nullDisk) Extents(context.Context, driverhost.Extent) ([]driverhost.Extent, error) {
 	return nil, nil
 }
+
 func (nullDisk) Changed(context.Context, driverhost.Extent) ([]driverhost.Extent, error) {
 	return nil, nil
 }

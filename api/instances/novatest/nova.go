@@ -71,11 +71,11 @@ type Guest struct {
 	undefined  bool // its host has no guest of it; Nova notices that at the next stop
 	lastMove   instances.MoveResult
 	requests   []instances.ActionRecord // the newest first
-	unlisted   string                 // a request that has set its task, but has no record yet
-	steps      []func()               // what is left of that request
+	unlisted   string                   // a request that has set its task, but has no record yet
+	steps      []func()                 // what is left of that request
 	evacuation instances.Evacuation
 	action     instances.Action // under way
-	worker     *host          // it hangs if this host is dead
+	worker     *host            // it hangs if this host is dead
 	due        time.Time
 	source     *host // of an unconfirmed migration
 	unrecorded *host // has a guest of which Nova does not know

@@ -26,9 +26,9 @@ type Census struct {
 	Sees   func(project string) bool // whether the caller may list a project's volumes
 	Led    bool                      // whether the node hears from a leader
 
-	Unpaged        bool                                 // the lists have no limit
+	Unpaged        bool                                   // the lists have no limit
 	ServerCauses   func(*instances.Server) []client.Cause // adds what the state cannot tell; may be nil
-	WithoutDrivers bool                                 // no driver has told the state whether it takes recovery points
+	WithoutDrivers bool                                   // no driver has told the state whether it takes recovery points
 
 	sets   map[string]*clusterSets // by cluster; see [Census.setsOf]
 	around []string                // unless it is nil, only the sets with these volumes matter

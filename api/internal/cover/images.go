@@ -18,7 +18,7 @@ const maxNamedImages = 20
 type images struct {
 	instances.ImageInventory
 
-	err      error                            // why the inventory is empty
+	err      error                              // why the inventory is empty
 	byServer map[string][]instances.StoredImage // those of shelved servers
 }
 

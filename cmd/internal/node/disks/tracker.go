@@ -39,7 +39,7 @@ type Tracker struct {
 	Logger  hclog.Logger
 
 	instances map[string]instances.Server // as last listed
-	visits    map[string]visit          // by instance
+	visits    map[string]visit            // by instance
 	flattener flattener
 	lastError string
 }
