@@ -99,7 +99,13 @@ func noVote(p client.Peer) string {
 	return p.NoVote
 }
 
-func peerError(p client.Peer) (name, text string) { return p.ID, p.Error }
+// peerError always begins with the node's name, because a short one may occur in any text by chance.
+func peerError(p client.Peer) (name, text string) {
+	if p.Error == "" {
+		return p.ID, ""
+	}
+	return p.ID, p.ID + ": " + p.Error
+}
 
 func nodeRemoveCommand(a *term.App) *cobra.Command {
 	var ok term.Consent
