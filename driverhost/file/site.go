@@ -250,5 +250,5 @@ func (s *site) notSetUp(err error) error {
 	if _, missing := lstat(s.dir); errors.Is(missing, fs.ErrNotExist) {
 		return fmt.Errorf("%w: no site is set up in %s, which does not exist: mount its file system, or create the directory if the site is new", err, s.dir)
 	}
-	return fmt.Errorf("%w: no site is set up in %s: mount its file system or, if its storage was replaced, make the cluster forget the site, and restart the agents", err, s.dir)
+	return fmt.Errorf("%w: no site is set up in %s: mount its file system or, if its storage was replaced, type lockstep cluster site forget and restart the agents", err, s.dir)
 }

@@ -107,7 +107,7 @@ func (c *comparison) repairOrReport(ctx context.Context, pt point, pair objectPa
 	switch {
 	case c.replicaMayBeIntact(pt, pair):
 		c.damage = fmt.Errorf("it differs from its former primary near byte %d, which may be the intact copy: "+
-			"check the volume's data", offsetOf(pt, pair))
+			"check the volume's data; to keep them, start a verification that trusts the volume", offsetOf(pt, pair))
 		return nil
 	case !c.repair:
 		c.noteDamage(pt, pair)

@@ -237,7 +237,8 @@ func (j *job) deleteFromStore(ctx context.Context) error {
 	monitor := j.storeMonitor()
 	s := j.env.state.Applied()
 	if record, _ := s.VolumeBackup(backup.ID); monitor.isForeignBackup(s, &record) {
-		return fmt.Errorf("backup store %s belongs to another deployment, so the backup can only be forgotten", monitor.name)
+		return fmt.Errorf("backup store %s belongs to another deployment; to drop only the record, type: "+
+			"lockstep volume backup forget %s", monitor.name, backup.ID)
 	}
 	if err := store.Delete(ctx, backup); err != nil {
 		return err

@@ -24,5 +24,6 @@ func StoreRemedy(s client.BackupStore) string {
 	if len(s.Outages) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("If the storage of %[1]s was replaced, type: lockstep volume backup store reset %[1]s", s.Name)
+	return fmt.Sprintf("Reset %[1]s only if its error asks for that, and its storage was really replaced. "+
+		"Then type: lockstep volume backup store reset %[1]s", s.Name)
 }
