@@ -104,11 +104,15 @@ func (d *deployment) restoreBackup(b *testing.B, backup []byte) {
 	}
 
 	// The driver that answers at once can confirm neither the active site nor a volume.
-	for _, name := range d.clusterNames() {
-		d.Run(d.Nodes[0], "cluster", "adopt", name, "--site", "default", "--yes")
+	// The baseline, 0.6.0, asks for neither.
+	if d.program == "" {
+		for _, name := range d.clusterNames() {
+			d.Run(d.Nodes[0], "cluster", "adopt", name, "--site", "default", "--yes")
+		}
+		d.settle()
+		d.Run(d.Nodes[0], "state", "confirm", "--all", "--yes")
 	}
 	d.settle()
-	d.Run(d.Nodes[0], "state", "confirm", "--all", "--yes")
 	for _, n := range d.Nodes {
 		d.awaitStatus(n, func(s client.Status) bool { return s.Ready })
 	}

@@ -43,7 +43,8 @@ bench-files: build ## Fail if a planned failover of FILES files takes over 1.5 t
 	go test -run='^$$' -bench='PlannedFiles' -benchtime=3x -timeout=1h ./scripts/bench -files=$(FILES) -previous=$(CURDIR)/bin/lockstep-previous
 
 .PHONY: bench-status
-bench-status: build previous-program ## Fail if status or the web overview takes over 1.5 times as long as with the newest release, at 100,000 volumes
+bench-status: build ## Fail if status or the web overview takes over 1.5 times as long as with 0.6.0, at 100,000 volumes
+	$(MAKE) previous-program PREVIOUS=2084af5c
 	go test -run='^$$' -bench='Status' -benchtime=201x -timeout=30m ./scripts/bench -previous=$(CURDIR)/bin/lockstep-previous
 
 .PHONY: bench-rules
