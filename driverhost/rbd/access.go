@@ -18,8 +18,9 @@ func grantStep(user, daemon, capability string) string {
 		"with '%s' added to those for %s", user, capability, daemon)
 }
 
-// checkAccess returns an error if Ceph denies the driver's user the whole pool. Opening a pool needs no right,
-// and a connection keeps the rights with which it began. Any other failure is no answer, and returns nil.
+// checkAccess returns an error if Ceph denies the driver's user the whole pool. It reads an object, because opening
+// a pool needs no capability. A connection keeps the capabilities with which it began. Any other failure says
+// nothing about access, and returns nil.
 func (p *pool) checkAccess(cfg SiteConfig) error {
 	_, err := p.io.Stat(p.ownName(recordObject))
 	if cephCode(err) != codeDenied {
@@ -78,6 +79,8 @@ func (p *pool) deniedParentData(clone *rbd.Image) string {
 	if err != nil {
 		return ""
 	}
+
+	// The parent's header, in the parent's own pool, names the pool that has its data.
 	headers, err := p.conn.OpenIOContext(parent.Image.PoolName)
 	if err != nil {
 		return ""
@@ -87,6 +90,8 @@ func (p *pool) deniedParentData(clone *rbd.Image) string {
 	if err != nil {
 		return ""
 	}
+
+	// Try a read there. The object need not exist: only a denial counts.
 	data, err := p.conn.OpenIOContext(name)
 	if err != nil {
 		return ""

@@ -21,6 +21,7 @@ func ParseCinderConfig(options []byte) (Config, error) {
 		SnapshotNameTemplate: b.SnapshotTemplate,
 		cinder:               &b,
 	}
+
 	for id, s := range b.Sites {
 		conf := s.Conf
 		if conf != "" {

@@ -122,6 +122,7 @@ func (p *pool) clientsOf(name string, readers map[uint64]bool) (addresses []stri
 				addresses = append(addresses, o.Addr)
 			}
 		}
+
 		watchers, err := i.ListWatchers()
 		if err != nil {
 			return fmt.Errorf("list the clients of %s: %w", name, err)

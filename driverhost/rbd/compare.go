@@ -146,6 +146,7 @@ func newComparison(from, to *pool, name string) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.record, err = loadComparisonRecord(c.source, c.replica)
 	return c, err
 }
@@ -173,9 +174,9 @@ func someObjects(chosen []uint64) selection {
 // volumeDone is the position of a comparison that has passed the last object.
 const volumeDone = math.MaxInt64
 
-// compareVolume compares the selected objects of the volume from first on, until its work is done or
-// used up. It returns the position at which to continue, or [volumeDone]. When rbd-mirror begins or
-// ends a copy, it continues at the new common point.
+// compareVolume compares the selected objects of the volume from first on, until it is done or has reached maxWork.
+// It returns the position at which to continue, or [volumeDone]. When rbd-mirror begins or ends a copy, it
+// continues at the new common point.
 func (c *comparison) compareVolume(ctx context.Context, first uint64, selected selection) (uint64, error) {
 	next := first
 	advanced := time.Now()
@@ -206,10 +207,13 @@ func (c *comparison) compareAtLatestPoint(ctx context.Context, first uint64, sel
 	if err != nil {
 		return first, err
 	}
+
 	if c.firstPoint == 0 {
 		c.firstPoint = pt.source.Snapshot
 	}
 	c.allocated = pt.allocated()
+
+	// Different sizes are damage, unless rbd-mirror has left the common point meanwhile.
 	if pt.replica.Snapshot == cls.Head && pt.source.Size != pt.replica.Size {
 		if err := c.checkPoint(pt); err != nil {
 			return first, err
@@ -217,6 +221,7 @@ func (c *comparison) compareAtLatestPoint(ctx context.Context, first uint64, sel
 		c.damage = c.damageError(fmt.Sprintf("it has %d bytes, not %d", pt.replica.Size, pt.source.Size))
 		return volumeDone, nil
 	}
+
 	next, err := c.compareFrom(ctx, pt, first, selected)
 	if err == nil && next >= pt.source.Layout.Objects {
 		return volumeDone, nil
@@ -281,6 +286,7 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 	if c.full && !pt.ofSnapshot {
 		objects = objects[:min(len(objects), checksumsPerBatch)]
 	}
+
 	known, err := c.record.page(pageOf(objects[0]))
 	if err != nil {
 		return 0, err
@@ -314,6 +320,8 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 	if err := c.checkPoint(pt); err != nil {
 		return 0, err
 	}
+
+	// Record the objects that are equal, and collect the others.
 	var differing []objectPair
 	for _, pair := range chosen {
 		if !pair.Empty() {
@@ -322,6 +330,9 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 			return 0, err
 		}
 	}
+
+	// At a live point, a difference may be a write that is still on its way. Leave the decision to the comparison
+	// after the demotion, if one follows. Otherwise confirm the difference now.
 	if c.comesAgain && pt.live() && len(differing) > 0 {
 		c.incomplete = true
 		differing = nil
@@ -331,6 +342,7 @@ func (c *comparison) compareBatch(ctx context.Context, pt point, objects []uint6
 			return 0, err
 		}
 	}
+
 	for _, pair := range differing {
 		if err := c.repairOrReport(ctx, pt, pair, known); err != nil {
 			return 0, err
@@ -391,6 +403,7 @@ func (c *comparison) checksumPairs(pt point, pairs []objectPair) ([]objectPair, 
 		pair.Difference = replica.Compare(source, copied, pt.source.Clone)
 		return outcome{pair, err}
 	})
+
 	var compared []objectPair
 	for _, o := range outcomes {
 		switch {
@@ -419,12 +432,14 @@ func (c *comparison) compareAgain(pt point, pairs []objectPair) ([]objectPair, e
 	return c.checksumPairs(pt, latest)
 }
 
-// confirmDifferences tells damage from writes that were on their way to the replica.
+// confirmDifferences returns the differences that are damage, and omits those of writes that were still on their
+// way to the replica.
 func (c *comparison) confirmDifferences(ctx context.Context, pt point, doubts []objectPair) ([]objectPair, error) {
 	for round := 0; round < confirmations && len(doubts) > 0; round++ {
 		if err := c.awaitReplica(ctx); err != nil {
 			return nil, err
 		}
+
 		earlier := map[uint64]replica.Difference{}
 		for _, pair := range doubts {
 			earlier[pair.number] = pair.Difference
@@ -433,6 +448,8 @@ func (c *comparison) confirmDifferences(ctx context.Context, pt point, doubts []
 		if err != nil {
 			return nil, err
 		}
+
+		// Keep only the differences that have outlasted the wait.
 		doubts = nil
 		for _, pair := range latest {
 			pair.Difference = earlier[pair.number].Confirm(pair.Difference)

@@ -78,6 +78,7 @@ func (c imageCopy) editPeers(snapshot uint64, edit func([]string) []string) erro
 		if errors.Is(err, cls.ErrSnapshotEncoding) {
 			return nil
 		}
+
 		err = native.ReplaceMapValue(c.p.io, cls.Header(c.id), key, stored, edited)
 		if err == nil {
 			return nil
@@ -129,6 +130,7 @@ func (d *Driver) expireBaselines(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("release old mirror snapshots at site %s: %w", id, err))
 		}
 	}
+
 	e.after = reached
 	return errors.Join(errs...)
 }
@@ -140,9 +142,12 @@ func (p *pool) expireBaselines(ctx context.Context, after string, before time.Ti
 	if err != nil && cephCode(err) != codeNotFound {
 		return after, err
 	}
+
+	// A full page means that more images may follow. Otherwise the next call starts from the beginning.
 	if len(images) == expiryImages {
 		last = images[len(images)-1].ID
 	}
+
 	for _, image := range images {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return after, err
@@ -150,6 +155,7 @@ func (p *pool) expireBaselines(ctx context.Context, after string, before time.Ti
 		if image.Journal {
 			continue
 		}
+
 		c := imageCopy{p: p, id: image.ID}
 		snapshots, _ := c.snapshots() // the monitor reports an image that cannot be read
 		for _, s := range snapshots {

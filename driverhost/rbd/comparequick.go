@@ -132,6 +132,7 @@ func (q *quickPass) mapsSinceBaseline(pt point) (maps []cls.ObjectMap, err error
 	if !isIntact(q.snapshots, q.Baseline.Snapshot) || !isIntact(q.snapshots, pt.source.Snapshot) {
 		return nil, nil
 	}
+
 	for _, s := range q.snapshots {
 		if s.ID < q.Baseline.Snapshot || s.ID > pt.source.Snapshot {
 			continue
@@ -145,6 +146,7 @@ func (q *quickPass) mapsSinceBaseline(pt point) (maps []cls.ObjectMap, err error
 		}
 		maps = append(maps, objectMap)
 	}
+
 	if !pt.replica.objectMap.Valid() || slices.ContainsFunc(maps, func(m cls.ObjectMap) bool { return !m.Valid() }) {
 		return nil, nil
 	}

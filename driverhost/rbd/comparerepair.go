@@ -41,6 +41,7 @@ func (c *comparison) acceptEqual(ctx context.Context, pt point, pair objectPair,
 	if err != nil {
 		return err
 	}
+
 	if unmapped && !c.repair && pt.ofSnapshot {
 		return errAwaitsRepair
 	}
@@ -48,12 +49,15 @@ func (c *comparison) acceptEqual(ctx context.Context, pt point, pair objectPair,
 		c.noteDamage(pt, pair)
 		return nil
 	}
+
+	// A repair only has to enter the object into the replica's object maps.
 	if unmapped {
 		if err := c.markChanged(ctx, pt, pair.number); err != nil {
 			return err
 		}
 		c.repaired += int64(pair.Source.Size)
 	}
+
 	if !pt.ofSnapshot || c.recent {
 		known.add(pair)
 	}
@@ -258,10 +262,12 @@ func (c *comparison) snapshotsToPreserve(pt point, pair objectPair) ([]cls.Snaps
 	if !slices.ContainsFunc(preserved, func(s cls.Snapshot) bool { return s.Namespace == cls.NamespaceUser }) {
 		return preserved, nil
 	}
+
 	atSource, err := c.source.snapshots()
 	if err != nil {
 		return nil, err
 	}
+
 	count := len(preserved)
 	for i, s := range slices.Backward(preserved) {
 		if s.Namespace == cls.NamespaceMirror {

@@ -15,8 +15,8 @@ import (
 // will repair the snapshot too.
 var errAwaitsRepair = errors.New("the snapshot awaits the repair of its volume")
 
-// compareSnapshots compares the tenants' snapshots, until that is done or the work is used up. A snapshot
-// never changes, so it is compared once. It returns the ids of all that are known to differ.
+// compareSnapshots compares the tenants' snapshots, until it is done or has reached maxWork. A snapshot never
+// changes, so it is compared once. It returns the ids of all that are known to differ.
 func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, done bool, err error) {
 	atReplica, err := c.replica.snapshots()
 	if err != nil {
@@ -26,6 +26,7 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 	if err != nil {
 		return nil, false, err
 	}
+
 	done = true
 	progress := map[string]snapshotProgress{}
 	for _, copied := range c.copiedSnapshots(atReplica) {
@@ -34,6 +35,7 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 		if id == "" || !found {
 			continue
 		}
+
 		key := c.record.pairKey(original.ID, copied.ID)
 		state, err := c.compareSnapshot(ctx, original, copied, c.record.snapshots[key], func(point) (selection, error) { return allObjects, nil })
 		switch {
@@ -48,11 +50,13 @@ func (c *comparison) compareSnapshots(ctx context.Context) (changed []string, do
 		default:
 			c.comparedSnapshots = append(c.comparedSnapshots, copied.Name)
 		}
+
 		progress[key] = state
 		if state.Changed {
 			changed = append(changed, id)
 		}
 	}
+
 	return changed, done, c.record.saveSnapshots(progress)
 }
 
@@ -79,6 +83,7 @@ func (c *comparison) compareSnapshot(
 	if state.Next == volumeDone || c.work >= c.maxWork {
 		return state, nil
 	}
+
 	pt, err := c.pointAt(original.ID, copied.ID, nil)
 	if err != nil {
 		return state, err
@@ -88,6 +93,7 @@ func (c *comparison) compareSnapshot(
 	if err != nil {
 		return state, err
 	}
+
 	c.snapshotDiffers = state.Changed
 	state.Next, err = c.compareFrom(ctx, pt, state.Next, selected)
 	state.Changed = c.snapshotDiffers

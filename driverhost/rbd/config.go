@@ -105,6 +105,7 @@ func (c Config) validate() error {
 	if c.Mirroring != Journal && c.Mirroring != Snapshot {
 		return fmt.Errorf("options: mirroring: %q is neither %q nor %q", c.Mirroring, Journal, Snapshot)
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(c.Sites)) {
 		s := c.Sites[id]
 		switch {
@@ -124,6 +125,7 @@ func (c Config) validate() error {
 			return fmt.Errorf("options: sites: %s: nova_pool needs a second site, to which the disks are replicated", id)
 		}
 	}
+
 	return c.naming().validate()
 }
 

@@ -56,6 +56,7 @@ func (s *site) connectionInfo(ctx context.Context, name, volumeID string) (json.
 			if err := p.viewImage(name, s.refuseReplica); err != nil {
 				return err
 			}
+
 			data := connectionData{
 				Name: s.cfg.Pool + "/" + name, ClusterName: cmp.Or(s.cfg.ClusterName, "ceph"),
 				AuthEnabled: true, AuthUsername: new(cmp.Or(s.cfg.AuthUsername, s.cfg.User)), SecretType: "ceph",
@@ -64,6 +65,7 @@ func (s *site) connectionInfo(ctx context.Context, name, volumeID string) (json.
 			if s.cfg.cinder != nil {
 				addCinderConnection(&data, s.cfg.cinder, s.id)
 			}
+
 			fsid, err := p.conn.GetFSID()
 			if err != nil {
 				return fmt.Errorf("read the id of the cluster: %w", err)
@@ -72,6 +74,7 @@ func (s *site) connectionInfo(ctx context.Context, name, volumeID string) (json.
 			if data.Hosts, data.Ports, err = p.monitorAddresses(); err != nil {
 				return err
 			}
+
 			info, err = json.Marshal(connection{Type: "rbd", Data: data})
 			return err
 		})
@@ -99,6 +102,7 @@ func (p *pool) monitorAddresses() (hosts, ports []string, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the monitors: %w", err)
 	}
+
 	var dump struct {
 		Monitors []struct {
 			Address string `json:"addr"` // such as 192.0.2.1:6789/0
@@ -107,6 +111,7 @@ func (p *pool) monitorAddresses() (hosts, ports []string, err error) {
 	if err := json.Unmarshal(out, &dump); err != nil {
 		return nil, nil, fmt.Errorf("list the monitors: %w", err)
 	}
+
 	for _, m := range dump.Monitors {
 		address, _, _ := strings.Cut(m.Address, "/")
 		host, port, err := net.SplitHostPort(address)

@@ -73,6 +73,7 @@ func (p *pool) refuseBlockedOwner(v driverhost.Volume, space siteSpace) error {
 	if full == nil {
 		return nil
 	}
+
 	var owners []string
 	err := p.viewImage(p.imageOf(v), func(i *rbd.Image) error {
 		answering, silent, err := p.lockOwners(i)

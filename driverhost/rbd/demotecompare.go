@@ -133,6 +133,7 @@ func (h switchover) repairReplicas(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		return errors.Join(inParallel(h.images, withProgress(ctx, func(name string) error {
 			image, isMirrored := images[name]
 			isCompared := h.d.notes.get(h.req.ID, name).source == from.identity // by an earlier call

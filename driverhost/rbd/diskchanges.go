@@ -89,6 +89,7 @@ func (p *pool) cleanUpTrash(ctx context.Context, ledger drillLedger) error {
 	if !p.isNovaPool {
 		return nil
 	}
+
 	trash, err := rbd.GetTrashList(p.io)
 	if err != nil {
 		return fmt.Errorf("list the trash: %w", err)
@@ -97,8 +98,10 @@ func (p *pool) cleanUpTrash(ctx context.Context, ledger drillLedger) error {
 	if err != nil {
 		return err
 	}
+
 	_, images := ledger.copies()
 	wasDrilled := only(images)
+
 	for _, entry := range trash {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err

@@ -70,10 +70,13 @@ func (t *twoPools) ReplicateDisks(ctx context.Context, req driverhost.DisksReque
 	if err != nil {
 		return result, err
 	}
+
 	err = t.withFollowingTarget(ctx, req, func(target *site, home, replicas *pool) error {
 		if err := replicas.claim(req.Names); err != nil {
 			return err
 		}
+
+		// Without a trash at the target, a disk that Nova deletes by mistake would be lost.
 		hasTrash, err := replicas.movesToTrash()
 		if err != nil {
 			return err
@@ -83,9 +86,11 @@ func (t *twoPools) ReplicateDisks(ctx context.Context, req driverhost.DisksReque
 			result.Problem = fault.Message + ": " + fault.Remedy
 			return nil
 		}
+
 		if err := t.disks.quarantineLeftovers(ctx, home, replicas, req); err != nil {
 			return err
 		}
+
 		result.Arrived = !slices.ContainsFunc(req.Names, func(name string) bool { return !replicas.hasLabelledReplica(name, req.Label, home) })
 		return nil
 	})
@@ -115,6 +120,7 @@ func (d *Driver) replicateDisk(ctx context.Context, p *pool, name string, req dr
 	case disk.Replicated && disk.Label == req.Label:
 		return nil
 	}
+
 	if err := p.addToRoster(roster{name: ""}); err != nil {
 		return err
 	}
@@ -175,6 +181,8 @@ func (p *pool) hasLabelledReplica(name, label string, home *pool) bool {
 	if err != nil {
 		return false
 	}
+
+	// The disk has diverged unless both sites name the same undone failover.
 	undone, err := home.readUndone(name)
 	if err != nil {
 		return false
@@ -182,6 +190,7 @@ func (p *pool) hasLabelledReplica(name, label string, home *pool) bool {
 	if own, err := p.readUndone(name); err != nil || own != undone {
 		return false
 	}
+
 	var arrived bool
 	_ = p.viewImage(name, func(i *rbd.Image) error { // a replica that cannot be read has not arrived
 		info, err := i.GetMirrorImageInfo()
@@ -339,6 +348,8 @@ func (t *twoPools) RemoveResizeSnapshot(ctx context.Context, req driverhost.Disk
 	if err != nil {
 		return result, err
 	}
+
+	// The removal has arrived once the replica has the value that followed it, and no longer has the snapshot.
 	err = t.withFollowingTarget(ctx, req, func(_ *site, _, replicas *pool) error {
 		return replicas.viewImage(root, func(i *rbd.Image) error {
 			received, err := metadataOrEmpty(i, resizeKey)

@@ -233,6 +233,7 @@ func (s *site) whyNoNewDisks(p *pool) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	faults := space.faults(s.id)
 	switch {
 	case setup.mode != rbd.MirrorModeImage:
@@ -241,6 +242,7 @@ func (s *site) whyNoNewDisks(p *pool) (string, error) {
 	case setup.lacksTrash:
 		faults = []driverhost.SetupFault{s.trashFault()}
 	}
+
 	if len(faults) == 0 {
 		return "", nil
 	}

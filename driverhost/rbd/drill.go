@@ -155,10 +155,12 @@ func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error 
 			return cmp.Or(err, errNotMirrored)
 		}
 		m.mode = mode
+
 		if m.point != "" {
 			m.at, err = snapshotTime(i, m.point)
 			return err
 		}
+
 		if err := o.ledger.refuseSilentServer(o.from, i); err != nil {
 			return err
 		}
@@ -171,6 +173,7 @@ func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error 
 	if err != nil || m.point != "" {
 		return err
 	}
+
 	setKey := func(i *rbd.Image) error { return i.SetMetadata(drillKey, o.snapshot) }
 	return o.from.takeSnapshot(ctx, snapshotRequest{image: name, name: o.snapshot, finish: setKey})
 }
@@ -245,6 +248,7 @@ func (o *drillRun) checkReplica(replica *rbd.Image, m *drillVolume) error {
 	if err != nil {
 		return err
 	}
+
 	m.Follows = info.Primary
 	if info.Primary {
 		return fmt.Errorf("its replica %w", errSplitBrain)
@@ -253,6 +257,7 @@ func (o *drillRun) checkReplica(replica *rbd.Image, m *drillVolume) error {
 		return err
 	}
 	m.Follows = info.State == rbd.MirrorImageEnabled
+
 	if m.point != "" {
 		_, err := snapshotTime(replica, m.point)
 		return err

@@ -251,11 +251,13 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger dri
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
+
 	err := p.withImage(name, func(i *rbd.Image) error {
 		all, err := i.GetSnapshotNames()
 		if err != nil {
 			return err
 		}
+
 		err = ledger.refuseSilentServer(p, i)
 		if errors.Is(err, errSilentOwner) && !slices.ContainsFunc(all, isDrillSnapshot) {
 			return nil // the drill has skipped it
@@ -263,12 +265,14 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger dri
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+
 		if err := dropSnapshots(i, isDrillSnapshot); err != nil {
 			return err
 		}
 		if err := ledger.breakDriverLock(i); err != nil {
 			return err
 		}
+
 		mode, err := modeOf(i)
 		if mode == Snapshot {
 			err = p.createMirrorSnapshot(ctx, i) // or the replica keeps them until the next one on the schedule

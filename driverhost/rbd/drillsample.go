@@ -143,6 +143,7 @@ func (d disk) sampleOffsets(ctx context.Context) ([]int64, error) {
 		objects = append(objects, int64(offset))
 		return 0
 	}
+
 	image, _ := d.data.(*rbd.Image)
 	spans := rand.Perm(int((d.size + spanSize - 1) / spanSize))
 	for i, span := range spans {

@@ -78,12 +78,14 @@ func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (
 		waits:          map[string]dataWait{},
 		resyncs:        map[string]time.Time{},
 	}
+
 	for id, s := range d.sites {
 		s.bind(req.Identities[id])
 	}
 	if d.log == nil {
 		d.log = hclog.NewNullLogger()
 	}
+
 	if _, err := d.site(req.ActiveBackendID); err != nil {
 		return nil, err
 	}

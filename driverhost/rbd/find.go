@@ -254,6 +254,7 @@ func (d *Driver) viewEach(ctx context.Context, site string, images []string, rea
 	if err != nil {
 		return err
 	}
+
 	var keeping sync.Mutex
 	return s.withPool(ctx, func(p *pool) error {
 		return errors.Join(inParallel(images, func(name string) error {

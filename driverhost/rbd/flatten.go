@@ -30,6 +30,7 @@ func flatten(ctx context.Context, image *rbd.Image) error {
 	if err != nil {
 		return fmt.Errorf("read the parent of %s: %w", image.GetName(), err)
 	}
+
 	pools, clones, err := image.ListChildren()
 	if err != nil {
 		return fmt.Errorf("list the clones of %s: %w", image.GetName(), err)
@@ -38,6 +39,7 @@ func flatten(ctx context.Context, image *rbd.Image) error {
 		return fmt.Errorf("%w: %s has the clone %s/%s: flatten or delete that clone first",
 			driverhost.ErrBusy, image.GetName(), pools[0], clones[0])
 	}
+
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
@@ -73,10 +75,12 @@ func (p *pool) flattenDescendants(ctx context.Context, image *rbd.Image) error {
 	if err != nil {
 		return err
 	}
+
 	for i, clone := range clones {
 		if pools[i] != own || !p.isVolume(strings.TrimSuffix(clone, deletedSuffix)) {
 			continue
 		}
+
 		// A deleted clone vanishes from the trash as soon as its descendants are flattened.
 		err := p.flattenTree(ctx, clone)
 		if err != nil && cephCode(err) != codeNotFound {

@@ -258,6 +258,7 @@ func (o *poolPromotion) closeLatePromotions(ctx context.Context) (driverhost.Old
 			return err
 		}
 		p.markUnreadable(ctx, replicas, slices.Collect(maps.Keys(replicas)))
+
 		var late []string
 		for name, image := range replicas {
 			if image.primary {

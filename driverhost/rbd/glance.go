@@ -54,10 +54,12 @@ func (p *pool) viewLocation(location string, image driverhost.Image, do func(gla
 	if err != nil || address.Scheme != "rbd" || address.Host != fsid {
 		return errors.New("the location is not in this cluster")
 	}
+
 	parts := strings.Split(strings.TrimPrefix(address.Path, "/"), "/")
 	if len(parts) != 3 || parts[1] != image.ID || parts[2] == "" {
 		return errors.New("the location is not a snapshot of an image with this id")
 	}
+
 	io, err := p.conn.OpenIOContext(parts[0])
 	if err != nil {
 		return fmt.Errorf("open pool %q: %w", parts[0], err)
@@ -80,6 +82,7 @@ func (d *Driver) cloneOrCopy(ctx context.Context, p *pool, req driverhost.ImageR
 	if err := checkFits(source.data, v); err != nil {
 		return err
 	}
+
 	err := p.cloneGlanceImage(ctx, source, incomingPrefix+v.ID)
 	if errors.Is(err, errNotCloneable) {
 		d.log.Warn("copying an image that Ceph cannot clone", "image", req.Image.ID, "error", err)
@@ -88,6 +91,7 @@ func (d *Driver) cloneOrCopy(ctx context.Context, p *pool, req driverhost.ImageR
 	if err != nil {
 		return err
 	}
+
 	return p.finishIncoming(ctx, v, func(i *rbd.Image) error {
 		if err := growImage(ctx, i, v.SizeGiB); err != nil {
 			return err

@@ -222,6 +222,7 @@ func checkMirroringMatches(image *rbd.Image, v driverhost.Volume, hasTarget bool
 	if err != nil {
 		return err
 	}
+
 	mirrored := info.State == rbd.MirrorImageEnabled
 	switch {
 	case mirrored && !info.Primary:
@@ -267,6 +268,7 @@ func (in *importCheck) checkReplicas(ctx context.Context, s *site, names []strin
 	if err != nil {
 		return slices.Repeat([]error{errSiteUnreachable}, len(names)), driverhost.Allowed(ctx)
 	}
+
 	err = s.withPool(ctx, func(p *pool) error {
 		errs = inParallel(names, func(name string) error {
 			err := p.viewImage(name, func(i *rbd.Image) error { return p.checkImportMark(i, in.markOf(name)) })

@@ -21,13 +21,14 @@ const nameKey = "lockstep.name"
 // unmanagedPrefix begins the name of a released volume that had no name before.
 const unmanagedPrefix = "unmanaged-"
 
-// ManageVolume implements [driverhost.Driver]. A reference is the name of an image in the
-// pool. The log rejects the name of a volume that it knows, so an image with such a name is
-// one that only an earlier log knew.
+// ManageVolume implements [driverhost.Driver]. A reference is the name of an image in the pool. Lockstep rejects
+// the name of a volume that its state has. An image with such a name is therefore missing from the state, for
+// example after a state restore.
 func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (driverhost.ManagedVolume, error) {
 	if err := checkSupported(req.Volume); err != nil {
 		return driverhost.ManagedVolume{}, err
 	}
+
 	name := d.imageOf(req.Volume)
 	managed := driverhost.ManagedVolume{VolumeUpdate: driverhost.VolumeUpdate{ProviderID: &name}}
 	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
@@ -39,6 +40,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 				return err
 			}
 		}
+
 		return p.withImage(name, func(i *rbd.Image) error {
 			size, err := i.GetSize()
 			if err != nil {
@@ -70,12 +72,14 @@ func (p *pool) adoptImage(ctx context.Context, reference, name string) error {
 	case cephCode(err) != codeNotFound:
 		return fmt.Errorf("adopt %q: %s exists already: %w", reference, name, err)
 	}
+
 	if m := p.describeManageable(reference); m.Unsafe != "" {
 		return fmt.Errorf("adopt %q: %s: %w", reference, m.Unsafe, fs.ErrInvalid)
 	}
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
+
 	err = p.withImage(reference, func(i *rbd.Image) error { return i.SetMetadata(nameKey, reference) })
 	if err == nil {
 		err = rbd.GetImage(p.io, reference).Rename(name)
@@ -130,8 +134,8 @@ func (p *pool) restoreName(ctx context.Context, name, formerName, fallbackName s
 	return nil
 }
 
-// ManageableVolumes implements [driverhost.Driver]. It lists volumes, too, because it cannot
-// tell which of them the log knows.
+// ManageableVolumes implements [driverhost.Driver]. It lists volumes, too, because it cannot tell which of them
+// Lockstep's state has.
 func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.ManageableRequest) ([]driverhost.Manageable, error) {
 	return runCancellable(ctx, func() (all []driverhost.Manageable, err error) {
 		err = d.activeSite().withPool(ctx, func(p *pool) error {
@@ -150,9 +154,9 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 	})
 }
 
-// describeManageable describes an image that could become a volume. Clients may use an image that is a
-// volume already: the mirror daemon of the other site, and the servers to which an earlier log
-// has connected it.
+// describeManageable describes an image that could become a volume. Clients may use an image that is a volume
+// already: the mirror daemon of the other site, and the servers to which it was attached before Lockstep's state
+// lost it.
 func (p *pool) describeManageable(name string) driverhost.Manageable {
 	m := driverhost.Manageable{Reference: name}
 	err := p.viewImage(name, func(i *rbd.Image) error {
@@ -161,6 +165,7 @@ func (p *pool) describeManageable(name string) driverhost.Manageable {
 			return err
 		}
 		m.SizeGiB = wholeGiB(size)
+
 		info, err := i.GetMirrorImageInfo()
 		if err != nil {
 			return err

@@ -50,6 +50,7 @@ func (p *pool) listMirrored() (map[string]mirroredImage, error) {
 	if err != nil && cephCode(err) != codeNotFound {
 		return nil, fmt.Errorf("list the images: %w", err)
 	}
+
 	all := map[string]mirroredImage{}
 	after := ""
 	for {

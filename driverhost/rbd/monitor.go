@@ -143,6 +143,7 @@ func (m *monitor) updateRoles(ctx context.Context, p *pool, images map[string]mi
 
 // updateRecoveryPoints finds out how recent the other site's replica of each primary image is.
 func (m *monitor) updateRecoveryPoints(ctx context.Context, p *pool, images map[string]mirroredImage) {
+	// Collect the journals that are due. With snapshot mirroring, the daemon reports the recovery point.
 	journals := map[string]*journalState{}
 	var due []string
 	for name, image := range images {

@@ -98,6 +98,7 @@ func (p *pool) silentServers(image mirroredImage) (map[uint64]string, error) {
 				silent[clientID(owner)] = lock.Addrs[n]
 			}
 		}
+
 		watchers, err := p.otherWatchers(i)
 		for _, w := range watchers {
 			if late[uint64(w.Id)] {
@@ -110,6 +111,7 @@ func (p *pool) silentServers(image mirroredImage) (map[uint64]string, error) {
 		return nil, err
 	}
 
+	// Mirror daemons are not servers.
 	daemons, err := p.daemonsWatching(cls.MirroringObject)
 	maps.DeleteFunc(silent, func(id uint64, _ string) bool { return daemons[id] })
 	return silent, err

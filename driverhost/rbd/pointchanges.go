@@ -102,6 +102,7 @@ func (h imageHistory) readMaps(ctx context.Context, snapshots []cls.Snapshot, fi
 			ids = append(ids, s.ID)
 		}
 	}
+
 	for _, id := range append(ids, last) {
 		m, err := h.p.classes().ObjectMap(h.id, id)
 		switch {

@@ -56,6 +56,7 @@ func (d *Driver) checkPointOf(ctx context.Context, req driverhost.PointRequest, 
 	if err := cmp.Or(homeErr, targetErr); err != nil {
 		return driverhost.PointCheck{}, err
 	}
+
 	name := owner.imageOf(v)
 	check, err := compareImage(ctx, home, target, name, func(c *comparison) (driverhost.PointCheck, error) {
 		if err := c.checkToken(req.Token); err != nil {

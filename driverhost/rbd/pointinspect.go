@@ -35,6 +35,7 @@ func (d *Driver) InspectPoint(ctx context.Context, req driverhost.PointRequest) 
 	if err != nil {
 		return nil, fmt.Errorf("inspect recovery point %s: %w", req.ID, err)
 	}
+
 	for i, end := range ends {
 		results[i].Changed = results[i].Changed || end.Precedes(ends)
 	}

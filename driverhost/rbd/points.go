@@ -76,6 +76,7 @@ func (d *Driver) withPointImages(ctx context.Context, token driverhost.Token, si
 		if first < 0 {
 			return do(images)
 		}
+
 		owner, err := d.poolOf(volumes[first])
 		if err != nil {
 			return err
@@ -84,6 +85,7 @@ func (d *Driver) withPointImages(ctx context.Context, token driverhost.Token, si
 		if err != nil {
 			return err
 		}
+
 		return s.withToken(ctx, token, func(p *pool) error {
 			for i, v := range volumes {
 				if v.Disk == volumes[first].Disk {

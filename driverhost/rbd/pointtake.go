@@ -167,6 +167,7 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	if g.mode, err = primaryModeOf(g.image); err != nil || g.mode == "" {
 		return cmp.Or(err, errNotMirrored)
 	}
+
 	features, err := g.image.GetFeatures()
 	if err != nil {
 		return err
@@ -174,6 +175,7 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	if features&rbd.FeatureExclusiveLock == 0 {
 		return errors.New("it has no exclusive lock: stop its server, and run rbd feature enable POOL/IMAGE exclusive-lock")
 	}
+
 	if err := g.p.announceLock(g.image); err != nil {
 		return err
 	}

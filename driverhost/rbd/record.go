@@ -46,6 +46,7 @@ func (p *pool) compareAndSwapRecord(old []byte, r siteRecord) error {
 	if err != nil {
 		return err
 	}
+
 	op := rados.CreateWriteOp()
 	defer op.Release()
 	if old == nil {
@@ -55,6 +56,7 @@ func (p *pool) compareAndSwapRecord(old []byte, r siteRecord) error {
 		op.CmpExt(old, 0)
 	}
 	op.WriteFull(raw)
+
 	err = op.Operate(p.io, p.ownName(recordObject), evenIfFull)
 	if c := cephCode(err); c == codeExists || c == codeNotFound || c <= codeDiffers {
 		return errRecordChanged

@@ -55,6 +55,7 @@ func (d *Driver) quarantineOriginal(ctx context.Context, token driverhost.Token,
 	if err != nil {
 		return err
 	}
+
 	old := d.otherSite(home.id)
 	if old == nil {
 		return nil
@@ -62,12 +63,14 @@ func (d *Driver) quarantineOriginal(ctx context.Context, token driverhost.Token,
 	if err := checkReachable(ctx, old); err != nil {
 		return err
 	}
+
 	return old.withPool(ctx, func(p *pool) error {
 		original, err := p.readMirrorInfo(d.imageOf(v))
 		err = cmp.Or(p.checkIdentity(old.boundIdentity()), err)
 		if err != nil || original.GlobalID != globalID {
 			return err
 		}
+
 		if err := p.admitToken(ctx, token, nil); err != nil {
 			return err
 		}

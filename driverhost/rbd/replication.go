@@ -49,11 +49,13 @@ func (d *Driver) describeReplication(r replication, faults []driverhost.SetupFau
 			state = driverhost.ReplicaBroken
 			problem = denial
 		}
+
 		one := driverhost.ReplicaStats{StorageID: d.storageID(name), BackendID: r.target, State: state, RecoveryPoint: image.recoveryPoint}
 		if state == driverhost.ReplicaReplicating {
 			oldest = earlierTime(oldest, image.recoveryPoint)
 			target.ObservedAt = earlierTime(target.ObservedAt, image.Remote.Updated)
 		}
+
 		if problem != nil {
 			one.Error = problem.Error()
 			target.Unhealthy++
@@ -82,7 +84,8 @@ func (d *Driver) describeReplication(r replication, faults []driverhost.SetupFau
 	return target, replicas
 }
 
-// lag returns the recovery point of a group or the backend, and its age. While none is measured, the last one holds.
+// lag returns the recovery point of a group or the backend, and its age. If none was measured, it uses
+// the last one.
 func (d *Driver) lag(group string, measured time.Time) (recoveryPoint time.Time, lag time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -114,6 +117,7 @@ func (r replication) stateOf(name string) (driverhost.ReplicaState, error) {
 	image, isMirrored := r.source.images[name]
 	_, isStray := r.strays[name]
 	status := image.Remote
+
 	switch {
 	case slices.Contains(r.replaced, name):
 		return driverhost.ReplicaSyncing, nil

@@ -25,6 +25,7 @@ func (d *Driver) LostWrites(ctx context.Context, req driverhost.LostWritesReques
 	if err != nil {
 		return nil, err
 	}
+
 	return runCancellable(ctx, func() (page []driverhost.LostCopy, err error) {
 		names, err := d.imagesWithLostWrites(ctx, s)
 		if err != nil {
@@ -66,6 +67,7 @@ func (d *Driver) imagesWithLostWrites(ctx context.Context, s *site) (names []str
 	if err != nil {
 		return nil, err
 	}
+
 	for name := range view.images {
 		state := view.stateOf(name, completed)
 		if claimed.isOwn(name) && state.primary && !state.expected && (state.listed || siteAwaitsFencing) {

@@ -214,6 +214,7 @@ func (d *Driver) imagesToKeep(ctx context.Context, active *site, volumes, others
 		if err != nil {
 			return fmt.Errorf("read the age of the site's record: %w", err)
 		}
+
 		for _, image := range images {
 			switch {
 			case image.primary:
@@ -357,6 +358,7 @@ func (p *pool) removeReplica(ctx context.Context, name string) error {
 			return err
 		})
 	}
+
 	if err == nil {
 		err = p.removeImage(ctx, name, deadClientTimeout) // a mirror daemon may still have the image open
 	}

@@ -21,6 +21,7 @@ func Serve(ctx context.Context, parse func(options []byte) (Config, error)) erro
 		}
 		return openPools(cfg, sites.volumes, sites.disks, req)
 	}
+
 	preview := func(ctx context.Context, req driverhost.PreviewRequest, options []byte) ([]driverhost.Flaw, error) {
 		cfg, sites, err := s.sitesOf(options)
 		if err != nil {
@@ -32,6 +33,7 @@ func Serve(ctx context.Context, parse func(options []byte) (Config, error)) erro
 		}
 		return d.preview(ctx, req)
 	}
+
 	read := func(ctx context.Context, options []byte) ([]driverhost.SiteReport, error) {
 		_, sites, err := s.sitesOf(options)
 		if err != nil {
@@ -39,6 +41,7 @@ func Serve(ctx context.Context, parse func(options []byte) (Config, error)) erro
 		}
 		return readBothReports(ctx, sites.volumes, sites.disks), nil
 	}
+
 	return process.Program{Open: open, Sites: read, Preview: preview, Stall: callStall}.Serve(ctx)
 }
 

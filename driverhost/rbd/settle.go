@@ -105,6 +105,7 @@ func (s settlement) promoteAtHome(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		if err := s.repairHome(ctx); err != nil {
 			return err
 		}

@@ -81,6 +81,7 @@ func (p *pool) readSetup() (setup siteSetup, err error) {
 			return setup, err
 		}
 	}
+
 	setup.mode, err = rbd.GetMirrorMode(p.io)
 	if err != nil || setup.mode == rbd.MirrorModeDisabled {
 		return setup, err
@@ -92,6 +93,7 @@ func (p *pool) readSetup() (setup siteSetup, err error) {
 	if setup.peers, err = rbd.ListMirrorPeerSite(p.io); err != nil {
 		return setup, err
 	}
+
 	daemons, err := p.daemonsWatching(cls.LeaderObject)
 	setup.hasDaemon = len(daemons) > 0
 	return setup, err

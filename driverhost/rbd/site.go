@@ -151,6 +151,7 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 	if err != nil {
 		return nil, err
 	}
+
 	options := map[string]string{
 		"client_mount_timeout": seconds(connectTimeout),
 		"rados_mon_op_timeout": seconds(commandTimeout),
@@ -168,10 +169,12 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 			return nil, fmt.Errorf("set %s: %w", name, err)
 		}
 	}
+
 	if err := conn.Connect(); err != nil {
 		conn.Shutdown()
 		return nil, fmt.Errorf("connect: %w", err)
 	}
+
 	p := &pool{naming: names, conn: conn, user: cfg.User, unreadable: newUnreadableImages(cfg, names)}
 	if p.io, err = conn.OpenIOContext(cfg.Pool); err != nil {
 		conn.Shutdown()
@@ -182,6 +185,7 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 		p.close()
 		return nil, fmt.Errorf("read the identity of the cluster: %w", err)
 	}
+
 	p.identity = fmt.Sprintf("%s/%d", fsid, p.io.GetPoolID())
 	if p.backend, err = backendIn(conn, cfg); err != nil {
 		p.close()

@@ -20,6 +20,7 @@ func (c SiteConfig) newConn() (conn *rados.Conn, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if c.Conf == "" {
 		err = conn.ReadDefaultConfigFile()
 	} else {

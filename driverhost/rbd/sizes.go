@@ -87,6 +87,7 @@ func (d *Driver) provisionedGiB(ctx context.Context, p *pool) (sum float64, err 
 		}
 		return p.sizeOf(ctx, name)
 	})
+
 	sizes := make(map[string]imageSize, len(names))
 	for i, s := range fresh {
 		sizes[names[i]] = s

@@ -35,6 +35,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		m.stats.SetupFaults = m.here.space.faults(active.id)
 		return m.stats, err
 	}
+
 	stats := m.stats
 	stats.AtRisk = d.usesSnapshotMirroring()
 	stats.FirstCopyAtRisk = true // see [removeSnapshot]
@@ -55,6 +56,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	for _, name := range slices.Sorted(maps.Keys(strays)) {
 		stats.Strays = append(stats.Strays, strays[name])
 	}
+
 	// Collect the faults of both sites.
 	outgoing := active.stalls.observe(here, there)
 	incoming := other.stalls.observe(there, here)
@@ -81,6 +83,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	target, replicas := d.describeReplication(backend, stats.SetupFaults)
 	stats.Targets = []driverhost.TargetStats{target}
 	stats.Replicas = replicas
+
 	for _, group := range slices.Sorted(maps.Keys(groupSites(completed))) {
 		if completed.SiteOf(group) != other.id {
 			continue
@@ -93,6 +96,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 		stats.Groups = append(stats.Groups, target)
 		stats.Replicas = append(stats.Replicas, replicas...)
 	}
+
 	stats.Unreadable = active.unreadableVolumes(ctx)
 	stats.At = time.Now()
 	return stats, err

@@ -85,6 +85,7 @@ func (p *pool) takeBetweenMirrorSnapshots(ctx context.Context, image *rbd.Image,
 			}
 			return err
 		}
+
 		if err := keepNextMirrorSnapshots(image); err != nil {
 			return err
 		}
@@ -103,6 +104,7 @@ func (p *pool) takeBetweenMirrorSnapshots(ctx context.Context, image *rbd.Image,
 				return err
 			}
 		}
+
 		// A repeated call also gets here, because the earlier one may have crashed before these steps.
 		if err := req.finish(image); err != nil {
 			return err
@@ -123,6 +125,7 @@ func (p *pool) takeJournaled(ctx context.Context, image *rbd.Image, req snapshot
 	if exists {
 		return req.finish(image)
 	}
+
 	supported, err := p.pauseWriters(ctx, image)
 	if err != nil {
 		return err

@@ -213,6 +213,7 @@ func drillBothPools[T any](
 		if len(positions) == 0 {
 			continue
 		}
+
 		found, err := call(d, ctx, part)
 		if err != nil {
 			return nil, err

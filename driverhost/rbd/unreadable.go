@@ -196,6 +196,7 @@ func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work fun
 	if err := p.unreadable.lastFinding(ctx, name); err != nil {
 		return none, err
 	}
+
 	type result struct {
 		value T
 		err   error
@@ -209,6 +210,7 @@ func unlessUnreadable[T any](ctx context.Context, p *pool, name string, work fun
 		p.unreadable.addRunning(name, -1)
 		done <- result{value, err}
 	}()
+
 	for {
 		select {
 		case r := <-done:

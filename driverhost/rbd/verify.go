@@ -23,6 +23,7 @@ func (d *Driver) VerifyReplica(ctx context.Context, req driverhost.VerifyRequest
 	if err != nil {
 		return result, err
 	}
+
 	name := d.imageOf(req.Volume)
 	result, err = compareImage(ctx, home, target, name, func(c *comparison) (driverhost.VerifyResult, error) {
 		result, err := c.verify(ctx, req)

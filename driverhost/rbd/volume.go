@@ -233,6 +233,7 @@ func (d *Driver) removeInternalSnapshots(ctx context.Context, p *pool, v driverh
 			return fmt.Errorf("%w: the image still has the snapshots %q: adopt them with cinder snapshot-manage, or remove them with rbd snap rm",
 				driverhost.ErrBusy, slices.Sorted(maps.Keys(visible)))
 		}
+
 		snapshots, err := i.GetSnapshotNames()
 		if err != nil {
 			return err
@@ -245,6 +246,7 @@ func (d *Driver) removeInternalSnapshots(ctx context.Context, p *pool, v driverh
 				return err
 			}
 		}
+
 		if err := d.applyMirroring(ctx, p, i, v); err != nil {
 			return err
 		}

@@ -146,9 +146,11 @@ func (v *values) offers(b *Backend) map[string][]string {
 		"max_over_subscription_ratio": {b.Ratio},
 		"replication_enabled":         {pythonBool(replicates)},
 	}
+
 	if replicates {
 		all["replication_targets"] = slices.Sorted(maps.Keys(b.Sites))
 	}
+
 	for key, values := range v.capabilities("extra_capabilities") {
 		if !private.MatchString(key) {
 			all[key] = values

@@ -48,6 +48,7 @@ func ReadLayout(own, common Section, devices []Section) Layout {
 		SecretUUID: secretUUID,
 		Anonymous:  user == "",
 	}}
+
 	for _, device := range devices {
 		if id := device("backend_id"); id != "" {
 			sites[id] = Site{
@@ -58,6 +59,7 @@ func ReadLayout(own, common Section, devices []Section) Layout {
 			}
 		}
 	}
+
 	return Layout{
 		Pool:             cmp.Or(own("rbd_pool"), "rbd"),
 		VolumeTemplate:   cmp.Or(common("volume_name_template"), "volume-%s"),

@@ -45,6 +45,7 @@ func (read Reader) Journal(imageID string) (Journal, error) {
 			journal.SyncPoints += state
 		}
 	}
+
 	call := Call{"journal", "client_list", encoder{}.string("").uint64(maxClients)}
 	err := read.decode(JournalHeader(imageID), call, func(d *decoder) {
 		for range d.length() {

@@ -24,6 +24,7 @@ func (read Reader) NewestTag(imageID string) (tag Tag, err error) {
 	if err != nil {
 		return tag, err
 	}
+
 	call := Call{"journal", "get_tag", encoder{}.uint64(count - 1)}
 	err = read.decode(JournalHeader(imageID), call, func(d *decoder) {
 		d.structure(1, func(d *decoder) {

@@ -39,6 +39,7 @@ func (read Reader) ImageParts(
 			others = append(others, ObjectMapName(id, snapshot))
 		}
 	}
+
 	for _, object := range others {
 		if err := touch(object); err != nil {
 			return object, err
@@ -56,6 +57,7 @@ func (read Reader) activeJournalObjects(imageID string, poolID int64) ([]string,
 	if err != nil || inOtherPool {
 		return nil, err
 	}
+
 	var width, set uint64
 	err = read.decode(header, Call{"journal", "get_splay_width", nil}, func(d *decoder) { width = uint64(d.uint8()) })
 	if err != nil {
@@ -65,6 +67,7 @@ func (read Reader) activeJournalObjects(imageID string, poolID int64) ([]string,
 	if err != nil {
 		return nil, err
 	}
+
 	objects := make([]string, width)
 	for n := range width {
 		objects[n] = fmt.Sprintf("journal_data.%d.%s.%d", poolID, imageID, set*width+n)

@@ -91,6 +91,7 @@ func (read Reader) snapshotsOnce(imageID string) ([]Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	slices.Sort(ids)
 	snapshots := make([]Snapshot, len(ids))
 	for i, id := range ids {

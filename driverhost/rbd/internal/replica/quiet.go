@@ -22,7 +22,7 @@ const (
 // ErrNeverQuiet means that another client adds one snapshot after the other.
 var ErrNeverQuiet = errors.New("another client keeps taking snapshots of the image: try again later")
 
-// SnapshotPoll is one look at an image.
+// SnapshotPoll is the state of an image at one poll.
 type SnapshotPoll struct {
 	Shared    bool     // another client that may take a snapshot has the image open
 	Snapshots []uint64 // their ids
@@ -38,6 +38,7 @@ func AwaitQuiet(ctx context.Context, poll func() (SnapshotPoll, error)) error {
 		if err != nil || !now.Shared {
 			return err
 		}
+
 		isNew := func(id uint64) bool { return !slices.Contains(previous, id) }
 		if slices.ContainsFunc(now.Snapshots, isNew) {
 			lastAddition = number
@@ -46,6 +47,7 @@ func AwaitQuiet(ctx context.Context, poll func() (SnapshotPoll, error)) error {
 			previous = now.Snapshots
 			changedAt = time.Now()
 		}
+
 		if time.Since(changedAt) >= quietTime {
 			return nil
 		}
@@ -53,6 +55,7 @@ func AwaitQuiet(ctx context.Context, poll func() (SnapshotPoll, error)) error {
 			return err
 		}
 	}
+
 	if lastAddition < quietPolls/2 {
 		return nil // the mirror daemon is working off a backlog, and removes what it has copied
 	}
