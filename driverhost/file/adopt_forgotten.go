@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// isOwn reports whether a reference is a name that this driver gives to volumes. The log
-// rejects such a reference while it knows the volume. A file that is adopted here is
-// therefore one that only an earlier log knew.
+// isOwn reports whether a reference is a name that this driver gives to volumes. Lockstep rejects such a reference
+// while its state has the volume. A file that is adopted here is therefore missing from the state, for example
+// after a state restore.
 func isOwn(reference string) bool {
 	return isName(reference) && strings.HasPrefix(reference, volumePrefix)
 }
@@ -22,6 +22,7 @@ func isOwn(reference string) bool {
 // has it. The volume is in place, or it is a replica that a failover did not list and
 // left behind. Every step can be repeated after a crash.
 func (s *site) reclaim(ctx context.Context, m sidecar) (sizeGiB int64, ok bool, err error) {
+	// Finish an earlier adoption that a failover has interrupted.
 	ok, err = s.takenBefore(m)
 	if err != nil || ok {
 		if err == nil {
@@ -29,6 +30,7 @@ func (s *site) reclaim(ctx context.Context, m sidecar) (sizeGiB int64, ok bool, 
 		}
 		return sizeGiB, ok, errors.Join(err, s.settle(m.Reference))
 	}
+
 	if !isOwn(m.Reference) {
 		return 0, false, nil
 	}
@@ -43,6 +45,7 @@ func (s *site) reclaim(ctx context.Context, m sidecar) (sizeGiB int64, ok bool, 
 	if imported {
 		return 0, true, fmt.Errorf("both %s/ and the volumes of site %s have %q: rename the file in %[1]s/", importDir, s.id, m.Reference)
 	}
+
 	sizeGiB, err = s.promoteOwn(ctx, m.Reference)
 	if err == nil {
 		err = s.renameOwn(m)
@@ -134,6 +137,7 @@ func (s *site) settle(name string) error {
 	if here, err := exists(s.place(name)); err != nil || here {
 		return err
 	}
+
 	old, err := s.readSidecar(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -143,6 +147,7 @@ func (s *site) settle(name string) error {
 			return err
 		}
 	}
+
 	if err := s.keepSnapshots(strings.TrimPrefix(name, volumePrefix)); err != nil {
 		return err
 	}

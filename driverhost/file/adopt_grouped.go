@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-// A log that has forgotten a replication group adopts its volumes one by one, outside any group.
+// If Lockstep's state has lost a replication group, its volumes are adopted one by one, outside any group.
 
 // groupedAt returns the names of the volumes that groups have at a site, each with its group.
 func (d *Driver) groupedAt(s *site) (map[string]string, error) {
@@ -73,6 +73,7 @@ func (d *Driver) ungroup(ctx context.Context, s *site, name string) error {
 	if !isOwn(name) {
 		return nil
 	}
+
 	grouped, err := d.groupedAt(s)
 	if err != nil || grouped[name] == "" {
 		return err
@@ -81,6 +82,7 @@ func (d *Driver) ungroup(ctx context.Context, s *site, name string) error {
 	if err != nil {
 		return err
 	}
+
 	return g.exclusive(ctx, func(siteState) error {
 		if _, err := g.promoteName(ctx, nil, name); err != nil {
 			return err
@@ -92,6 +94,7 @@ func (d *Driver) ungroup(ctx context.Context, s *site, name string) error {
 		if err := errors.Join(g.noteReplaced(name), g.noteRetype(), g.dropPoints(name)); err != nil {
 			return err
 		}
+
 		if err := rename(g.place(name), s.place(name)); err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 
 func isSnapshot(name string) bool { return isName(name) && strings.HasPrefix(name, snapshotPrefix) }
 
-// ManageSnapshot adopts a snapshot that was released, or that only an earlier log knew.
+// ManageSnapshot adopts a snapshot that was released, or that Lockstep's state has lost.
 func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapshotRequest) (did driverhost.ManagedSnapshot, err error) {
 	if err := checkSnapshot(driverhost.SnapshotRequest{Snapshot: req.Snapshot}); err != nil {
 		return did, err
@@ -106,11 +106,13 @@ func (d *Driver) ManageableSnapshots(ctx context.Context, req driverhost.Managea
 	if err != nil {
 		return nil, fmt.Errorf("site %s: %w", s.id, err)
 	}
+
 	var all []driverhost.ManageableSnapshot
 	for _, name := range driverhost.NamesAfter(names, req.After, req.Limit) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
+
 		own := s.describeOwn(name)
 		found := driverhost.ManageableSnapshot{Reference: name, SizeGiB: own.SizeGiB, Unsafe: own.Unsafe}
 		if m, err := s.readSidecar(name); err == nil {

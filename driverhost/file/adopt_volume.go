@@ -33,8 +33,8 @@ const (
 	longestName = 255
 )
 
-// ManageVolume turns a file in import/ into a volume, or adopts a volume that only an
-// earlier log knew. It extends the file to whole GiB and moves it.
+// ManageVolume turns a file in import/ into a volume, or adopts a volume that Lockstep's state has lost. It extends
+// the file to whole GiB and moves it.
 func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (did driverhost.ManagedVolume, err error) {
 	if err := checkID("volume", req.Volume.StorageID()); err != nil {
 		return did, err
@@ -69,15 +69,20 @@ func (s *site) manage(ctx context.Context, req driverhost.ManageVolumeRequest) (
 		}
 		return gibOf(fi.Size()), s.settle(req.Reference) // an earlier call did this, but perhaps did not finish
 	}
+
 	if err := checkReference(req.Reference); err != nil {
 		return 0, err
 	}
 	if err := errors.Join(s.makePrivate(s.file(adoptingDir)), s.giveBackAll()); err != nil {
 		return 0, err
 	}
+
+	// The reference may name a volume that the site already has.
 	if size, ok, err := s.reclaim(ctx, m); err != nil || ok {
 		return size, err
 	}
+
+	// Otherwise it is a file in import/. Move it out of other users' reach, and check it again there.
 	if err := s.checkImport(req.Reference); err != nil {
 		return 0, err
 	}
@@ -87,6 +92,7 @@ func (s *site) manage(ctx context.Context, req driverhost.ManageVolumeRequest) (
 	if err := rename(s.file(importDir, req.Reference), held); err != nil {
 		return 0, errors.Join(err, remove(s.file("meta", m.Name)))
 	}
+
 	size, err := s.seize(held)
 	if err == nil {
 		err = rename(held, place)
@@ -308,6 +314,7 @@ func (s *site) moveToImport(path, as string) error {
 	if err := s.makeDir(s.file(importDir)); err != nil {
 		return err
 	}
+
 	name := filepath.Base(path)
 	for _, as := range []string{as, name} {
 		if as == "" {
@@ -320,6 +327,7 @@ func (s *site) moveToImport(path, as string) error {
 		if taken {
 			continue
 		}
+
 		if err := rename(path, s.file(importDir, as)); err != nil {
 			return err
 		}
@@ -336,6 +344,7 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 	if err != nil {
 		return nil, fmt.Errorf("site %s: %w", s.id, err)
 	}
+
 	own, err := s.ownNames()
 	if err != nil {
 		return nil, fmt.Errorf("site %s: %w", s.id, err)
@@ -347,11 +356,13 @@ func (d *Driver) ManageableVolumes(ctx context.Context, req driverhost.Manageabl
 	own = slices.AppendSeq(own, maps.Keys(grouped))
 	slices.Sort(imports)
 	slices.Sort(own)
+
 	var all []driverhost.Manageable
 	for _, name := range driverhost.NamesAfter(slices.Concat(imports, own), req.After, req.Limit) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
+
 		_, imported := slices.BinarySearch(imports, name)
 		_, known := slices.BinarySearch(own, name)
 		switch {

@@ -40,6 +40,7 @@ func lockOpen(f *os.File, path string) error {
 	if err != nil {
 		return fmt.Errorf("flock %s: %w", path, err)
 	}
+
 	// The directory may have been replaced since the file was opened. A lock on a file
 	// that no other process can find excludes no process.
 	mine, err := f.Stat()

@@ -34,6 +34,7 @@ func unsafeOption(mounts, path string) string {
 			kind, options, longest = after[0], after[len(after)-1], point
 		}
 	}
+
 	if kind != "nfs" && kind != "nfs4" {
 		return ""
 	}

@@ -53,6 +53,7 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+
 	d := &Driver{
 		cfg: cfg, node: req.Node, host: req.Host, log: req.Logger,
 		sites: newSites(cfg), groups: map[string]map[string]*site{}, faults: newFaults(), reader: newSiteReader(),
@@ -64,6 +65,7 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 	if d.log == nil {
 		d.log = hclog.NewNullLogger()
 	}
+
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
 	err = errors.Join(err, d.checkSite(req.ActiveBackendID), checkMounts(cfg, string(mounts)))
 	if err == nil {
@@ -72,6 +74,7 @@ func Open(ctx context.Context, cfg Config, req driverhost.OpenRequest) (*Driver,
 	if err != nil {
 		return nil, fmt.Errorf("open file driver: %w", err)
 	}
+
 	// Replication outlives the call that opened the driver and ends with Close.
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	d.stop = stop

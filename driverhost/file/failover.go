@@ -136,6 +136,7 @@ func (p *promotion) known() bool {
 
 // promote takes all parts through the three steps. It calls pause after the first.
 func (all promotions) promote(ctx context.Context, pause func() error, res *driverhost.FailoverResult) error {
+	// Step 1: raise the token at the target.
 	for i, p := range all {
 		if err := p.begin(ctx); err != nil {
 			return all[:i].giveUp(ctx, p, err)
@@ -144,6 +145,8 @@ func (all promotions) promote(ctx context.Context, pause func() error, res *driv
 	if err := pause(); err != nil {
 		return err
 	}
+
+	// Step 2: copy what the target lacks.
 	for _, p := range all {
 		if err := p.copyRest(ctx); err != nil {
 			return all.giveUp(ctx, p, err)
@@ -152,6 +155,8 @@ func (all promotions) promote(ctx context.Context, pause func() error, res *driv
 	for _, p := range all {
 		p.findSalvaged(ctx)
 	}
+
+	// Step 3: turn the replicas into volumes. This is the point of no return.
 	for _, p := range all {
 		done, err := p.open(ctx)
 		if err != nil {

@@ -24,12 +24,14 @@ func (d *Driver) FailoverCompleted(ctx context.Context, req driverhost.FailoverC
 	if s != d.current() { // waiting for the site in use would delay the failover that leaves it
 		defer d.need(s.id)()
 	}
+
 	if _, err := s.state(); errors.Is(err, errNoAnswer) {
 		return err
 	}
 	if err := s.prove(ctx, req.Token); err != nil {
 		return err
 	}
+
 	d.jobs.ForgetBefore(req.Token)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -52,6 +54,7 @@ func (s *site) prove(ctx context.Context, token driverhost.Token) error {
 		if err := s.dropLeftDrafts(); err != nil {
 			return err
 		}
+
 		s.refill()
 		err := s.writeProbe()
 		if err == nil && st.Token.Less(token) { //mutant:told-without-fence

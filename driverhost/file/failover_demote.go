@@ -42,12 +42,14 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 		}
 	}
 	defer d.need(append(sources(req.From, req.Groups), req.Target)...)()
+
 	parts, err := d.parts(driverhost.FailoverRequest{
 		Token: req.Token, ID: req.ID, From: req.From, Target: req.Target, Volumes: req.Volumes, Group: req.Group, Groups: req.Groups,
 	})
 	if err != nil {
 		return fmt.Errorf("demote: %w", err)
 	}
+
 	begun := false
 	for _, p := range parts {
 		if p.from == nil { // this part is at the target already
@@ -56,6 +58,7 @@ func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error
 		if err := p.prepareTarget(ctx); p.group != "" && err != nil {
 			d.log.Debug("group has no site at the target", "group", p.group, "error", err) // the demotion below reports the problem
 		}
+
 		err := d.demote(ctx, p)
 		if begun && errors.Is(err, driverhost.ErrNotBegun) { // drop the error's type: another part has begun
 			err = errors.New(err.Error())
@@ -77,6 +80,8 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 	if unreachable == nil { //mutant:demoted-for-an-unwritable-target
 		unreachable = target.writable()
 	}
+
+	// Close the old site, unless the target could not take over.
 	e := p.entry(CallDemote, "")
 	var was siteState
 	touched := false
@@ -99,6 +104,8 @@ func (d *Driver) demote(ctx context.Context, p *promotion) error {
 	if err != nil {
 		return err
 	}
+
+	// Copy the last writes to the target.
 	if to.opened() && to.Failover == req.ID {
 		return nil // an earlier attempt has promoted the target
 	}

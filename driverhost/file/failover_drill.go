@@ -70,7 +70,7 @@ type drilling struct {
 
 func (o *drilling) name() string { return volumePrefix + o.volume.StorageID() }
 
-// run waits until a time for the replica of a new volume.
+// run makes and tests the copy of one volume. It waits for a new volume's replica until the given time.
 func (o *drilling) run(ctx context.Context, until time.Time) error {
 	sites, err := o.d.sitesOf(o.volume.Group)
 	if err != nil {
@@ -80,6 +80,7 @@ func (o *drilling) run(ctx context.Context, until time.Time) error {
 	if id := o.req.Points[o.volume.ID]; id != "" {
 		return o.copyPoint(ctx, pointStore{holder, o.name()}, id)
 	}
+
 	for holder.lacksReplica(o.name()) {
 		if time.Now().After(until) {
 			return fmt.Errorf("it has no complete replica at %s: find out why replication fails", holder.id)
@@ -88,6 +89,7 @@ func (o *drilling) run(ctx context.Context, until time.Time) error {
 			return err
 		}
 	}
+
 	var read reading
 	err = holder.exclusive(ctx, func(siteState) (err error) { // or a round could change the replica meanwhile
 		read, err = o.copyFrom(ctx, holder)
@@ -107,10 +109,12 @@ func (o *drilling) copyFrom(ctx context.Context, holder *site) (reading, error) 
 		return reading{}, err
 	}
 	o.Follows = true
+
 	sums, err := holder.readMap(o.name())
 	if err != nil {
 		return reading{}, errors.Join(fmt.Errorf("its replica cannot be compared: %w", err), holder.markSuspect(o.name()))
 	}
+
 	f, err := o.newCopy(sums)
 	if err != nil {
 		return sums.Source, err
@@ -199,7 +203,7 @@ func (d disk) rewriteStart(f *os.File) error {
 	return errors.New("other bytes came back")
 }
 
-// judgeAge notes how far the replica is behind, and returns an error if replication has left it.
+// judgeAge notes how far the replica is behind, and returns an error if replication no longer updates it.
 func (o *drilling) judgeAge(holder *site, read reading) error {
 	source, path, err := o.d.locate(o.volume, o.req.Token)
 	if err != nil {
@@ -212,6 +216,8 @@ func (o *drilling) judgeAge(holder *site, read reading) error {
 	if err != nil {
 		return err
 	}
+
+	// The replica is as new as the later of its last reading and its recovery point.
 	last, _ := holder.lastSync() // without one, the reading alone counts
 	round := holder.newestRound(last)
 	asOf := time.Unix(0, max(read.Read, 0))
@@ -221,6 +227,7 @@ func (o *drilling) judgeAge(holder *site, read reading) error {
 	if o.Age = max(time.Since(asOf), 0); fi.ModTime().Add(settled).Before(asOf) {
 		o.Age = 0 // nothing was written since
 	}
+
 	if round.isBroken(o.name(), o.d.busyGrace()) {
 		return fmt.Errorf("its replica is not being updated: %s", round.Failed[o.name()])
 	}

@@ -39,9 +39,11 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 			return err
 		}
 	}
+
 	if err := p.dropOlder(); err != nil {
 		return err
 	}
+
 	res.Volumes = make([]driverhost.VolumeResult, 0, len(p.req.Volumes))
 	for _, v := range p.req.Volumes {
 		if err := driverhost.Allowed(ctx); err != nil {
@@ -54,6 +56,7 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 		if moved {
 			e.Promoted++
 		}
+
 		r := driverhost.VolumeResult{VolumeID: v.ID}
 		if err != nil {
 			r.Failed, r.Error = true, err.Error()
@@ -65,6 +68,7 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 		res.Volumes = append(res.Volumes, r)
 		driverhost.ReportProgress(ctx)
 	}
+
 	if err := p.moveSnapshots(ctx, dirs); err != nil {
 		return err
 	}
@@ -128,14 +132,17 @@ func (p *promotion) moveSnapshots(ctx context.Context, dirs openDirs) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
+
 	wanted := make(map[string]bool, len(p.req.Volumes))
 	for _, v := range p.req.Volumes {
 		wanted[v.StorageID()] = true
 	}
+
 	for _, name := range names {
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
+
 		m, err := p.target.readSidecar(name)
 		if err == nil && !wanted[m.Volume] {
 			continue

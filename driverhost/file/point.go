@@ -74,6 +74,7 @@ func (d *Driver) inspectPoint(ctx context.Context, req driverhost.PointRequest) 
 	if err != nil {
 		return nil, err
 	}
+
 	found := make([]driverhost.PointVolume, len(volumes))
 	for i, v := range volumes {
 		var equal bool
@@ -84,6 +85,7 @@ func (d *Driver) inspectPoint(ctx context.Context, req driverhost.PointRequest) 
 		if err == nil {
 			equal, err = v.equals(ctx, point)
 		}
+
 		missing := errors.Is(err, fs.ErrNotExist) || errors.Is(err, errMap) || errors.Is(err, errPointDamaged)
 		if err != nil && !missing {
 			return nil, err

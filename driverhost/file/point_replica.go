@@ -158,6 +158,7 @@ func (p storePair) copy(ctx context.Context, id string) (err error) {
 	if err != nil {
 		return err
 	}
+
 	if err := p.change(ctx, p.dst.create); err != nil {
 		return err
 	}
@@ -175,6 +176,7 @@ func (p storePair) copy(ctx context.Context, id string) (err error) {
 	if err := draft.checkSpace(len(lacking)); err != nil {
 		return err
 	}
+
 	for index, s := range lacking {
 		data, err := p.src.readBlock(s)
 		if err := errors.Join(err, driverhost.Allowed(ctx)); err != nil {
@@ -184,6 +186,7 @@ func (p storePair) copy(ctx context.Context, id string) (err error) {
 			return err
 		}
 	}
+
 	if err := draft.flush(ctx); err != nil {
 		return err
 	}

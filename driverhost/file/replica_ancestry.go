@@ -143,8 +143,8 @@ func (p *pair) ancestor(e examined, o origin) bool {
 	})
 }
 
-// sinceParting returns the end of a history, from the last line that a copy has been on. If the copy
-// equals an earlier version, a user has brought that back, which is a write.
+// sinceParting returns the end of a history, from the last line (see [origin]) that the copy shares with it. If the
+// copy equals an earlier version, a user has restored that version, which counts as a write.
 func (p *pair) sinceParting(e examined, history []contentVersion) []contentVersion {
 	for i, v := range slices.Backward(history) {
 		shared := func(own contentVersion) bool { return own.Line != "" && own.Line == v.Line }
@@ -180,6 +180,8 @@ func (p *pair) keepOwn(ctx context.Context, name, path string) error {
 	} else if err != nil {
 		return err
 	}
+
+	// A committed delta may have been applied in part, so the map stands for the replica's content.
 	o := p.originOf(name)
 	if torn, _ := exists(p.dst.delta(name)); torn && e.recorded != nil {
 		e.content = *e.recorded
@@ -187,6 +189,7 @@ func (p *pair) keepOwn(ctx context.Context, name, path string) error {
 			return p.dst.moveAside(name, path)
 		}
 	}
+
 	var err error
 	if e.seal.Line != o.line {
 		o, err = p.readOrigin(ctx, name)

@@ -156,10 +156,12 @@ func (h mapHeader) withBlocks(data []byte, start int) (blockMap, error) {
 	if h := sha256.Sum256(body); !bytes.Equal(h[:], tail) {
 		return blockMap{}, errMap
 	}
+
 	records := body[start:]
 	if len(records)%mapRecordSize != 0 || h.Blocks != int64(len(records)/mapRecordSize) {
 		return blockMap{}, errMap
 	}
+
 	m := blockMap{
 		BlockSize: h.BlockSize, Size: h.Size, Compared: h.Compared, Source: h.Source, Sums: make(map[int64]sum, h.Blocks),
 	}

@@ -38,6 +38,7 @@ func (s *site) note(kind, name string) error {
 		if err != nil {
 			return err
 		}
+
 		if err := s.syncDir(dir); err != nil {
 			return err
 		}
@@ -100,6 +101,7 @@ func (p *pair) repeatNoted(ctx context.Context, kind, what string, repeat func(n
 	if err != nil {
 		return err
 	}
+
 	var errs firstErrors
 	for _, name := range names {
 		err := p.change(ctx, func() error { return repeat(name) })
@@ -109,6 +111,7 @@ func (p *pair) repeatNoted(ctx context.Context, kind, what string, repeat func(n
 		driverhost.ReportProgress(ctx)
 		delete(p.seen, name)
 		delete(p.known, name)
+
 		if err == nil {
 			err = p.src.exclusive(ctx, func(siteState) error { return p.src.dropNote(kind, p.dst.id, name) })
 		}

@@ -155,6 +155,7 @@ func decodeRecords(r *bufio.Reader, start func(deltaHeader) error, visit func(in
 	if err := start(h); err != nil {
 		return err
 	}
+
 	buf := make([]byte, h.BlockSize)
 	for {
 		index, data, err := decodeRecord(r, h, buf)
@@ -220,10 +221,12 @@ func (s *site) applyDelta(ctx context.Context, f *os.File, name string) error {
 	if errors.Is(unmapped, errNewer) {
 		return unmapped
 	}
+
 	dst, err := openReplica(s.replica(name))
 	if err != nil {
 		return err
 	}
+
 	a := applier{name: name, dst: dst, sums: sums, mapped: unmapped == nil}
 	err = readDelta(f, fi.Size(), a.start, func(index int64, data []byte) error {
 		if err := driverhost.Allowed(ctx); err != nil {
@@ -235,6 +238,7 @@ func (s *site) applyDelta(ctx context.Context, f *os.File, name string) error {
 	if err := s.closeSynced(dst, err); err != nil {
 		return err
 	}
+
 	if a.mapped {
 		// A replica may be promoted without a map, because the map can be made later. It
 		// must not be promoted without its delta.

@@ -21,7 +21,7 @@ func (s *site) hold(e examined) error {
 	return s.moveVital(s.place(e.name), s.file(heldDir, heldAs(e.name, e.state)+e.content.digest()))
 }
 
-// reviewHeld sets aside the held files that were written to, and deletes those that were closed without.
+// reviewHeld quarantines the held files that were written to, and deletes those that were closed without a write.
 func (p *pair) reviewHeld(ctx context.Context) error {
 	files, err := listOptional(p.dst.file(heldDir), isCopy)
 	var errs firstErrors
@@ -39,6 +39,8 @@ func (p *pair) review(ctx context.Context, file string) error {
 	if err != nil || same && (open || p.hurried) {
 		return err
 	}
+
+	// The inode and the time are unchanged, but only the content proves that nothing was written.
 	if same {
 		content, err := readBlocks(ctx, path, p.blockSize)
 		if err != nil {
@@ -46,6 +48,7 @@ func (p *pair) review(ctx context.Context, file string) error {
 		}
 		same = content.digest() == digest
 	}
+
 	return p.change(ctx, func() error {
 		if same { //mutant:held-writes-deleted
 			return remove(path)

@@ -114,6 +114,7 @@ func (d *Driver) replicateFrom(ctx context.Context, src, dst *site, m *memory, s
 	if from.Role != roleActive || !d.committed(from) || dst.justSynced(src, from, d.cfg.ReplicationInterval) {
 		return nil
 	}
+
 	l, err := tryLock(dst.file("replication"))
 	if errors.Is(err, errLocked) {
 		return nil // another member is making a round
@@ -121,6 +122,8 @@ func (d *Driver) replicateFrom(ctx context.Context, src, dst *site, m *memory, s
 	if err != nil {
 		return err
 	}
+
+	// Another member may have finished a round just before this one got the lock.
 	if !dst.justSynced(src, from, d.cfg.ReplicationInterval) {
 		m.recall(from, to)
 		p := d.pair(src, dst, from.Token, m)
@@ -157,6 +160,7 @@ func (d *Driver) compareSites(ctx context.Context, src, dst *site, sites map[str
 	if to, err = dst.state(); err != nil {
 		return from, to, err
 	}
+
 	switch {
 	case from.Role == roleActive && !from.Token.Less(to.Token) && siteSeen{dst, to}.openedByHand():
 		err = dst.followAgain(ctx)

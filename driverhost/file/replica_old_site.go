@@ -35,11 +35,13 @@ func (p *pair) displaceAll(ctx context.Context, names []string) error {
 		if _, placed := p.placed[name]; !placed || p.torn[name] != nil || p.src.lacks(name) {
 			continue
 		}
+
 		e, fit, err := p.fitsAsReplica(ctx, name)
 		p.torn[name] = err
 		if err == nil && fit {
 			batch, blocks = append(batch, displaced{e, p.stillMapped(name, e.content)}), blocks+len(e.content.Sums)
 		}
+
 		if len(batch) == batchFiles || blocks >= batchBlocks {
 			err, batch, blocks = p.displace(ctx, batch), nil, 0
 		}
@@ -64,18 +66,22 @@ func (p *pair) fitsAsReplica(ctx context.Context, name string) (e examined, fit 
 	if p.open[name] = hasWriter(path); err != nil || p.open[name] { //mutant:open-file-becomes-a-replica
 		return e, false, err
 	}
+
 	e.name = name
 	if err := e.examine(ctx, path, p.blockSize); err != nil || len(e.content.Sums) == 0 {
 		return e, true, err
 	}
 	digest := e.content.digest()
 	e.seal = p.dst.readSeal(name)
+
+	// Try the seals first, which saves reading the source.
 	if p.ancestor(e, p.originOf(name)) {
 		if !e.seal.describes(digest) {
 			e.seal = seal{History: []contentVersion{{Digest: digest}}}
 		}
 		return e, true, nil
 	}
+
 	o, err := p.readOrigin(ctx, name)
 	fit = p.ancestor(e, o) //mutant:own-data-overwritten
 	e.seal = seal{Line: o.line, History: []contentVersion{{Digest: digest}}}
@@ -151,14 +157,17 @@ func (p *pair) toReplicas(dirs openDirs, batch []displaced) error {
 			}
 		}
 	}
+
 	each(func(f displaced) error { return p.forgetReplica(dirs, f) })
 	if err := p.dst.syncDir(p.dst.file("maps"), p.dst.file("staging")); err != nil {
 		return err
 	}
+
 	each(func(f displaced) error { return dirs.rename(p.dst.place(f.name), p.dst.replica(f.name)) })
 	if err := p.dst.syncDir(p.dst.file("volumes"), p.dst.file("snapshots"), p.dst.file("replicas")); err != nil {
 		return err
 	}
+
 	each(func(f displaced) error {
 		delete(p.placed, f.name)
 		p.present[f.name] = struct{}{}

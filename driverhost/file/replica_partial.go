@@ -73,6 +73,7 @@ func (p *pair) recordPartial(started time.Time, last syncRecord) error {
 		Source: p.src.id, Token: p.token, Started: started,
 		Failed: map[string]string{}, RecoveryPoints: map[string]time.Time{}, BusySince: map[string]time.Time{},
 	}
+
 	for name, err := range p.failed {
 		p.recorded.Failed[name] = outcome(err)
 		if point := previous.recoveryPoint(name); !point.IsZero() {
@@ -219,16 +220,19 @@ func (t *targetRound) replicas(grace time.Duration) ([]driverhost.ReplicaStats, 
 	if err != nil {
 		return nil, err
 	}
+
 	names := maps.Clone(present)
 	for name := range t.Failed {
 		names[name] = struct{}{} // its first copy may have failed
 	}
+
 	var all []driverhost.ReplicaStats
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		id, isVolume := strings.CutPrefix(name, volumePrefix)
 		if !isVolume {
 			continue
 		}
+
 		replica := driverhost.ReplicaStats{StorageID: id, BackendID: t.target.id, State: driverhost.ReplicaReplicating}
 		if _, exists := present[name]; exists {
 			replica.RecoveryPoint = t.recoveryPoint(name)

@@ -103,6 +103,7 @@ func (p *pair) round(ctx context.Context) error {
 	if err := p.prepare(ctx); err != nil {
 		return err
 	}
+
 	// Deletions come first, because on a full target they free the space for all that
 	// follows.
 	err := p.deleteNoted(ctx) //mutant:full-target-deletions-last
@@ -115,6 +116,7 @@ func (p *pair) round(ctx context.Context) error {
 		linkFailed = linkFailed || failsLink(stepErr)
 		err = errors.Join(err, stepErr)
 	}
+
 	if !ends(ctx, err) {
 		copyErr := p.copyAll(ctx)
 		p.partial = p.partial && !linkFailed && !p.last && p.sourceHolds() == nil
@@ -123,6 +125,7 @@ func (p *pair) round(ctx context.Context) error {
 			p.recordEnd(ctx)
 		}
 	}
+
 	if err == nil {
 		err = p.checkUnread() //mutant:old-replica-of-an-unlisted-volume
 	}
@@ -143,6 +146,7 @@ func (p *pair) prepare(ctx context.Context) error {
 	if p.since, err = p.src.inUseSince(src); err != nil {
 		return err
 	}
+
 	return p.dst.exclusive(ctx, func(st siteState) error {
 		if err := st.admitReplica(p.dst.id, p.token); err != nil {
 			return err
@@ -154,6 +158,7 @@ func (p *pair) prepare(ctx context.Context) error {
 		if err := p.turn.read(p.dst, last.Round); err != nil {
 			return err
 		}
+
 		p.dstID = st.ID
 		p.caughtUp = last.Source == p.src.id && last.Error == "" && !last.Token.Less(p.since)
 		return p.follow(src, st)
@@ -166,6 +171,7 @@ func (p *pair) follow(src, st siteState) error {
 		return fmt.Errorf("source %s was last opened at epoch %d, before %s at epoch %d: %w",
 			p.src.id, src.Opened.Epoch, p.dst.id, st.Opened.Epoch, driverhost.ErrFenced)
 	}
+
 	was := st
 	if st.Role == roleDemoted {
 		// A crash may have interrupted the demotion, and a writable file would count as a stray.
@@ -174,6 +180,7 @@ func (p *pair) follow(src, st siteState) error {
 		}
 		st.Role = roleSecondary
 	}
+
 	p.srcSeen, p.dstSeen = siteSeen{p.src, src}, siteSeen{p.dst, st}
 	if st.Follows.Less(p.token) {
 		st.Follows = p.token
@@ -183,6 +190,7 @@ func (p *pair) follow(src, st siteState) error {
 			return err
 		}
 	}
+
 	if err := errors.Join(p.dropUncommitted(), p.dst.dropLeftDrafts()); err != nil { //mutant:left-copies-kept-by-a-follower
 		return err
 	}
@@ -193,8 +201,8 @@ func (p *pair) follow(src, st siteState) error {
 	return nil
 }
 
-// sourceHolds returns an error as soon as the source has seen a greater token than the
-// one of this round.
+// sourceHolds returns an error if the source has seen a greater token than that of this round, or its directory was
+// replaced.
 func (p *pair) sourceHolds() error {
 	st, err := p.src.state()
 	if err != nil {
@@ -212,6 +220,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 	if err := p.recallNotes(); err != nil {
 		return err
 	}
+
 	names, damaged := p.src.replicated(p.known)
 	var err error
 	if p.present, err = listSet(p.dst.file("replicas")); err != nil {
@@ -220,6 +229,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 	if p.placed, err = p.dst.listPlaced(); err != nil { //mutant:failback-opens-an-old-copy
 		return err
 	}
+
 	// A first copy may need more space than there is, and a file in place is read whole. Neither must
 	// keep existing replicas from being updated.
 	var following, others []string
@@ -230,6 +240,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 			others = append(others, name)
 		}
 	}
+
 	var errs firstErrors
 	err = p.syncAll(ctx, following, &errs)
 	if err == nil {
@@ -241,6 +252,7 @@ func (p *pair) copyAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	unlisted := p.checkListed(names)
 	p.partial = len(p.failed) > 0 && p.onlyFewFailed(names) && damaged == nil && unlisted == nil
 	return errors.Join(damaged, errors.Join(errs...), unlisted) //mutant:unlisted-volume-counts-as-replicated
@@ -323,14 +335,14 @@ func (p *pair) recallNotes() error {
 	return err
 }
 
-// replicated lists the volumes and snapshots of a site that must be replicated. Damaged
-// reports a sidecar that it could not read. Known saves reading the sidecars again as
-// long as none of them changes.
+// replicated lists the volumes and snapshots of a site that must be replicated. The error damaged reports a sidecar
+// that cannot be read. The map known saves reading the sidecars again as long as none of them changes.
 func (s *site) replicated(known map[string]bool) (list []string, damaged error) {
 	names, err := listNames(s.file("meta"), isName)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range names {
 		wanted, ok := known[name]
 		if !ok {

@@ -20,6 +20,7 @@ func (p *pair) sync(ctx context.Context, name string) error {
 		delete(p.unread, name)
 		return nil
 	}
+
 	f, err := openRead(p.src.place(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return p.missing(ctx, name)
@@ -32,6 +33,7 @@ func (p *pair) sync(ctx context.Context, name string) error {
 		return errors.Join(err, f.Close())
 	}
 	delete(p.unread, name)
+
 	_, present := p.present[name]
 	_, placed := p.placed[name]
 	c := comparison{pair: p, name: name, source: f, old: examined{name: name, seal: p.dst.readSeal(name)}}
@@ -49,6 +51,8 @@ func (p *pair) sync(ctx context.Context, name string) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
+
+	// Remember the result, so that later rounds can skip an unchanged source.
 	if p.last {
 		p.sound[name] = c.sealed.Replica
 	}
@@ -103,6 +107,7 @@ func (p *pair) missing(ctx context.Context, name string) error {
 	if err != nil || !present && !left { //mutant:missing-source-skipped
 		return err
 	}
+
 	moved := false
 	err = p.src.exclusive(ctx, func(st siteState) error {
 		m, err := p.src.readSidecar(name)
@@ -161,12 +166,14 @@ func (c *comparison) begin() error {
 			return err
 		}
 	}
+
 	stat, err := fstat(c.source)
 	if err != nil {
 		return err
 	}
 	c.opened = stateFrom(&stat)
 	c.rests = hasData && atRest(c.source, c.opened)
+
 	now := time.Now()
 	c.next = blockMap{
 		BlockSize: c.blockSize, Size: stat.Size, Compared: true, Sums: make(map[int64]sum),
@@ -197,6 +204,7 @@ func (c *comparison) end() error {
 	if m := c.old.recorded; len(c.next.Sums) == 0 && m != nil && len(m.Sums) == 0 {
 		return nil
 	}
+
 	stat, err := fstat(c.source)
 	if err != nil {
 		return err
@@ -206,6 +214,7 @@ func (c *comparison) end() error {
 	if err != nil || len(c.next.Sums) == 0 {
 		return err
 	}
+
 	v := contentVersion{Digest: c.next.digest(), Line: c.origin.line, AllWritesBefore: c.opened.Changed}
 	if c.rests {
 		c.sealed.Source = c.opened
@@ -217,8 +226,8 @@ func (c *comparison) end() error {
 	return nil
 }
 
-// announce comes before a replica gets the data of another line, or is replaced. After a crash, its
-// old seal would pass them off as others.
+// announce marks the seal as suspect before a replica is replaced, or gets the data of another line (see [origin]).
+// Otherwise, after a crash, the old seal would describe the new data wrongly.
 func (c *comparison) announce() error {
 	if !c.sealed.exists() && !c.old.seal.exists() {
 		return nil
@@ -240,8 +249,8 @@ func (c *comparison) staged(name string) string {
 	return c.dst.file("staging", name+"."+rand.Text()+tmpSuffix) //mutant:two-rounds-write-one-copy
 }
 
-// create makes a new replica. It writes the copy to another name and commits it with a rename.
-// Right before that, makeWay saves what the target has in its stead.
+// create makes a new replica. It writes the copy to another name and commits it with a rename. Right before that,
+// makeWay saves any file that the target already has for the volume.
 func (c *comparison) create(ctx context.Context, makeWay func() error) error {
 	if err := c.begin(); err != nil {
 		return err
@@ -283,12 +292,14 @@ func (c *comparison) publishWhole(tmp string, makeWay func() error) error {
 	if err != nil {
 		return err
 	}
+
 	if err := c.dst.writeSidecar(m); err != nil {
 		return err
 	}
 	if err := makeWay(); err != nil {
 		return err
 	}
+
 	if err := errors.Join(c.announce(), remove(c.dst.delta(c.name))); err != nil {
 		return err
 	}
@@ -296,6 +307,7 @@ func (c *comparison) publishWhole(tmp string, makeWay func() error) error {
 	if err := c.dst.writeMap(c.name, c.next); err != nil {
 		return err
 	}
+
 	if err := c.publish(tmp, c.dst.replica(c.name)); err != nil {
 		return err
 	}

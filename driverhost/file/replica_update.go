@@ -12,11 +12,13 @@ import (
 
 // update changes the blocks of a replica that differ from the source, whose status is stat.
 func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
+	// Skip the reading if the source is unchanged and the replica can be trusted.
 	r, small, err := c.dst.peekMap(c.name)
 	if err == nil && (c.upToDate(r, stampOf(c.srcID, stat, time.Now())) || c.rested(stateFrom(stat))) && c.trusted(small) {
 		c.next.Source = r
 		return nil
 	}
+
 	base, err := c.base(ctx, small)
 	if err != nil {
 		return err
@@ -28,6 +30,7 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	if base.Compared && c.next.Size < base.Size && c.ofSource(base.Source) && (c.old.seal.Line == "" || c.onLine()) {
 		return fmt.Errorf("source has %d bytes, less than the %d of its replica: volumes do not shrink", c.next.Size, base.Size)
 	}
+
 	w := &deltaWriter{disk: c.dst.disk, path: c.staged(c.name + deltaSuffix), header: deltaHeader{
 		Version: deltaVersion, Name: c.name, BlockSize: c.blockSize, Size: c.next.Size, Source: c.next.Source,
 	}}
@@ -35,11 +38,13 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	if err == nil {
 		err = c.end()
 	}
+
 	// Without changes, nothing needs space: sites that mirror each other are full at the same time,
 	// and a planned failover must still be possible then.
 	if err == nil && w.blocks == 0 && c.next.Size == base.Size {
 		return c.confirm(ctx, base.Source)
 	}
+
 	c.made, err = w.finish(err)
 	if err == nil {
 		err = c.overwrite(ctx, w, base)
@@ -47,7 +52,8 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	return errors.Join(err, remove(w.path)) // the file still exists only if it was not published
 }
 
-// rested reports whether a planned switchover finds the source as a round has read it at rest.
+// rested reports whether a planned switchover finds the source unchanged since a round read it at rest, that is,
+// without a writer.
 func (c *comparison) rested(now fileState) bool {
 	if before, ok := c.beforeClosing[now]; ok {
 		now = before
@@ -149,6 +155,8 @@ func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) e
 	if err != nil {
 		return err
 	}
+
+	// Reserve the space first: the rename commits the delta, which must then be applied.
 	if err := c.allocate(w.fresh); err != nil { //mutant:delta-committed-without-its-space
 		return err
 	}
@@ -161,7 +169,7 @@ func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) e
 	return c.sealWritten()
 }
 
-// keepDoubt carries over what a drill has found during this comparison. The caller holds the target's lock.
+// keepDoubt keeps the suspect mark that a drill has set during this comparison. The caller holds the target's lock.
 func (c *comparison) keepDoubt() {
 	c.sealed.Suspect = !c.old.seal.Suspect && c.dst.readSeal(c.name).Suspect
 }
@@ -169,7 +177,7 @@ func (c *comparison) keepDoubt() {
 // worthRecording is the data, in bytes, that take as long to read as a map takes to write.
 const worthRecording = 1 << 20
 
-// confirm ends the work on a replica whose map equals the source. It mends one that differs from its map.
+// confirm ends the work on a replica whose map equals the source. It repairs one that differs from its map.
 func (c *comparison) confirm(ctx context.Context, known reading) error {
 	c.sealed.Replica = c.old.seal.Replica
 	if c.hurried || c.unmapped || c.old.seal.Suspect || c.old.seal.Line != c.sealed.Line { //mutant:planned-promotes-by-the-map

@@ -51,6 +51,7 @@ func (m blockMap) compare(ctx context.Context, f *os.File, offset, limit int64) 
 	if fi.Size() != m.Size {
 		c.differing = max(fi.Size()-m.Size, m.Size-fi.Size())
 	}
+
 	first := offset / m.BlockSize
 	var mapped int64 // blocks with data in both the file and the map
 	err = eachBlockFrom(ctx, f, first, fi.Size(), m.BlockSize, func(index int64, data []byte) error {
@@ -203,6 +204,7 @@ func (v *verification) compare(ctx context.Context, name string, offset int64) (
 		if err := v.holder.complete(ctx, name); err != nil {
 			return err
 		}
+
 		state, _, err := look(v.holder.replica(name))
 		if err != nil {
 			return fmt.Errorf("%s has no complete replica at %s: %w", name, v.holder.id, err)
@@ -211,6 +213,7 @@ func (v *verification) compare(ctx context.Context, name string, offset int64) (
 			found.end = maxSize
 			return nil
 		}
+
 		found, err = v.read(ctx, name, offset)
 		if v.req.Repair && (found.differing > 0 || errors.Is(err, errMap) || errors.Is(err, fs.ErrNotExist)) {
 			return errors.Join(err, v.holder.markSuspect(name))

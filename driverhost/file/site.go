@@ -92,11 +92,13 @@ func (s *site) exclusive(ctx context.Context, fn func(st siteState) error) (err 
 	case <-ctx.Done():
 		return fmt.Errorf("site %s: %w", s.id, ctx.Err())
 	}
+
 	l, err := waitLock(ctx, s.file("lock"))
 	if err != nil {
 		return fmt.Errorf("site %s: %w", s.id, err)
 	}
 	defer func() { err = errors.Join(err, l.unlock()) }()
+
 	st, err := s.stateNow()
 	if err != nil {
 		return err
@@ -128,6 +130,7 @@ func prepareSites(ctx context.Context, sites map[string]*site, ids []string) err
 			}
 		}
 	}
+
 	// The primary comes first, because it cannot be created once another site exists.
 	if err := sites[Primary].prepare(ctx, sites); err != nil && !known {
 		return fmt.Errorf("new backend: site %s: %w", Primary, err)
@@ -161,6 +164,7 @@ func (s *site) setUp(ctx context.Context, sites map[string]*site) (st siteState,
 	if _, err := lstat(s.dir); err != nil {
 		return st, err
 	}
+
 	f, err := openFile(s.file("lock"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err := s.closeCreated(f, err); err != nil {
 		return st, err
@@ -170,10 +174,13 @@ func (s *site) setUp(ctx context.Context, sites map[string]*site) (st siteState,
 		return st, err
 	}
 	defer func() { err = errors.Join(err, l.unlock()) }()
+
 	st, err = s.state()
 	if !errors.Is(err, fs.ErrNotExist) {
 		return st, err // another process was faster
 	}
+
+	// Only the primary of a backend without other sites starts as the active site.
 	role := roleSecondary
 	if s.id == Primary {
 		alone, err := s.alone(sites)

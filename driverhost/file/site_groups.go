@@ -150,11 +150,13 @@ func (d *Driver) replicateGroups(ctx context.Context, dst *site, memories map[st
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		m, ok := memories[group]
 		if !ok {
 			m = newMemory()
 			memories[group] = m
 		}
+
 		sites, err := d.sitesOf(group)
 		if err == nil {
 			err = d.replicateGroup(ctx, group, sites, dst.id, m)
@@ -192,12 +194,14 @@ func (d *Driver) replicateGroup(ctx context.Context, group string, sites map[str
 	if src == nil || src == dst {
 		return nil
 	}
+
 	if _, err := d.sites[src.id].state(); err != nil {
 		return err
 	}
 	if _, err := src.state(); errors.Is(err, fs.ErrNotExist) {
 		return nil // no failover has taken the group there, because the log had forgotten it
 	}
+
 	if _, err := dst.state(); errors.Is(err, fs.ErrNotExist) {
 		parent, err := d.sites[target].state()
 		if err != nil {
@@ -207,5 +211,6 @@ func (d *Driver) replicateGroup(ctx context.Context, group string, sites map[str
 			return err
 		}
 	}
+
 	return d.replicateFrom(ctx, src, dst, m, sites)
 }

@@ -127,6 +127,7 @@ func (s *site) report() driverhost.SiteReport {
 	if err != nil {
 		return driverhost.SiteReport{BackendID: s.id, Error: err.Error(), Silent: silent}
 	}
+
 	r.Identity, r.InUse, r.Aside = st.ID, st.opened(), s.describeAside(aside)
 	if last, err := s.lastSync(); err == nil && !last.Tried.IsZero() {
 		r.Pulse = last.Tried.UTC().Format(time.RFC3339Nano) // even a failed round has read the source
@@ -149,10 +150,12 @@ func (s *site) most(st siteState) (token driverhost.Token, volumes uint64, err e
 		return token, 0, err
 	}
 	volumes = uint64(len(names))
+
 	groups, err := listOptional(s.file(groupsDir), validID)
 	if err != nil {
 		return token, volumes, err
 	}
+
 	for _, id := range groups {
 		group := &site{id: s.id, dir: s.file(groupsDir, id)}
 		st, err := group.readState()

@@ -23,6 +23,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	for _, id := range s.peers {
 		out.Targets = append(out.Targets, d.targetStats(s, d.sites[id], out.At))
 	}
+
 	for _, p := range parts[1:] {
 		if p.home == s.id {
 			d.includeGroup(&out, p)
@@ -34,10 +35,12 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 			out.Groups = append(out.Groups, t)
 		}
 	}
+
 	out.Replicas = d.replicaStats(parts)
 	requireReplicas(out.Targets, out.Replicas)
 	requireReplicas(out.Groups, out.Replicas)
 	out.Strays = d.strays(ctx, parts)
+
 	if s.storage.silent.Load() { // Statfs would hang, too
 		if _, err := s.state(); err != nil {
 			return out, err
@@ -74,6 +77,7 @@ func (d *Driver) includeGroup(out *driverhost.Stats, p part) {
 	if st, err := src.state(); err == nil && st.Role != roleActive {
 		return // a failover is under way, or has omitted a deleted group
 	}
+
 	for i := range out.Targets {
 		t := &out.Targets[i]
 		dst := p.sites[t.BackendID]
@@ -81,6 +85,7 @@ func (d *Driver) includeGroup(out *driverhost.Stats, p part) {
 		if r.Tried.IsZero() && d.faults.ofLink(dst.dir) == "" {
 			continue
 		}
+
 		g := d.targetStats(src, dst, out.At)
 		if !r.Tried.IsZero() && g.LastSync.Before(t.LastSync) {
 			t.LastSync, t.Lag = g.LastSync, g.Lag

@@ -77,6 +77,7 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 			return st, errNoAnswer
 		}
 	}
+
 	answered := make(chan struct{})
 	var got siteState
 	var failure error
@@ -86,6 +87,7 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 		s.turn <- struct{}{}
 		close(answered)
 	}()
+
 	if !s.await(answered) {
 		s.silent.Store(true)
 		return st, errNoAnswer

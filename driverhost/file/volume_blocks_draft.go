@@ -18,6 +18,7 @@ func (s *site) beginDraft(ctx context.Context, req driverhost.BlocksJob) error {
 		if err := s.dropFrozen(volumePrefix + req.Volume.StorageID()); err != nil { // of a job that a restored log has forgotten
 			return err
 		}
+
 		f, err := s.newDraft(frozenName(req))
 		if err != nil {
 			return err
@@ -26,6 +27,7 @@ func (s *site) beginDraft(ctx context.Context, req driverhost.BlocksJob) error {
 		if err := s.fitCopy(f.Name(), req.Volume.SizeGiB*gib); err != nil {
 			return err
 		}
+
 		if err := s.makeDir(s.file(frozenDir)); err != nil {
 			return err
 		}
@@ -39,6 +41,7 @@ func (d *Driver) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (u
 	if err := checkJob(req); err != nil {
 		return update, err
 	}
+
 	err := d.onVolume(ctx, v, req.Token, d.volumeEntry(CallPublishBlocks, req.Token, v), func(s *site) error {
 		d.jobs.Forget(req.Job)
 		update = s.update(v)
@@ -48,6 +51,7 @@ func (d *Driver) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (u
 		case there:
 			return s.replaceVolume(s.frozen(req), v)
 		}
+
 		path := s.place(volumePrefix + v.StorageID())
 		if _, err := lstat(path); err != nil {
 			return err

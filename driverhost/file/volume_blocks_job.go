@@ -68,6 +68,7 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 	if err := errors.Join(err, checkJob(req), blockjobs.Check(req)); err != nil {
 		return j, err
 	}
+
 	switch {
 	case req.Snapshot != nil:
 		j.path, err = j.site.place(snapshotPrefix+req.Snapshot.ID), checkID("snapshot", req.Snapshot.ID)
@@ -85,6 +86,7 @@ func (d *Driver) prepareJob(ctx context.Context, req driverhost.BlocksJob) (j jo
 	if err != nil {
 		return j, err
 	}
+
 	err = d.callAt(ctx, j.site, req.Token, d.volumeEntry(CallOpenBlocks, req.Token, req.Volume), func(*site) (err error) {
 		j.was, err = lstat(j.path)
 		if err == nil && !j.was.Mode().IsRegular() {

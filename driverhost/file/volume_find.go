@@ -31,6 +31,7 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 	if len(req.Groups)+len(req.Volumes) > 0 { // a failover asks for snapshots, and must not wait for the lost site
 		s.unreached = d.unreached()
 	}
+
 	res := driverhost.FindResult{Unreached: s.unreached, Groups: driverhost.GroupSites{}}
 	for group := range req.Groups {
 		sites, err := s.of(group)
@@ -41,6 +42,7 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 			res.Groups[group] = openOf(sites)
 		}
 	}
+
 	for _, v := range req.Volumes {
 		found, err := s.volume(v)
 		if err := errors.Join(err, ctx.Err()); err != nil {
@@ -49,6 +51,7 @@ func (d *Driver) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 		res.Volumes = append(res.Volumes, found)
 		driverhost.ReportProgress(ctx)
 	}
+
 	var err error
 	res.Snapshots, err = d.findSnapshots(ctx, req.Snapshots)
 	return res, errors.Join(err, s.addOwners(res.Volumes))
@@ -64,10 +67,12 @@ func (s *search) of(group string) ([]siteSeen, error) {
 	if seen, ok := s.sites[group]; ok {
 		return seen, nil
 	}
+
 	sites, err := s.d.sitesOf(group)
 	if err != nil {
 		return nil, err
 	}
+
 	var seen []siteSeen
 	for _, id := range s.d.cfg.siteIDs() {
 		if slices.Contains(s.unreached, id) {
@@ -80,6 +85,7 @@ func (s *search) of(group string) ([]siteSeen, error) {
 			return nil, err
 		}
 	}
+
 	slices.SortStableFunc(seen, func(a, b siteSeen) int {
 		switch {
 		case b.st.Opened.Less(a.st.Opened):
@@ -111,6 +117,7 @@ func (s *search) volume(v driverhost.Volume) (driverhost.FoundVolume, error) {
 	if err := errors.Join(err, checkID("volume", v.StorageID())); err != nil {
 		return found, err
 	}
+
 	places := []func(*site, string) string{(*site).place}
 	if len(s.unreached) == 0 {
 		places = append(places, (*site).replica)
@@ -124,6 +131,7 @@ func (s *search) volume(v driverhost.Volume) (driverhost.FoundVolume, error) {
 			if err != nil {
 				return found, err
 			}
+
 			found.Site, found.Closed, found.SizeGiB, found.VolumeUpdate = at.id, i > 0 || at.st.Role != roleActive, gibOf(fi.Size()), at.update(v)
 			if m, err := at.readSidecar(name); err == nil {
 				found.Replicated = &m.Replicated
@@ -144,6 +152,7 @@ func (d *Driver) findSnapshots(ctx context.Context, snapshots []driverhost.Snaps
 		if err := errors.Join(err, d.checkSite(at), checkID("snapshot", sn.ID), ctx.Err()); err != nil {
 			return nil, err
 		}
+
 		if _, asked := answers[at]; !asked {
 			_, err := d.sites[at].state()
 			answers[at] = err == nil
@@ -151,6 +160,7 @@ func (d *Driver) findSnapshots(ctx context.Context, snapshots []driverhost.Snaps
 		if !answers[at] {
 			continue
 		}
+
 		here, err := sites[at].has(snapshotPrefix + sn.ID)
 		if err != nil {
 			return nil, fmt.Errorf("find snapshot %s: %w", sn.ID, err)

@@ -37,6 +37,7 @@ func (s *site) freeze(ctx context.Context, req driverhost.BlocksJob) error {
 	if err != nil || f == nil {
 		return err
 	}
+
 	volume := s.place(volumePrefix + req.Volume.StorageID())
 	if err := s.cloneOrCopy(ctx, f.File, volume); err != nil {
 		return fmt.Errorf("make a frozen copy: %w", err)
@@ -44,6 +45,7 @@ func (s *site) freeze(ctx context.Context, req driverhost.BlocksJob) error {
 	if err := s.sync(f.File); err != nil {
 		return err
 	}
+
 	return s.unlessFrozen(ctx, req, func() error {
 		_, err := lstat(volume) // the copy must not outlive a deletion
 		if err := errors.Join(err, s.makeDir(s.file(frozenDir))); err != nil {

@@ -51,6 +51,7 @@ func (d *Driver) inherit(ctx context.Context, token driverhost.Token, h imported
 	if _, err := d.sites[s.id].state(); err != nil { // no file is missing because its site is away
 		return flaw, err
 	}
+
 	path := s.place(h.Name)
 	fi, err := lstat(path)
 	switch {
@@ -63,6 +64,7 @@ func (d *Driver) inherit(ctx context.Context, token driverhost.Token, h imported
 	case gibOf(fi.Size()) != h.sizeGiB:
 		flaw = driverhost.Flaw{Kind: driverhost.FlawSize, Problem: fmt.Sprintf("%s has %d GiB, not %d", path, gibOf(fi.Size()), h.sizeGiB)}
 	}
+
 	return flaw, s.exclusive(ctx, func(st siteState) error {
 		if err := s.enter(st, token); err != nil {
 			return err

@@ -19,6 +19,7 @@ func Preview(ctx context.Context, cfg Config, req driverhost.PreviewRequest) (fl
 	if !ok {
 		return nil, fmt.Errorf("the option sites lacks %q", req.ActiveBackendID)
 	}
+
 	look := func(id, name string, of driverhost.Volume, sizeGiB int64) {
 		flaw := driverhost.Flaw{ID: id}
 		fi, failure := lstat(at.place(name))
@@ -38,6 +39,7 @@ func Preview(ctx context.Context, cfg Config, req driverhost.PreviewRequest) (fl
 			flaws = append(flaws, flaw)
 		}
 	}
+
 	for _, v := range req.Volumes {
 		look(v.ID, volumePrefix+v.StorageID(), v, v.SizeGiB)
 	}

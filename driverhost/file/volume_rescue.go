@@ -24,10 +24,12 @@ func (d *Driver) LostWrites(_ context.Context, req driverhost.LostWritesRequest)
 			return nil, fmt.Errorf("site %s has not been compared with %s yet: try again after its first round of replication", req.BackendID, p.home)
 		}
 	}
+
 	references, err := d.sites[req.BackendID].references()
 	if err != nil {
 		return nil, err
 	}
+
 	for _, reference := range driverhost.NamesAfter(references, req.After, len(references)) {
 		if len(all) >= req.Limit {
 			break

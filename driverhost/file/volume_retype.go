@@ -18,15 +18,18 @@ func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRe
 	if req.Replicated == req.Volume.Replicated {
 		return none, nil
 	}
+
 	names, err := retypedNames(req)
 	if err != nil {
 		return none, err
 	}
+
 	e := d.volumeEntry(CallRetypeVolume, req.Token, req.Volume)
 	err = d.call(ctx, req.Token, e, func(s *site) error {
 		if here, err := exists(s.place(names[0])); err != nil || !here {
 			return errors.Join(err, fmt.Errorf("%s is not at site %s", names[0], s.id))
 		}
+
 		for _, name := range names {
 			err := s.retype(name, func(m *sidecar) { m.Replicated = req.Replicated })
 			if err == nil && !req.Replicated {

@@ -123,6 +123,9 @@ func (s *settling) takeBack(ctx context.Context, other *site) error {
 	if err != nil {
 		return err
 	}
+
+	// Compare both files with their last common content. The other site's file replaces the volume if the volume is
+	// gone, or if only that file has writes and it is not damaged.
 	own := !theirs.content.sameData(base) && !theirs.content.sameData(ours.content)
 	damaged := theirs.state.unwrittenSince(theirs.seal.Replica) || theirs.state.Size < base.Size
 	bring := gone || own && !damaged && ours.content.sameData(base) //mutant:settling-overwrites-own-writes
@@ -134,6 +137,8 @@ func (s *settling) takeBack(ctx context.Context, other *site) error {
 			return err
 		}
 	}
+
+	// Close the other site's file. If it has data that the volume did not get, quarantine it.
 	return other.exclusive(ctx, func(st siteState) error {
 		if err := s.closeAt(siteSeen{other, st}); err != nil || !own || bring {
 			return err
@@ -160,8 +165,8 @@ func (s *settling) closeAt(other siteSeen) error {
 	return other.closeCreated(openRead(other.place(s.name)))
 }
 
-// bring replaces the volume with the other site's file. That begins a new line, because a third
-// site may have writes of the old one.
+// bring replaces the volume with the other site's file. That begins a new line (see [origin]), because a third site
+// may have writes of the old one.
 func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined) error {
 	v := s.req.Volume
 	f, err := s.home.fillDraft(ctx, s.req.Token, v, func(dst *os.File) error { return other.captureFile(ctx, dst, other.place(s.name)) })
@@ -169,6 +174,7 @@ func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined
 	if err != nil {
 		return err
 	}
+
 	return s.d.callAt(ctx, s.home.site, s.req.Token, s.entry, func(home *site) error {
 		path := home.place(s.name)
 		now, _, _ := look(path)
@@ -177,6 +183,7 @@ func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined
 		if now != ours.state || !moved || hasWriter(path) {
 			err = home.setAside(s.name)
 		}
+
 		if err == nil {
 			err = home.commitSeal(s.name, seal{Fork: rand.Text(), History: theirs.seal.historyWith(contentVersion{Digest: theirs.content.digest()})})
 		}

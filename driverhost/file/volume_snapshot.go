@@ -21,13 +21,16 @@ func (d *Driver) createSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 	if err := checkSnapshot(req); err != nil {
 		return err
 	}
+
 	name := snapshotPrefix + req.Snapshot.ID
 	s, err := d.siteFor(req.Snapshot.Volume)
 	if err != nil {
 		return err
 	}
+
 	draft, failed := s.stageCopy(ctx, req.Token, name, s.place(volumePrefix+req.Snapshot.Volume.StorageID()))
 	defer draft.discard()
+
 	e := d.snapshotEntry(CallCreateSnapshot, req.Token, req.Snapshot)
 	return d.callAt(ctx, s, req.Token, e, func(s *site) error {
 		if failed != nil {
