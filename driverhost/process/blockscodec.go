@@ -54,6 +54,8 @@ func takeWrite(message mem.BufferSlice, req *driverpb.BlocksRequest) bool {
 	if message.CopyTo(head) < len(head) {
 		return false
 	}
+
+	// Decode the fields that precede the data.
 	fields := 0
 	for { // the field that does not end within the head must be the data
 		_, _, size := protowire.ConsumeField(head[fields:])
@@ -65,11 +67,14 @@ func takeWrite(message mem.BufferSlice, req *driverpb.BlocksRequest) bool {
 	if proto.Unmarshal(head[:fields], req) != nil {
 		return false
 	}
+
 	length := int(req.GetLength())
 	want := dataHead(req, length)
 	if !bytes.HasPrefix(head[fields:], want) || message.Len() != fields+len(want)+length {
 		return false
 	}
+
+	// Copy the data into a buffer of gRPC's pool.
 	reader := message.Reader()
 	defer func() { _ = reader.Close() }()
 	req.Data = *mem.DefaultBufferPool().Get(length)

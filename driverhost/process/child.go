@@ -66,6 +66,7 @@ func start(command, env []string, lock *os.File, logger hclog.Logger) (c *child,
 	c.cmd.Env = append(environment(), env...)
 	c.cmd.ExtraFiles = []*os.File{lock}
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+
 	theirs, err := c.pipes()
 	if err == nil {
 		err = c.cmd.Start()
@@ -81,6 +82,7 @@ func start(command, env []string, lock *os.File, logger hclog.Logger) (c *child,
 	if err != nil {
 		return nil, errors.Join(err, c.closePipes())
 	}
+
 	go c.reap()
 	return c, nil
 }
@@ -93,18 +95,21 @@ func (c *child) pipes() (theirs []*os.File, err error) {
 	}
 	c.lifeline, c.cmd.Stdin = lifeline, in
 	theirs = append(theirs, in)
+
 	stdout, out, err := os.Pipe()
 	if err != nil {
 		return theirs, err
 	}
 	c.stdout, c.cmd.Stdout = stdout, out
 	theirs = append(theirs, out)
+
 	stderr, out, err := os.Pipe()
 	if err != nil {
 		return theirs, err
 	}
 	c.stderr, c.cmd.Stderr = stderr, out
 	theirs = append(theirs, out)
+
 	tether, end, err := os.Pipe()
 	if err != nil {
 		return theirs, err
@@ -129,6 +134,7 @@ func (c *child) reap() {
 	pid := c.cmd.Process.Pid
 	for errors.Is(unix.Waitid(unix.P_PID, pid, nil, unix.WEXITED|unix.WNOWAIT, nil), unix.EINTR) {
 	}
+
 	c.mu.Lock()
 	// The process is not reaped yet, so no other group can have its number.
 	_ = unix.Kill(-pid, unix.SIGKILL) // an error means that the group is empty
@@ -141,6 +147,8 @@ func (c *child) reap() {
 	}
 	c.mu.Unlock()
 	close(c.exited)
+
+	// The lock becomes free only when every process that has inherited it has ended.
 	lock, err := waitLock(context.Background(), c.path) //nolint:forbidigo // nothing may end this wait
 	if err == nil {
 		err = lock.Close()
@@ -206,7 +214,7 @@ func (c *child) cause(err error) error {
 	return err
 }
 
-// oversee reports processes that survive SIGKILL, until they are gone.
+// oversee reports processes that survive SIGKILL for longer than patience, until they are gone.
 func (c *child) oversee(patience time.Duration, report func(stuck bool)) {
 	select {
 	case <-c.exited:

@@ -129,6 +129,7 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	if logger == nil {
 		logger = hclog.NewNullLogger()
 	}
+
 	lock, err := c.awaitPredecessor(ctx, logger, req.OnStuck)
 	if err != nil {
 		return nil, err
@@ -139,11 +140,13 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	if err := c.readOptions(); err != nil {
 		return nil, c.markIfNothingLeft(errors.Join(err, lock.Close()))
 	}
+
 	r := &remote{cfg: c, lease: req.Lease, logger: logger, onCall: req.OnCall, censor: newCensor(c.Options, c.Secret)}
 	if err := r.start(ctx, lock, req.OnStuck); err != nil {
 		return nil, c.markIfNothingLeft(err)
 	}
 	r.wg.Go(func() { r.serveLocks(req.Lock) }) //nolint:contextcheck // a driver may need locks from now until it has ended
+
 	// A driver that hangs at a lost site does not notice that its Open was cancelled.
 	stop := context.AfterFunc(ctx, func() { r.child.signal(unix.SIGKILL) }) //mutant:hung-open-goes-on
 	err = r.open(ctx, req)
@@ -151,6 +154,7 @@ func (c Config) open(ctx context.Context, req driverhost.OpenRequest) (driverhos
 	if err == nil {
 		return r, nil
 	}
+
 	closed := r.Close()                           //nolint:contextcheck // the cleanup must run even if ctx has ended
 	if errors.Is(err, driverhost.ErrDriverLost) { // both say how the process ended
 		return nil, c.markIfNothingLeft(r.said.explain(err, r.censor))
@@ -221,6 +225,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 		return errors.Join(fmt.Errorf("directory of the driver's socket: %w", err), lock.Close())
 	}
 	r.sockets = sockets
+
 	stop := func() bool { return true }
 	r.plugin = plugin.NewClient(&plugin.ClientConfig{
 		HandshakeConfig: handshake(), Plugins: plugin.PluginSet{pluginName: &grpcPlugin{}},
@@ -240,12 +245,15 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 			return c, nil
 		},
 	})
+
 	client, err := r.plugin.Client()
 	stop()
 	if r.child == nil {
 		_ = lock.Close() // closes the lock if the process was never started; otherwise it is closed already
 		return errors.Join(fmt.Errorf("start %s: %w", r.cfg.Command[0], err), sockets.remove())
 	}
+
+	// From here on the process exists. r.alive ends once it and all its children are gone.
 	alive, dead := context.WithCancel(context.WithoutCancel(ctx))
 	r.alive = alive
 	r.wg.Go(func() {
@@ -253,6 +261,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 		dead()
 	})
 	r.wg.Go(func() { r.child.oversee(r.cfg.reapWithin(), report) })
+
 	if err == nil {
 		var raw any
 		raw, err = client.Dispense(pluginName)
@@ -261,6 +270,7 @@ func (r *remote) start(ctx context.Context, lock *os.File, report func(stuck boo
 	if err != nil {
 		return r.notStarted(err) //nolint:contextcheck // the cleanup must run even if ctx has ended
 	}
+
 	r.wg.Go(r.guard)
 	r.wg.Go(r.renewals)
 	return nil

@@ -96,6 +96,7 @@ func errorOf(f *driverpb.Failure) error {
 	if f == nil {
 		return nil
 	}
+
 	message := f.GetMessage()
 	out := &failure{message: message[:min(len(message), maxFailure)]}
 	for _, code := range f.GetCodes() {
@@ -105,12 +106,14 @@ func errorOf(f *driverpb.Failure) error {
 			}
 		}
 	}
+
 	if strings.TrimSpace(out.message) == "" {
 		out.message = "the driver gave no reason"
 		if len(out.causes) > 0 {
 			out.message = out.causes[0].Error()
 		}
 	}
+
 	if pause := f.GetRetryAfter(); pause > 0 {
 		return driverhost.RetryAfter(time.Duration(pause), out)
 	}

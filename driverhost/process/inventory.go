@@ -19,6 +19,7 @@ func (r *remote) Find(ctx context.Context, req driverhost.FindRequest) (driverho
 	if err != nil {
 		return driverhost.FindResult{}, err
 	}
+
 	out, err := r.driver.Find(ctx, wire, volumes)
 	return driverhost.FindResult{
 		Unreached: out.GetUnreached(), Groups: groupsOf(out.GetGroups()),

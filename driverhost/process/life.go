@@ -18,9 +18,8 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
-// guard ends the process after its lease, unless the driver is idle. The process also does that
-// by itself (see wall). guard covers drivers that violate the contract, and processes that a
-// driver started.
+// guard ends the process after its lease has expired, unless the driver is idle. The process also does that by
+// itself (see [wall]). guard covers drivers that violate the contract, and processes that a driver started.
 func (r *remote) guard() {
 	var end time.Duration // of the lease
 	for {
@@ -123,11 +122,13 @@ func (r *remote) renewals() {
 			} else if r.alive.Err() == nil {
 				r.logger.Debug("lease renewal not delivered to the driver", "error", err)
 			}
+
 			if now, _ := driverhost.BootTime(); missed > 1 && now > known && r.idles.Load() && r.child.running() == nil { //mutant:frozen-driver-lives-on
 				r.logger.Warn("killing a driver that does not answer", "pid", r.child.cmd.Process.Pid)
 				r.Kill()
 			}
 		}
+
 		select {
 		case <-renewed:
 		case <-r.alive.Done():
@@ -185,8 +186,10 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		r.censor.response(response) //mutant:errors-with-passwords
 		return err
 	}
+
 	progressID := r.progress.register(ctx)
 	defer r.progress.unregister(progressID)
+
 	for first := driverhost.FirstTry(ctx); ; first = false {
 		began := time.Now()
 		var err error
@@ -200,9 +203,11 @@ func (r *remote) intercept(ctx context.Context, method string, req, response any
 		if answer, ok := response.(interface{ GetFailure() *driverpb.Failure }); ok && err == nil {
 			err = errorOf(answer.GetFailure())
 		}
+
 		if method != driverpb.Driver_WantedLocks_FullMethodName && method != driverpb.Records_NextSave_FullMethodName { // these only wait
 			r.onCall(driverhost.Call{Method: path.Base(method), Took: time.Since(began), Err: err})
 		}
+
 		pause, again := driverhost.RetryDelay(err)
 		if !again || method == driverpb.Points_TakePoint_FullMethodName { // each attempt at a point needs another ID
 			return err
@@ -237,6 +242,7 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invo
 		r.working.Add(1)
 		defer r.working.Add(-1)
 	}
+
 	lease := driverhost.DeadlineOf(ctx)
 	if lease == nil {
 		lease = r.lease
@@ -248,6 +254,7 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invo
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
+
 	call.Id, call.Deadline = r.calls.Add(1), int64(until)
 	ended, every := make(chan struct{}), time.Second
 	defer close(ended)
@@ -257,6 +264,7 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invo
 	// These do not use ctx: the call and its cancellation continue after ctx has ended.
 	stop := context.AfterFunc(ctx, func() { r.cancel(call.GetId(), every, ended) }) //nolint:contextcheck // see above
 	defer stop()
+
 	err := invoke(r.alive) //nolint:contextcheck // see above
 	code := status.Code(err)
 	if code == codes.OK {
@@ -265,6 +273,8 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invo
 	if code == codes.DeadlineExceeded { // the call came too late, and the driver did nothing
 		return driverhost.ErrLeaseEnded
 	}
+
+	// The outcome is unknown. End all driver processes, so that the call has no effect after it has returned.
 	if code == codes.Unavailable || r.alive.Err() != nil { // the process has probably exited
 		r.child.awaitExit()
 	} else {
@@ -307,7 +317,7 @@ func (q quiet) Named(name string) hclog.Logger {
 	return q.driver
 }
 
-// overhear returns the logger of what the driver says.
+// overhear returns the logger for the driver's output.
 func (r *remote) overhear() overheard {
 	if r.cfg.KeepLog {
 		return overheard{r.logger, newCensor(nil, nil), &r.said}
@@ -315,7 +325,7 @@ func (r *remote) overhear() overheard {
 	return overheard{r.logger, r.censor, &r.said}
 }
 
-// overheard logs what a driver says, without the secrets of its options.
+// overheard logs a driver's output, without the secrets of its options.
 type overheard struct {
 	hclog.Logger
 

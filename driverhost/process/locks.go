@@ -68,6 +68,7 @@ func (r *remote) wantedLocks(yield func(map[uint64]string) bool) {
 			}
 			continue
 		}
+
 		select {
 		case <-time.After(time.Second):
 			r.logger.Warn("driver does not say which locks it wants, asking again", "error", err)

@@ -38,6 +38,7 @@ func Secrets(options []byte, further []string) map[string]string {
 			}
 		}
 	}
+
 	var all any
 	decoder := json.NewDecoder(bytes.NewReader(options))
 	decoder.UseNumber()
@@ -79,8 +80,8 @@ func secretText(v any) string {
 	return ""
 }
 
-// censor replaces secrets in what a driver says to people. Its errors enter the replicated
-// state, where every operator can read them.
+// censor replaces secrets in a driver's messages. Its errors enter the replicated state, where every operator can
+// read them.
 type censor struct{ *strings.Replacer }
 
 // newCensor returns a censor for the secrets in the options.
@@ -112,6 +113,7 @@ func (c censor) response(response any) {
 	if answer, ok := response.(interface{ GetFailure() *driverpb.Failure }); ok {
 		c.failure(answer.GetFailure())
 	}
+
 	switch r := response.(type) {
 	case *driverpb.FailoverResponse:
 		c.results(r)

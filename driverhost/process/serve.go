@@ -64,6 +64,7 @@ func (p Program) Serve(ctx context.Context) error {
 	if os.Getenv(h.MagicCookieKey) != h.MagicCookieValue {
 		return errNotStarted
 	}
+
 	_ = unix.Umask(0o077) // the driver's files are private to its user, even if the agent's umask is not
 	if err := dumpNoCore(); err != nil {
 		return err
@@ -77,12 +78,14 @@ func (p Program) Serve(ctx context.Context) error {
 	if err := endWithProcess(); err != nil {
 		return err
 	}
+
 	// The agent reads these lines and filters them by level.
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: os.Stderr, JSONFormat: true})
 	w, err := newWall(logger)
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := newServer(ctx, p, w, logger)
@@ -95,6 +98,7 @@ func (p Program) Serve(ctx context.Context) error {
 			return g
 		},
 	})
+
 	_, err = s.Close(ctx, nil)
 	return err
 }

@@ -74,6 +74,7 @@ func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerI
 	if call.GetId() == 0 || call.GetDeadline() <= 0 {
 		return nil, status.Error(codes.InvalidArgument, "call: id and deadline must be greater than 0")
 	}
+
 	lease, err := s.wall.extend(time.Duration(call.GetDeadline()))
 	if errors.Is(err, driverhost.ErrLeaseEnded) && call.GetLong() { //mutant:long-list-never-arrives
 		lease, err = s.wall.since(time.Duration(call.GetDeadline()))
@@ -84,6 +85,7 @@ func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerI
 	if _, opens := req.(*driverpb.OpenRequest); !opens && !s.isOpen() {
 		return nil, status.Error(codes.FailedPrecondition, "the driver is not open")
 	}
+
 	if changes(info.FullMethod) {
 		rest, err := s.wall.work(lease)
 		if err != nil {
@@ -91,6 +93,7 @@ func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerI
 		}
 		defer rest()
 	}
+
 	ctx, done, err := s.begin(ctx, lease, call.GetId())
 	if err != nil {
 		return nil, err
@@ -99,6 +102,7 @@ func (s *server) intercept(ctx context.Context, req any, info *grpc.UnaryServerI
 	if err := driverhost.Allowed(ctx); err != nil {
 		return nil, status.Error(codes.DeadlineExceeded, err.Error())
 	}
+
 	ctx, stopWatching := s.watchStall(ctx, lease, info.FullMethod)
 	defer stopWatching()
 	ctx = s.progress.track(ctx, call.GetProgressId())
@@ -139,6 +143,7 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	if after <= 0 {
 		return nil, status.Error(codes.InvalidArgument, "kill_after must be greater than 0")
 	}
+
 	s.mu.Lock()
 	again := s.opened
 	s.opened = true
@@ -146,10 +151,12 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	if again {
 		return nil, status.Error(codes.FailedPrecondition, "the driver has been opened before")
 	}
+
 	if err := s.wall.open(after); err != nil {
 		return nil, status.Error(codes.Internal, err.Error())
 	}
 	s.logger.SetLevel(hclog.LevelFromString(req.GetLogLevel()))
+
 	// The driver's background work outlives this call and its lease. It therefore gets the
 	// deadline of the current lease.
 	ctx = driverhost.WithDeadline(ctx, s.wall)
@@ -160,6 +167,7 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	if err != nil {
 		return &driverpb.OpenResponse{Failure: failureOf(err)}, nil
 	}
+
 	s.mu.Lock()
 	s.driver = driver
 	s.mu.Unlock()
@@ -171,8 +179,8 @@ func (s *server) Open(ctx context.Context, req *driverpb.OpenRequest) (*driverpb
 	return &driverpb.OpenResponse{Capabilities: capabilitiesToWire(can), About: aboutToWire(driver.About())}, nil
 }
 
-// Renew implements [driverpb.DriverServer]. A deadline that passed in transit is not an
-// error, because the wall has already ended the lease.
+// Renew implements [driverpb.DriverServer]. A deadline that passed in transit is not an error, because the
+// process's own timer (see [wall]) has already ended the lease.
 func (s *server) Renew(_ context.Context, req *driverpb.RenewRequest) (*driverpb.Done, error) {
 	_, err := s.wall.extend(time.Duration(req.GetDeadline()))
 	if errors.Is(err, driverhost.ErrLeaseEnded) {

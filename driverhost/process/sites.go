@@ -45,6 +45,7 @@ func (c Config) unopened(ctx context.Context, what string, read func(context.Con
 	if err != nil {
 		return err
 	}
+
 	lock, err := tryLock(c.Lock)
 	if err == nil && lock == nil {
 		err = fmt.Errorf("the process of an earlier read is still running: it holds %s", c.Lock)
@@ -52,6 +53,7 @@ func (c Config) unopened(ctx context.Context, what string, read func(context.Con
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	r := &remote{cfg: c, lease: brief(now + readTimeout), logger: hclog.NewNullLogger(), onCall: func(driverhost.Call) {}, censor: newCensor(c.Options, c.Secret)}
