@@ -14,18 +14,20 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// showSites ends the output of a failover with the state of each old site. If the failover
-// left the cluster held, it says so, because no member serves then.
+// showSites ends the output of a failover with the state of each former primary. If the failover left the cluster
+// held, it says so, because no member serves then.
 func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
 	failed := f.Phase == client.PhaseFailed
 	if !failed && (f.Phase != client.PhaseDone || (f.Group != "" && f.Results.Failed == 0)) {
 		return
 	}
+
 	name := cmp.Or(f.Cluster, f.Host)
 	cl, err := c.Cluster(ctx, name)
 	if failed && err == nil {
 		cl = awaitReopening(ctx, c, cl)
 	}
+
 	switch {
 	case err != nil:
 		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
@@ -37,12 +39,13 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 		showPending(a, cl, f)
 		showFallbacks(ctx, a, c, name)
 		health.PrintOldSites(a.Err, cl)
-		if cl.Run != nil && !cl.Run.Finished() { // its steps come first
+		if cl.Run != nil && !cl.Run.Finished() { // the run's remaining steps come first
 			return
 		}
+
 		showStaleAttachments(ctx, a, c)
 		showFencedHosts(ctx, a, c)
-		if cl.Run == nil || cl.Run.ID != f.Run || !cl.Run.Asked.Servers { // otherwise the run has said it
+		if cl.Run == nil || cl.Run.ID != f.Run || !cl.Run.Asked.Servers { // otherwise the run has reported it
 			health.PrintSteps(a.Err, advice.Following(cl))
 		}
 		if cl.Disabled {
@@ -55,7 +58,8 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 	}
 }
 
-// awaitReopening gives the members a moment to return to the old site, so that the cluster is not called down.
+// awaitReopening gives the members a moment to serve at the unchanged active site again after a failed failover, so
+// that the cluster is not reported as down.
 func awaitReopening(ctx context.Context, c *client.Client, cl client.Cluster) client.Cluster {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
@@ -132,8 +136,8 @@ func showPending(a *term.App, cl client.Cluster, f client.Failover) {
 	health.PrintSteps(a.Err, advice.Pending(cl))
 }
 
-// showStaleAttachments tells of connections to an old site. It says nothing to users
-// who may not see them.
+// showStaleAttachments reports the attachments that still point to a former primary. It prints nothing for users
+// who may not list them.
 func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 	const most = 100 // a longer list takes time, and changes nothing
 	n, more := 0, ""
@@ -158,7 +162,7 @@ func showFencedHosts(ctx context.Context, a *term.App, c *client.Client) {
 	}
 }
 
-// showFallbacks says which volumes need their backups, as far as the user may know.
+// showFallbacks says which volumes need to be restored from backups, as far as the user may see them.
 func showFallbacks(ctx context.Context, a *term.App, c *client.Client, cluster string) {
 	all, _ := c.Fallbacks(ctx, cluster) // only a hint, which a node of an earlier release cannot give
 	restorable := 0

@@ -55,6 +55,7 @@ consents to a failover to untested replicas.`,
 		if !slices.Contains([]string{"", "off", "advise", "on"}, asked.Mode) {
 			return term.Usage("--mode %q: must be off, advise or on", asked.Mode)
 		}
+
 		all, err := c.AutoPolicies(ctx)
 		if err != nil {
 			return err
@@ -68,11 +69,13 @@ consents to a failover to untested replicas.`,
 		if cmd.Flags().Changed("accept-no-drill") {
 			asked.AcceptNoDrill = &acceptNoDrill
 		}
+
 		if err := c.SetAuto(ctx, args[0], asked); err != nil {
 			return err
 		}
 		return a.Done("policy %s has the mode %s; 'lockstep auto show' has its checks within 10 s", args[0], cmp.Or(asked.Mode, "off"))
 	})
+
 	cmd.Flags().StringSliceVar(&asked.Clusters, "clusters", nil, "the clusters of one site, the most urgent first")
 	cmd.Flags().StringVar(&asked.Target, "to", "", "the site to fail over to")
 	cmd.Flags().StringVar(&asked.Mode, "mode", "", "off, advise or on; a new policy is off")
@@ -86,7 +89,7 @@ consents to a failover to untested replicas.`,
 	return a.TakesReason(cmd)
 }
 
-// keepingTerms fills in what no flag has named.
+// keepingTerms copies from the existing policy the settings that no flag has changed.
 func keepingTerms(cmd *cobra.Command, t, was client.AutoTerms) client.AutoTerms {
 	if !cmd.Flags().Changed("clusters") {
 		t.Clusters = was.Clusters
@@ -144,6 +147,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 		w.Say("Its run is held up at " + p.WaitsFor)
 	}
 	w.Blank()
+
 	hasFailedOver := p.Failover != nil || p.SiteLabel(p.Site) == p.SiteLabel(p.Target)
 	fences := cmp.Or(p.SiteLabel(p.Site), "unknown")
 	if hasFailedOver {
@@ -157,6 +161,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 		w.Blank()
 		w.Say("Its fence also stops the instances of " + strings.Join(p.AcceptedClusters, ", ") + ", as an operator has accepted.")
 	}
+
 	printAutoChecks(w, "AS FOUND AT "+term.Clock(p.JudgedAt), p.Checks)
 	if len(p.History) > 0 {
 		past := term.Table{Header: []string{"SITE UNREACHABLE AT", "RESULT", "WHY"}}
@@ -166,12 +171,13 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 		w.Blank()
 		w.Table(past)
 	}
+
 	if p.Run != "" {
 		w.Printf("\nIts last run: lockstep history runs show %s\n", p.Run)
 	}
 	if p.Fence != "" || p.Failover != nil {
 		steps := advice.AutoSteps(p)
-		steps[0].Problem = "" // it stands above
+		steps[0].Problem = "" // already printed above
 		health.PrintSteps(w, steps)
 	} else if advice.Auto(p).Level == advice.Bad {
 		w.Printf("\nIf you know that the site is lost: %s\n", p.Command)

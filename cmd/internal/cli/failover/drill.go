@@ -54,6 +54,7 @@ is 0 only if the drill passes.`,
 			if cmd.Flags().Changed("sample") && o.Sample < 1 {
 				return term.Usage("--sample %d: must be at least 1; leave it out for all volumes", o.Sample)
 			}
+
 			if err := f.findGroup(a, cmd); err != nil {
 				return err
 			}
@@ -64,9 +65,11 @@ is 0 only if the drill passes.`,
 			} else if slices.ContainsFunc([]string{"boot", "boot-network", "boot-expect", "boot-timeout"}, cmd.Flags().Changed) {
 				return term.Usage("no instance to boot: name one with --boot INSTANCE")
 			}
+
 			return requestDrill(a, cmd, asked, f)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&o.Project, "project", "", "copy only the volumes of the project with this id")
 	flags.StringVar(&f.group, "group", "", "copy only the volumes of the group with this id")
@@ -91,11 +94,13 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 			return err
 		}
 	}
+
 	shown := asked
 	shown.BackendID = cmp.Or(asked.BackendID, "the site that is not in use")
 	if err := a.Confirm(f.consent, asked.Cluster, "a drill", advice.DrillStakes(shown)...); err != nil {
 		return err
 	}
+
 	limit := term.CallTimeout
 	if f.wait {
 		limit = drillTimeout
@@ -105,11 +110,13 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 		return err
 	}
 	defer cancel()
+
 	r, err := c.RequestDrill(ctx, asked, f.key)
 	if err != nil {
 		f.target = asked.BackendID
 		return f.explainRefusal(a, cmd, err, asked.Cluster)
 	}
+
 	if !f.wait {
 		return showAccepted(a, r)
 	}

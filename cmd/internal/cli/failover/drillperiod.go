@@ -58,12 +58,14 @@ func drillListCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			switch {
 			case limit < 0:
 				return term.Usage("--limit %d: must be at least 1", limit)
 			case limit == 0 && a.Output == term.FormatTable: // a program would not notice that some are missing
 				limit = fewDrills
 			}
+
 			list, more, err := collectRuns(ctx, c, q.Cluster, c.FindDrills(ctx, q), cmp.Or(limit, math.MaxInt))
 			if err != nil {
 				return err
@@ -71,9 +73,11 @@ func drillListCommand(a *term.App) *cobra.Command {
 			if more {
 				defer a.Err.Say("there are older drills: raise --limit, or add --until DAY")
 			}
+
 			return a.Show(list, func(w *term.Screen) { printDrills(w, list) })
 		}),
 	}
+
 	f.register(cmd)
 	cmd.Flags().IntVar(&limit, "limit", 0, fmt.Sprintf("maximum number of drills to list (default: %d in a table, else all)", fewDrills))
 	return a.MayBeStale(cmd)
@@ -99,6 +103,7 @@ func drillExportCommand(a *term.App) *cobra.Command {
 			case period:
 				return exportPeriod(ctx, a, c, f)
 			}
+
 			r, err := drills().named(ctx, c, args[0], term.ToRead)
 			if err != nil {
 				return err
@@ -107,6 +112,7 @@ func drillExportCommand(a *term.App) *cobra.Command {
 			return showPage(a, report, report.WriteMarkdown)
 		}),
 	}
+
 	f.register(cmd)
 	return a.MayBeStale(cmd)
 }

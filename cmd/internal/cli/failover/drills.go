@@ -41,7 +41,8 @@ DRILL is an id. For show, export and watch, it may be "` + Latest + `".`
 	return all
 }
 
-// printDrill ends with the result, because long tables scroll away. Each has at most so many rows.
+// printDrill prints the report of a drill. The result comes last, because long tables scroll away. The argument
+// rows limits the tables of volumes, and of what would stay behind.
 func printDrill(w *term.Screen, r client.Run, rows int) {
 	report := postmortem.NewDrill(r)
 	steps := term.Table{Header: []string{"STEP", "STATE", "TOOK", "DETAILS"}}
@@ -49,16 +50,19 @@ func printDrill(w *term.Screen, r client.Run, rows int) {
 		steps.Add(s.Name, s.State, advice.Took(s), advice.RunStep(s).More)
 	}
 	w.Table(steps)
+
 	printDrilled(w, r, rows)
 	printTwins(w, r)
 	printStragglers(w, "VOLUME THAT WOULD STAY BEHIND", r.Drill.StayingVolumes, rows)
 	printStragglers(w, "INSTANCE THAT WOULD STAY BEHIND", r.Drill.StayingServers, rows)
 	printStragglers(w, "INSTANCE WHOSE READINESS IS UNKNOWN", r.Drill.UnknownServers, rows)
+
 	w.Blank()
 	w.Line("A drill does not prove:")
 	for _, line := range report.NotProved {
 		w.Say("- " + line)
 	}
+
 	w.Blank()
 	for _, line := range r.Drill.Warnings {
 		w.Say("Warning: " + line)
@@ -74,6 +78,7 @@ func printDrilled(w *term.Screen, r client.Run, rows int) {
 	if len(all) == 0 {
 		return
 	}
+
 	shown := all[:min(len(all), rows)]
 	t := term.Table{Header: []string{"VOLUME", "NAME", "COPIED", "WRITABLE", "EQUAL", "AGE"}}
 	isOfPast := !r.Drill.Asked.Point.IsZero()
@@ -87,11 +92,14 @@ func printDrilled(w *term.Screen, r client.Run, rows int) {
 		}
 		t.Add(v.ID, v.Name, term.YesNo(v.Copied), term.YesNo(v.Writable), term.YesNo(v.Equal), age)
 	}
+
 	w.Blank()
 	term.PrintWithErrors(w, t, shown, func(v client.DrilledVolume) (string, string) { return term.WithReason(v.ID, v.Name), v.Problem })
 	if more := len(all) - len(shown); more > 0 {
 		w.Printf("and %d more: lockstep history drills show %s\n", more, r.ID)
 	}
+
+	// The locations of the copies matter only if the drill keeps them.
 	if r.Drill.KeptUntil.IsZero() {
 		return
 	}

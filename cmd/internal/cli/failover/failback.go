@@ -64,6 +64,7 @@ With --instances, each instance returns to its original availability zone.`,
 			case cmd.Flags().Changed("site"):
 				return failoverSite(a, cmd, s, f)
 			}
+
 			f.alwaysAsk = len(args) == 0
 			args, err := a.WithCluster(cmd, args)
 			if err != nil {
@@ -76,6 +77,7 @@ With --instances, each instance returns to its original availability zone.`,
 			return requestFailover(a, cmd, args[0], f)
 		},
 	}
+
 	f.registerMode(cmd, client.Planned)
 	f.register(cmd)
 	s.register(cmd)
@@ -85,8 +87,8 @@ With --instances, each instance returns to its original availability zone.`,
 	return cmd
 }
 
-// decideGuided sets the default of --guided, and checks the flags that depend on it. The default applies only
-// to a command line that earlier releases refused, so that no script meets a new question.
+// decideGuided sets the default of --guided, and checks the flags that depend on it. Guided is the default only for
+// a command line that earlier releases refused, so that no existing script is asked a new question.
 func (own *failbackFlags) decideGuided(a *term.App, cmd *cobra.Command, args []string, f failoverFlags) error {
 	conflict := conflictWithGuided(a, cmd, f)
 	if !cmd.Flags().Changed("guided") {

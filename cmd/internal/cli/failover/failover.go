@@ -52,12 +52,14 @@ reflects the worst result.`,
 			if f.point, err = term.PointTime(point); err != nil {
 				return err
 			}
+
 			if cmd.Flags().Changed("site") {
 				return failoverSite(a, cmd, s, f)
 			}
 			if len(args) > 0 && slices.Contains([]string{"list", "show", "export", "watch", "abort"}, args[0]) {
 				return term.Usage("%q is not a cluster: did you mean 'lockstep history failovers %s'?", args[0], strings.Join(args, " "))
 			}
+
 			name, err := f.readArguments(a, cmd, args)
 			if err != nil {
 				return err
@@ -65,6 +67,7 @@ reflects the worst result.`,
 			return requestFailover(a, cmd, name, f)
 		},
 	}
+
 	f.registerMode(cmd, client.Forced)
 	f.registerTarget(cmd)
 	f.register(cmd)

@@ -28,6 +28,7 @@ func failoversCommand(a *term.App) *cobra.Command {
 	}
 	list.Flags().StringVar(&cluster, "cluster", "", "list only the failovers of this cluster")
 	list.Flags().IntVar(&limit, "limit", 50, "maximum number of failovers to list")
+
 	all := term.Parent("failovers", "List, show, export, abort and watch failovers", a.MayBeStale(list),
 		a.MayBeStale(&cobra.Command{
 			Use: "show ID", Short: "Show a failover and the state of each member", Args: term.Arguments("ID"),
@@ -59,6 +60,7 @@ func failoversCommand(a *term.App) *cobra.Command {
 			},
 		},
 	)
+
 	all.Long = all.Short + ". ID may be \"" + Latest + "\", except for abort."
 	return all
 }
@@ -92,11 +94,13 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 	if limit < 1 {
 		return term.Usage("--limit %d: must be at least 1", limit)
 	}
+
 	c, ctx, cancel, err := a.Reader(cmd)
 	if err != nil {
 		return err
 	}
 	defer cancel()
+
 	list := []client.Failover{}
 	for f, err := range c.Failovers(ctx, cluster) {
 		if err != nil {
@@ -112,6 +116,7 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 			return err
 		}
 	}
+
 	unbegun := countUnbegun(ctx, c, cluster)
 	return a.Show(list, func(w *term.Screen) {
 		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK", "LOST"}}
@@ -156,6 +161,7 @@ func printFailover(w *term.Screen, f client.Failover) {
 	t.Add("attempt", fmt.Sprint(f.Attempt))
 	t.Add("executor", f.Executor)
 	t.Add("epoch", fmt.Sprint(f.Epoch))
+
 	stayed := advice.VolumesAndDisks(f.Results.NotFollowed(), f.Results.Disks, "")
 	if n := f.Results.Unreplicated; n > 0 {
 		stayed += fmt.Sprintf(", %d of them without replication", n)
@@ -172,7 +178,9 @@ func printFailover(w *term.Screen, f client.Failover) {
 		t.Add("data loss", note)
 	}
 	w.Table(t)
+
 	printFailed(w, f.Results)
+
 	if len(f.Members) == 0 {
 		return
 	}
@@ -184,7 +192,7 @@ func printFailover(w *term.Screen, f client.Failover) {
 	term.PrintWithErrors(w, members, f.Members, func(m client.FailoverMember) (string, string) { return m.Host, m.Error })
 }
 
-// printFailed lists the volumes that did not follow the failover.
+// printFailed lists the volumes that did not fail over.
 func printFailed(w *term.Screen, r client.FailoverResults) {
 	if len(r.Volumes) == 0 {
 		return
@@ -236,7 +244,7 @@ If the last request only repeated a failover, "latest" is the failover that swit
 	return cmd
 }
 
-// showPage prints a report, for people as Markdown.
+// showPage prints a report as Markdown, unless --output selects another format.
 func showPage(a *term.App, report any, write func(io.Writer) error) error {
 	var page strings.Builder
 	if err := write(&page); err != nil {
@@ -245,7 +253,7 @@ func showPage(a *term.App, report any, write func(io.Writer) error) error {
 	return a.Show(report, func(w *term.Screen) { w.Line(strings.Split(strings.TrimSuffix(page.String(), "\n"), "\n")...) })
 }
 
-// recorded returns a failover from a backup, or from a node if none is given.
+// recorded reads a failover from the state backup in file, or from a node if file is empty.
 func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failover, err error) {
 	if file == "" {
 		c, ctx, cancel, err := a.Reader(cmd)
@@ -258,6 +266,7 @@ func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failov
 		}
 		return named(ctx, c, id)
 	}
+
 	_, state, err := backup.Read(a, file)
 	if err != nil {
 		return f, err
@@ -269,6 +278,7 @@ func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failov
 	if id, err = term.FullID("failover", id, term.ToRead, ids); err != nil {
 		return f, err
 	}
+
 	text, err := api.Failover(state, id)
 	if err != nil {
 		return f, fmt.Errorf("%s: %w", file, err)
@@ -276,7 +286,8 @@ func recorded(a *term.App, cmd *cobra.Command, id, file string) (f client.Failov
 	return f, json.Unmarshal(text, &f)
 }
 
-// latestToExport returns the latest failover. For a repeat it returns the one that has switched, which knows the data loss.
+// latestToExport returns the latest failover. If that was only a repeat, it returns the earlier failover that
+// switched the site, whose record has the data loss.
 func latestToExport(ctx context.Context, a *term.App, c *client.Client) (client.Failover, error) {
 	latest, err := named(ctx, c, Latest)
 	if err != nil || !isRepeat(latest) {

@@ -51,6 +51,7 @@ func (g *guidedFailback) run() error {
 		{"Test recovery with a drill", eachCluster(g.drill)},
 		{"Arm automatic failover", g.armPolicies},
 	}
+
 	for i, step := range steps {
 		g.Err.Printf("\n[%d/%d] %s\n", i+1, len(steps), step.title)
 		clusters, err := g.clusters()
@@ -61,6 +62,7 @@ func (g *guidedFailback) run() error {
 			return errors.Join(err, fmt.Errorf("finished steps are kept; to continue with step %d, resolve that and repeat this command", i+1))
 		}
 	}
+
 	g.Err.Blank()
 	g.remindOfStoppedInstances()
 	return g.Done("the failback is complete; to check your protection, type: lockstep status")
@@ -147,7 +149,8 @@ func (g *guidedFailback) watchUnfinished(cl client.Cluster) error {
 	return nil
 }
 
-// failBack brings the clusters and their instances home, and then discards the disks that those have replaced.
+// failBack returns the clusters and their instances to the primary site, and then discards the instances' old
+// disks.
 func (g *guidedFailback) failBack(clusters []client.Cluster) error {
 	if err := g.switchBack(clusters); err != nil {
 		return err

@@ -130,6 +130,7 @@ func (r *hostReturn) round(ctx context.Context) (awaited string, _ error) {
 	if err != nil {
 		return "", err
 	}
+
 	var waits []hostWait
 	var ready []string
 	for _, h := range hosts {
@@ -143,6 +144,8 @@ func (r *hostReturn) round(ctx context.Context) (awaited string, _ error) {
 			ready = append(ready, h.name)
 		}
 	}
+
+	// Readmit the fenced hosts that are ready. That may remove a blocker, so the next dry run is due at once.
 	if len(ready) > 0 {
 		if err := guards.Readmit(ctx, r.App, r.client, ready); err != nil {
 			return "", err
@@ -246,6 +249,7 @@ func readAbsentHosts(ctx context.Context, c *client.Client, clusters []client.Cl
 			all[h.Name] = absentHost{name: h.Name, nova: h, isAtPrimary: isAtPrimary}
 		}
 	}
+
 	list, err := c.Guards(ctx)
 	if err != nil {
 		return nil, err

@@ -101,6 +101,7 @@ func (g *guidedFailback) armPolicies(clusters []client.Cluster) error {
 		return err
 	}
 	defer cancel()
+
 	policies, err := c.AutoPolicies(ctx)
 	if err != nil {
 		return err
@@ -109,6 +110,7 @@ func (g *guidedFailback) armPolicies(clusters []client.Cluster) error {
 		covers := slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return slices.Contains(p.Clusters, cl.Name) })
 		return !covers || fsm.AutoState(p.State) != fsm.AutoDisarmed
 	})
+
 	if len(policies) == 0 {
 		g.Err.Line("there is no auto-failover policy to arm")
 	}

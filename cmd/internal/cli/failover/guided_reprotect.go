@@ -27,7 +27,7 @@ func (g *guidedFailback) awaitPrimary(cl client.Cluster) error {
 	return nil
 }
 
-// refuseUnlessServing protects the primary site's data while they may be the best that is left.
+// refuseUnlessServing returns an error while the primary site's data may be the best copy that is left.
 func refuseUnlessServing(cl client.Cluster) error {
 	if advice.MayDiscard(cl) {
 		return nil
@@ -55,9 +55,10 @@ func (g *guidedFailback) reprotect(cl client.Cluster) error {
 
 // discardUnreplicated shows the writes that only the primary site has, and discards them with the user's consent.
 func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
-	if advice.IsDiscarding(cl, primary) { // an earlier command had the consent
+	if advice.IsDiscarding(cl, primary) { // the user has confirmed that in an earlier command
 		return g.watchResync(cl)
 	}
+
 	isDue := func(cl client.Cluster) bool { return slices.Contains(advice.DueSites(cl), primary) }
 	copies, err := g.lostCopies(cl.Name)
 	switch {
@@ -80,6 +81,7 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	default:
 		storage.PrintLostCopies(g.Err, cl, copies)
 	}
+
 	if !isDue(cl) {
 		return nil
 	}
@@ -95,8 +97,9 @@ func (g *guidedFailback) discardUnreplicated(cl client.Cluster) error {
 	return requestResync(g.App, g.cmd, cl, r, true)
 }
 
-// discardOldDisks deletes, with the user's consent, what the failback has quarantined in Nova's pool. Such disks have
-// no record. A copy of anything else needs a closer look, which the status advises.
+// discardOldDisks deletes, with the user's consent, the disks that the failback has quarantined in Nova's pool.
+// Lockstep has no records of such disks. If anything else is quarantined too, it deletes nothing: the operator must
+// review those copies, as the status advises.
 func (g *guidedFailback) discardOldDisks(before client.Cluster) error {
 	if !before.Nova || !g.flags.run.Servers {
 		return nil
@@ -146,7 +149,8 @@ func (g *guidedFailback) lostCopies(cluster string) ([]client.LostCopy, error) {
 	return c.LostWrites(ctx, cluster, primary)
 }
 
-// confirmDiscard ignores --yes, with which a failback has never destroyed data.
+// confirmDiscard asks before unreplicated writes are discarded. It ignores --yes, so that this flag alone never
+// lets a failback destroy data.
 func (g *guidedFailback) confirmDiscard(cluster string, discard advice.Discard, copies []client.LostCopy) error {
 	if g.discard {
 		return nil

@@ -18,12 +18,14 @@ func (g *guidedFailback) remindOfStoppedInstances() {
 		return
 	}
 	defer cancel()
+
 	reminded := map[string]bool{}
 	for _, cl := range clusters {
 		stayed := unrecoveredInstances(ctx, c, cl.Name)
 		if len(stayed) == 0 {
 			continue
 		}
+
 		now, _ := c.PlanServers(ctx, client.FollowRequest{Cluster: cl.Name}, "", "")
 		for _, s := range now.Servers {
 			if stayed[s.ID] && s.Status == "SHUTOFF" && !reminded[s.ID] {

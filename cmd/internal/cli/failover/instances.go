@@ -63,7 +63,7 @@ func listInstances(a *term.App, cmd *cobra.Command, cluster, target string, f fa
 	return a.Show(p, func(w *term.Screen) { printServerPlan(w, p) })
 }
 
-// planServers says what it waits for, if that takes long.
+// planServers requests a dry run of the instance recovery, and prints a notice if Nova is slow.
 func planServers(ctx context.Context, a *term.App, c *client.Client, r client.FollowRequest, target, mode string) (client.ServerPlan, error) {
 	defer a.IfSlow("waiting for Nova's list of all instances; a large cloud needs minutes")()
 	return c.PlanServers(ctx, r, target, mode)
@@ -130,6 +130,7 @@ func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failov
 	if err := a.Confirm(f.consent, cluster, "recovering instances", advice.ServerStakes(f.run)...); err != nil {
 		return err
 	}
+
 	c, ctx, cancel, err := a.ClientFor(cmd, f.limit())
 	if err != nil {
 		return err
@@ -143,6 +144,7 @@ func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failov
 	if err != nil {
 		return err
 	}
+
 	if !f.wait {
 		return showAccepted(a, r)
 	}
@@ -150,7 +152,8 @@ func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failov
 	return watchRun(ctx, a, c, r.ID, asRun)
 }
 
-// printServerPlan ends with the obstacles and their remedies, because a long table scrolls away.
+// printServerPlan prints a dry run of the instance recovery. The blockers and their fixes follow the table, because
+// a long table scrolls away.
 func printServerPlan(w *term.Screen, p client.ServerPlan) {
 	t := term.Table{Header: []string{"INSTANCE", "NAME", "HOST", "STATUS", "PRIORITY", "RESULT"}}
 	var losses, doubts, obstacles notes
@@ -169,6 +172,7 @@ func printServerPlan(w *term.Screen, p client.ServerPlan) {
 			obstacles.add(cmp.Or(s.Name, s.ID), "cannot be recovered: "+n.Message)
 		}
 	}
+
 	if len(p.Servers) > 0 {
 		w.Table(t)
 		w.Blank()
@@ -176,6 +180,7 @@ func printServerPlan(w *term.Screen, p client.ServerPlan) {
 	losses.print(w)
 	doubts.print(w)
 	obstacles.print(w)
+
 	sum := advice.ServerPlan(p)
 	w.Say(sum.Text)
 	if sum.More != "" {
@@ -187,7 +192,8 @@ func printServerPlan(w *term.Screen, p client.ServerPlan) {
 	health.PrintSteps(w, advice.ServerPlanSteps(p))
 }
 
-// notes says each text once, with its servers: all those of a lost host have the same problem.
+// notes groups instances by message, so that each message is printed once. For example, all instances of a lost
+// host have the same problem.
 type notes []note
 
 type note struct {

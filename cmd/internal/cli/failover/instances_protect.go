@@ -89,6 +89,7 @@ func (p *diskProtection) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	cluster := args[0]
 	selects := p.none || p.asked.SelectsAny()
 	changes := selects || p.asked.Rate != 0
@@ -116,6 +117,7 @@ func (p *diskProtection) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	if changes {
 		changed, err := c.SelectDisks(ctx, cluster, selection)
 		if err != nil {
@@ -128,6 +130,7 @@ func (p *diskProtection) run(cmd *cobra.Command, args []string) error {
 			})
 		}
 	}
+
 	result, err := awaitDisks(ctx, c, cluster, p.Err)
 	if result.Cluster == "" {
 		return err
@@ -232,8 +235,10 @@ func printDiskPlan(w *term.Screen, plan client.DiskPlan) {
 			problems.add(cmp.Or(in.Name, in.ID), in.Problem)
 		}
 	}
+
 	printFirstInstances(w, t, len(plan.Instances), plan.Start+plan.Keep+plan.Stop)
 	problems.print(w)
+
 	for _, sentence := range advice.DiskPlan(plan) {
 		w.Say(sentence)
 	}
@@ -262,13 +267,16 @@ func printDiskReplication(w *term.Screen, r client.DiskReplication) {
 			problems.add(cmp.Or(in.Name, in.ID), in.Problem)
 		}
 	}
+
 	printFirstInstances(w, t, len(r.Instances), r.Total())
 	problems.print(w)
+
 	if !r.Selection.SelectsAny() && len(r.Instances) == 0 {
 		w.Say(r.Cluster + " replicates the disks of no instance.")
 		w.Line("to see what that would cost, type: lockstep instances protect " + r.Cluster + " --all --dry-run")
 		return
 	}
+
 	w.Say(fmt.Sprintf("%s replicates the disks of %s, and flattens at %s/s.", r.Cluster, advice.DiskSelection(r.Selection), advice.Bytes(r.Selection.Rate)))
 	w.Say(advice.DiskProgress(r) + ".")
 }

@@ -62,6 +62,7 @@ func (w *diskWait) look(ctx context.Context) (done bool, err error) {
 	if err := w.readProgress(ctx); err != nil {
 		return false, err
 	}
+
 	if w.last.Advancing > 0 {
 		w.stuckSince = time.Time{}
 		w.replicatedAt = time.Time{}
@@ -93,7 +94,8 @@ func (w *diskWait) look(ctx context.Context) (done bool, err error) {
 	return false, nil
 }
 
-// awaitMeasurement is done only once the driver's time has passed.
+// awaitMeasurement waits for the driver to measure the new replicas. After diskMeasureTime it warns, and reports
+// done.
 func (w *diskWait) awaitMeasurement(ctx context.Context, instances int) (done bool, err error) {
 	w.stuckSince = time.Time{}
 	if w.replicatedAt.IsZero() {

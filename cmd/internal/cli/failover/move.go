@@ -52,7 +52,7 @@ func (m *move) watch(ctx context.Context, c *client.Client, j *journal) {
 	}
 }
 
-// foresee says what the plan promises. A plan has no result if the failover would begin.
+// foresee fills in the row from the dry run. The result stays empty if the failover would begin.
 func (m *move) foresee() {
 	m.Plan = m.Checked
 	if m.Begun.ID != "" {
@@ -62,17 +62,19 @@ func (m *move) foresee() {
 	}
 }
 
-// settle says how the failover went, and what to do next.
+// settle fills in the row: how the failover went, and what to do next.
 func (m *move) settle() {
 	f := m.Begun
 	if f.ID == "" {
 		m.settleWithout()
 		return
 	}
+
 	m.Failover, m.Result = f.ID, f.Phase
 	if err := verdict(f); err != nil {
 		m.code = term.ExitCode(err)
 	}
+
 	switch {
 	case m.Run != nil && runVerdict(*m.Run) != nil:
 		m.Result = client.PhaseFailed
@@ -93,15 +95,16 @@ func (m *move) settle() {
 	case f.Phase != client.PhaseDone:
 		m.Why, m.Next = f.Error, m.alone()+" --wait"
 	case m.Run != nil && m.Run.Asked.Enable:
-	case !advice.Unneeded(f) && !f.Completes && f.Target != primary && m.Group == "": // the first site enables the cluster again
+	case !advice.Unneeded(f) && !f.Completes && f.Target != primary && m.Group == "": // a failback enables the cluster
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
+
 	if n := f.Results.Unreplicated; n > 0 && m.Why == "" {
 		m.Why = fmt.Sprintf("%s without replication stayed: lockstep history failovers show %s", explain.Count(n, "volume"), f.ID)
 	}
 }
 
-// settleWithout says why no failover has begun.
+// settleWithout fills in the row of a cluster whose failover has not begun.
 func (m *move) settleWithout() {
 	m.Result, m.Why, m.code = resultRefused, m.Err.Error(), term.ExitCode(m.Err)
 	if _, refused := errors.AsType[departure.RefusedError](m.Err); refused {
@@ -119,7 +122,7 @@ func (m *move) settleWithout() {
 	}
 }
 
-// siteCommand begins a repeated command, which must spare the same clusters.
+// siteCommand returns the start of the command to repeat, which must exclude the same clusters.
 func (m *move) siteCommand() string {
 	command := "lockstep failover --site " + m.SiteLabel(m.From)
 	if len(m.except) > 0 {
@@ -128,7 +131,8 @@ func (m *move) siteCommand() string {
 	return command
 }
 
-// alone returns the command that fails over only this cluster, unless its servers move with those of others.
+// alone returns the command that fails over only this cluster. If its instances must be recovered together with
+// those of other clusters, it returns the command for the whole site.
 func (m *move) alone() string {
 	command := "lockstep failover " + m.Cluster + " " + m.SiteLabel(m.To)
 	if len(m.Options.With) > 0 {
@@ -140,11 +144,12 @@ func (m *move) alone() string {
 	return command + m.runFlags()
 }
 
-// runFlags spells the mode and the options of the run, which a repeated command must not drop.
+// runFlags returns the flags for the mode and the options of the run, which a repeated command must keep.
 func (m *move) runFlags() (flags string) {
 	if m.Mode != client.Forced {
 		flags += " --mode " + m.Mode
 	}
+
 	if m.Options.Servers {
 		flags += " --instances"
 	}
@@ -158,6 +163,7 @@ func (m *move) runFlags() (flags string) {
 		flags += " --old-disks-removed"
 	}
 	flags += advice.LeaveFlags(m.Options)
+
 	if m.Options.Enable {
 		flags += " --enable"
 	}

@@ -35,11 +35,15 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 	if f.Phase == "" {
 		return // no record yet
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
+	// Note when each new answer arrived, so that the displayed times can advance between answers.
 	if !f.Now.At.Equal(p.seen.At) {
 		p.seen, p.at = f.Now, elapsed
 	}
+
 	rows := []term.Row{{Before: fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, advice.Duration(elapsed))}, {}}
 	rows = append(rows, p.phases(f, elapsed-p.at)...)
 	if why := advice.Trouble(f); why != "" && !f.Finished() {
@@ -47,12 +51,14 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 			rows = append(rows, term.Row{Before: "  " + line})
 		}
 	}
+
 	rows = append(append(rows, term.Row{}), p.members(f, elapsed-p.at)...)
 	if !f.Finished() {
 		for _, line := range p.stopped {
 			rows = append(rows, term.Row{Word: line, Colour: term.Red})
 		}
 	}
+
 	p.canvas.Draw(rows)
 }
 
@@ -63,6 +69,8 @@ func (p *picture) phases(f client.Failover, since time.Duration) (rows []term.Ro
 	if !f.Finished() && !p.seen.At.IsZero() {
 		now = p.seen.At.Add(since)
 	}
+
+	// Go through the phases from the last to the first, because each phase ends when the next one begins.
 	begun := []struct {
 		name string
 		at   time.Time
@@ -71,6 +79,7 @@ func (p *picture) phases(f client.Failover, since time.Duration) (rows []term.Ro
 		if b.at.IsZero() && b.name != f.Phase {
 			continue
 		}
+
 		r := term.Row{Before: "  ", Word: fmt.Sprintf("%-9s", b.name), After: fmt.Sprintf("  %6s  ", lasted(b.at, now)), Colour: term.Cyan}
 		switch {
 		case b.name != f.Phase:
@@ -80,9 +89,11 @@ func (p *picture) phases(f client.Failover, since time.Duration) (rows []term.Ro
 		default:
 			r.After += advice.Phase(f, f.Phase)
 		}
+
 		rows = append(rows, r)
 		now = b.at // the end of the phase before
 	}
+
 	slices.Reverse(rows)
 	return rows
 }

@@ -19,7 +19,7 @@ type progress interface {
 	warn(reason []string, elapsed time.Duration)
 }
 
-// newProgress returns a picture on a terminal, and otherwise prints a line for each change.
+// newProgress returns a display that redraws itself on a terminal, and otherwise prints a line for each change.
 // Both write to standard error, so that standard output has only the result.
 func newProgress(a *term.App) progress {
 	if c, ok := a.Err.Canvas(); ok {
@@ -41,6 +41,7 @@ func follow(ctx context.Context, c *client.Client, last client.Failover, p progr
 		for range changes { // wait for changesOf to return
 		}
 	}()
+
 	begin := time.Now()
 	ticker := time.NewTicker(redraw)
 	defer ticker.Stop()
@@ -59,6 +60,7 @@ func follow(ctx context.Context, c *client.Client, last client.Failover, p progr
 			last = next.f
 		case <-ticker.C:
 		}
+
 		if last.Phase == client.PhasePreparing { // only its run knows whether it will begin
 			return last, nil
 		}

@@ -88,7 +88,8 @@ func confirmAndReprotect(a *term.App, cmd *cobra.Command, args []string, f repro
 	return requestResync(a, cmd, cl, r, f.wait)
 }
 
-// rescuesAt says how to save the copies of a site, and how many are saved if it tells that soon.
+// rescuesAt returns lines that say how to rescue the site's unreplicated writes. If the node answers within 3
+// seconds, they also say how many copies have been rescued.
 func rescuesAt(a *term.App, cmd *cobra.Command, cluster, site string) []string {
 	lines := []string{"To save the copies first, see 'lockstep lost-writes list " + cluster + "'."}
 	if yes, _ := cmd.Flags().GetBool("yes"); yes || !a.CanAsk() { // no question shows them
@@ -107,8 +108,8 @@ func rescuesAt(a *term.App, cmd *cobra.Command, cluster, site string) []string {
 	return lines
 }
 
-// oldSiteOf returns the cluster, and the site in the arguments or else its only old one. The
-// user must confirm a name, so the node does not choose the site.
+// oldSiteOf returns the cluster, and the site in the arguments or else the only site that needs reprotection. The
+// user must confirm a specific site, so the choice is not left to the node.
 func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluster, site string, err error) {
 	c, ctx, cancel, err := a.Client(cmd)
 	if err != nil {
@@ -118,6 +119,7 @@ func oldSiteOf(a *term.App, cmd *cobra.Command, args []string) (cl client.Cluste
 	if cl, err = c.Cluster(ctx, args[0]); err != nil {
 		return cl, "", err
 	}
+
 	sites := advice.DueSites(cl)
 	switch {
 	case len(args) == 2 && !advice.HasSite(cl, args[1]) && !slices.Contains(sites, args[1]):
@@ -147,7 +149,7 @@ func checkAndDiscard(ctx context.Context, c *client.Client, r client.DiscardRequ
 	return err
 }
 
-// discardAside has a site delete what it has set aside.
+// discardAside makes a site delete its quarantined copies.
 //
 //nolint:revive // wait is the flag
 func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.DiscardRequest, wait bool) error {
@@ -158,12 +160,14 @@ func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.D
 		return err
 	}
 	defer cancel()
+
 	if err := checkAndDiscard(ctx, c, r); err != nil {
 		return err
 	}
 	if !wait {
 		return a.Done("%s of %s discards its quarantined data; to see when that is done, type: lockstep cluster show %s", of.SitePhrase(site), cluster, cluster)
 	}
+
 	const discarding = "discarding"
 	var aside client.Aside
 	err = term.AwaitStatus(ctx, of.SitePhrase(site)+" of "+cluster, discarding, "lockstep cluster show "+cluster, func() (string, error) {
@@ -173,6 +177,7 @@ func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.D
 		}
 		return "", err
 	})
+
 	switch {
 	case err != nil:
 		return err
@@ -182,7 +187,7 @@ func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.D
 	return a.Done("%s of %s has discarded its quarantined data", of.SitePhrase(site), cluster)
 }
 
-// requestResync requests the resync of an old site and, with wait, follows it to its end.
+// requestResync requests the resync of a former primary and, with wait, follows it to its end.
 //
 //nolint:revive // wait is the flag
 func requestResync(a *term.App, cmd *cobra.Command, of client.Cluster, r client.DiscardRequest, wait bool) error {
@@ -193,17 +198,20 @@ func requestResync(a *term.App, cmd *cobra.Command, of client.Cluster, r client.
 		return err
 	}
 	defer cancel()
+
 	if wait {
 		if err := awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string { return advice.Unclosed(cl, site) }); err != nil {
 			return err
 		}
 	}
+
 	if err := checkAndDiscard(ctx, c, r); err != nil {
 		return err
 	}
 	if !wait {
 		return a.Done("%s of %s is resyncing; to see its progress, type: lockstep cluster show %s", of.SitePhrase(site), cluster, cluster)
 	}
+
 	active, err := awaitResync(ctx, a, c, of.Naming, cluster, site)
 	if err != nil {
 		return err
@@ -211,8 +219,8 @@ func requestResync(a *term.App, cmd *cobra.Command, of client.Cluster, r client.
 	return a.Done("%s of %s replicates from %s again", of.SitePhrase(site), cluster, of.SiteName(active))
 }
 
-// awaitResync prints the progress of a resync until its end, and returns the site that the
-// old one follows.
+// awaitResync prints the progress of a resync until its end, and returns the active site, from which the former
+// primary now replicates.
 func awaitResync(ctx context.Context, a *term.App, c *client.Client, of client.Naming, cluster, site string) (active string, err error) {
 	begin := time.Now()
 	var old client.OldSite
@@ -221,11 +229,13 @@ func awaitResync(ctx context.Context, a *term.App, c *client.Client, of client.N
 		if err != nil {
 			return "", err
 		}
+
 		last := old
 		old, active = client.OldSite{}, cl.ActiveBackendID
 		if i := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }); i >= 0 {
 			old = cl.OldSites[i]
 		}
+
 		if old.Remaining < last.Remaining {
 			term.NoteProgress(ctx)
 		}
@@ -234,6 +244,7 @@ func awaitResync(ctx context.Context, a *term.App, c *client.Client, of client.N
 		}
 		return old.State, nil
 	})
+
 	switch {
 	case err != nil:
 		return "", err

@@ -33,14 +33,16 @@ func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster strin
 	return err
 }
 
-// awaitReturn waits for a site that follows by itself when it returns, or for all of them. Only then
-// is it known what they have set aside. It reports whether it has waited, and nothing is left to do.
+// awaitReturn waits for a site that resumes replication by itself when it returns, or for all such sites if site is
+// empty. Only then is it known what they have quarantined. It reports true if it had to wait and nothing is left to
+// discard.
 func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows bool, err error) {
 	c, ctx, cancel, err := a.ClientToWait(cmd, true)
 	if err != nil {
 		return false, err
 	}
 	defer cancel()
+
 	var awaited string
 	err = awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string {
 		meant := func(id string) bool { return site == "" || id == cl.SiteID(site) }
@@ -58,5 +60,6 @@ func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows
 	if err != nil || awaited == "" {
 		return false, err
 	}
+
 	return true, a.Done("%s of %s is replicating again, and nothing was discarded", awaited, cluster)
 }

@@ -27,7 +27,7 @@ type failoverFlags struct {
 	plan        bool
 	planVersion string
 
-	// situation is the one that a person has seen before confirming.
+	// situation identifies the state of the cluster that the user saw before confirming.
 	situation string
 
 	// alwaysAsk makes a person confirm even a planned failover that stops nothing.
@@ -51,7 +51,7 @@ func (f *failoverFlags) limit() time.Duration {
 	return f.callLimit()
 }
 
-// callLimit returns that of a call that waits for no failover.
+// callLimit returns the usual time limit of a call that does not wait for a failover.
 func (f *failoverFlags) callLimit() time.Duration {
 	if f.run.Servers {
 		return novaTimeout
@@ -205,6 +205,7 @@ func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Clien
 		}
 		return showAccepted(a, r)
 	}
+
 	return a.Show(record, func(w *term.Screen) {
 		if advice.Unneeded(record) {
 			printEnd(w, record)

@@ -45,6 +45,7 @@ status, dry runs, metrics and webhooks.`,
 				return term.Usage("two RPO targets: %q and --rpo %q", rpo, asked.MaxLoss)
 			}
 			asked.MaxLoss = cmp.Or(rpo, asked.MaxLoss)
+
 			sampled := cmd.Flags().Changed("sample")
 			if asked == (client.Terms{}) && !sampled {
 				if len(args) == 1 && !strings.Contains(args[0], "@") {
@@ -52,6 +53,7 @@ status, dry runs, metrics and webhooks.`,
 				}
 				return term.Usage("give an RPO target such as 5m, --drill-every or --sample")
 			}
+
 			args, err := a.WithCluster(cmd, args)
 			if err != nil {
 				return err
@@ -64,6 +66,7 @@ status, dry runs, metrics and webhooks.`,
 			})(cmd, args)
 		},
 	}
+
 	cmd.Flags().StringVar(&asked.MaxLoss, "rpo", "", "the RPO target, instead of the argument RPO")
 	cmd.Flags().StringVar(&asked.DrillEvery, "drill-every", "", "how often a drill of each standby site must pass, such as 24h")
 	cmd.Flags().IntVar(&asked.Sample, "sample", 0, "maximum number of volumes in a scheduled drill")

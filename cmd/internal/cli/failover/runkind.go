@@ -59,7 +59,7 @@ func (k runKind) watchCommand(a *term.App, short string, limit time.Duration) *c
 	})
 }
 
-// named returns the run whose id begins with id, of least characters or more.
+// named returns the run whose ID begins with id. The argument least is the minimum length of id.
 func (k runKind) named(ctx context.Context, c *client.Client, id string, least int) (client.Run, error) {
 	if id == Latest && least == term.ToChange {
 		return client.Run{}, term.Usage("%s %q: a change needs the id, which 'lockstep %s list' shows", strings.ToUpper(k.noun), id, k.parent)
@@ -73,6 +73,7 @@ func (k runKind) named(ctx context.Context, c *client.Client, id string, least i
 		}
 		return client.Run{}, fmt.Errorf("there has been no %s yet", k.noun)
 	}
+
 	id, err := term.FindID(k.noun, id, least, k.list(c, ctx, ""), func(r client.Run) string { return r.ID })
 	if err != nil {
 		return client.Run{}, err
@@ -84,7 +85,8 @@ func (k runKind) named(ctx context.Context, c *client.Client, id string, least i
 	return r, err
 }
 
-// collectRuns returns the first runs of a list. Its cluster may be misspelled, which an empty list would hide.
+// collectRuns returns the first runs of a list. If the list is empty, it checks that the cluster exists, so that a
+// misspelled name is reported.
 func collectRuns(ctx context.Context, c *client.Client, cluster string, all iter.Seq2[client.Run, error], most int) (list []client.Run, more bool, err error) {
 	for r, err := range all {
 		if err != nil || len(list) == most {

@@ -71,9 +71,11 @@ func printRun(w *term.Screen, r client.Run) {
 	if kind == client.KindFailover {
 		kind = r.Mode + " " + kind
 	}
-	// The reasons follow below.
+
+	// Remove the advice to look at this run: its details are printed below.
 	here := strings.NewReplacer(explain.SeeRunHistory+r.ID, "", explain.SeeRun+r.ID, "").Replace
 	r.Error = here(r.Error)
+
 	var t term.Table
 	for _, row := range [][]string{
 		{"run", r.ID},
@@ -97,6 +99,7 @@ func printRun(w *term.Screen, r client.Run) {
 		}
 	}
 	w.Table(t)
+
 	w.Blank()
 	steps := term.Table{Header: []string{"STEP", "STAGE", "STATE", "TOOK", "DETAILS"}}
 	for _, s := range r.Steps {
@@ -104,8 +107,10 @@ func printRun(w *term.Screen, r client.Run) {
 		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), here(said.More))
 	}
 	w.Table(steps)
+
 	printAutoChecks(w, "BEFORE THE FENCE", r.Evidence)
 	printRunServers(w, r)
+
 	if !r.Finished() {
 		w.Blank()
 		health.PrintSteps(w, advice.RunSteps(r))

@@ -18,7 +18,8 @@ import (
 // progressInterval is the least time between two lines about the progress of a run.
 const progressInterval = 2 * time.Second
 
-// journal follows a run, and prints a line for each change. A picture could not hold all servers.
+// journal follows a run, and prints a line for each change. A display that redraws itself, like [picture], would
+// have no space for all instances.
 type journal struct {
 	phases
 
@@ -44,12 +45,14 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 			term.NoteProgress(ctx)
 		}
 		j.note(r)
+
 		for _, s := range advice.StepsIn(r, client.StepRunning) {
 			if s.Stage == client.StageFailover {
 				_, _ = follow(ctx, c, client.Failover{ID: r.Failover}, j) // only for its phases: the run has the outcome
 			}
 		}
 	}
+
 	if j.run.Kind != client.KindFailover {
 		return nil
 	}
@@ -68,7 +71,7 @@ func (j *journal) show(f client.Failover, elapsed time.Duration) {
 	}
 }
 
-// note prints what has changed. At the first look, it leaves out the servers that need nothing more.
+// note prints what has changed. On the first call, it omits the instances that need nothing more.
 func (j *journal) note(r client.Run) {
 	labels := serverLabels(r.Servers)
 	for i, s := range r.Servers {
@@ -83,6 +86,7 @@ func (j *journal) note(r client.Run) {
 			j.say(r, s.ID, "instance "+labels[i], said)
 		}
 	}
+
 	for _, s := range r.Steps {
 		if s.State != client.StepWaiting || s.Message != "" && s.Stage == client.StageFence {
 			j.say(r, s.Stage+" "+s.Name, "step "+s.Name, advice.RunStep(s))
@@ -91,6 +95,7 @@ func (j *journal) note(r client.Run) {
 			j.say(r, "retry hint", "to stop retrying", advice.Sentence{Text: "lockstep history runs cancel " + r.ID})
 		}
 	}
+
 	j.noteProgress(r)
 	j.run = r
 }
@@ -135,8 +140,8 @@ func (j *journal) say(r client.Run, key, subject string, s advice.Sentence) {
 	j.w.Printf("%7.3fs  %s  %s: %s\n", time.Since(j.begin).Seconds(), r.Cluster, subject, s.Text)
 }
 
-// asRun and asFailover select the record that programs get. A script that asks for nothing but a
-// failover keeps getting one, also after steps were configured.
+// asRun and asFailover select the record for machine-readable output. A script that requests only a failover always
+// gets a failover record, even if hooks make a run of it.
 func asRun(j *journal) any      { return j.run }
 func asFailover(j *journal) any { return j.failover }
 

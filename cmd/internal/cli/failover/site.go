@@ -67,7 +67,7 @@ type siteReport struct {
 	Clusters []*move `json:"clusters"`
 }
 
-// failoverSite fails over every cluster that works at a site.
+// failoverSite fails over every cluster that is active at a site.
 func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags) error {
 	if err := f.validate(); err != nil {
 		return err
@@ -85,11 +85,13 @@ func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failove
 	if err != nil {
 		return err
 	}
+
 	moves := []*move{}
 	for _, m := range plan {
 		moves = append(moves, &move{Move: m, except: s.except})
 	}
 	report := siteReport{Site: s.site, Clusters: moves}
+
 	switch {
 	case len(moves) == 0:
 		return a.Show(report, func(w *term.Screen) {
@@ -107,6 +109,7 @@ func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failove
 		}
 		return verdictOf(moves)
 	}
+
 	if err := confirmMoves(a, order, plan, f); err != nil {
 		return err
 	}
@@ -115,17 +118,19 @@ func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failove
 			return err
 		}
 	}
+
 	plan.AllowAttached(f.attached || (f.asks(a) && plan.AttachedClients() > 0))
 	if err := carryOut(a, cmd, plan, moves, f); err != nil {
 		return err
 	}
+
 	if err := a.Show(report, func(w *term.Screen) { printResults(w, moves) }); err != nil {
 		return err
 	}
 	return verdictOf(moves)
 }
 
-// planSite returns the checked failovers that would empty a site.
+// planSite returns the checked failovers that would move all clusters away from a site.
 func planSite(a *term.App, cmd *cobra.Command, order departure.Order, limit time.Duration) (departure.Moves, error) {
 	c, ctx, cancel, err := a.ClientFor(cmd, limit)
 	if err != nil {
@@ -191,17 +196,20 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 		return err
 	}
 	defer cancel()
+
 	watchSince := func(begin time.Time) func(*departure.Move) {
 		return func(m *departure.Move) { moves[slices.Index(plan, m)].watch(ctx, c, newJournal(a.Err, begin)) }
 	}
 	_ = asking(ctx, a, c, f.wait, func() error { return plan.Request(ctx, c) }) // each move keeps its own error
 	plan.RequestRest(ctx, c, watchSince(time.Now()))
+
 	if f.wait {
 		begin := time.Now()
 		all := &phases{lines{w: a.Err}, begin}
 		watchingLeader(ctx, c, func(reason []string) { all.warn(reason, time.Since(begin)) }, func() { plan.Watch(watchSince(begin)) })
 		showAlarms(ctx, a, c, moves)
 	}
+
 	for _, m := range moves {
 		m.settle()
 		if m.Result == resultUnknown && cmd.Context().Err() != nil {
@@ -214,8 +222,8 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 	return nil
 }
 
-// showAlarms names the clusters whose old site is still writable, or whose servers have not followed.
-// It also counts the stale attachments.
+// showAlarms names the clusters whose former primary is still writable, or whose instances are not recovered. It
+// also counts the stale attachments.
 func showAlarms(ctx context.Context, a *term.App, c *client.Client, moves []*move) {
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
 	if ctx.Err() != nil {

@@ -31,12 +31,14 @@ func printMoves(w *term.Screen, moves departure.Moves) {
 			t.Add(" ", " ", " ", " ", s.Text)
 		}
 	}
+
 	if all := moves.Servers(); len(all.Servers) > 0 {
 		printServerPlan(w, all)
 		w.Blank()
 	}
 	w.Table(t)
 	printCauses(w, found.Causes)
+
 	if len(found.Shared) > 0 {
 		w.Line("", "against each failover:")
 	}
@@ -68,7 +70,7 @@ func printResults(w *term.Screen, moves []*move) {
 	printLosses(w, moves)
 }
 
-// printLosses says what each forced failover has left behind.
+// printLosses says which writes each forced failover has lost.
 func printLosses(w *term.Screen, moves []*move) {
 	for _, m := range moves {
 		if m.Begun.Phase == client.PhaseDone && leavesWrites(m.Begun) {
@@ -93,9 +95,12 @@ func printSiteOutcome(w *term.Screen, moves []*move) {
 			all = append(all, m.Run.Servers...)
 		}
 	}
+
+	// An instance can be in several runs. Sort its latest result first, because only that one is counted.
 	slices.SortFunc(all, func(a, b client.RunServer) int {
 		return cmp.Or(strings.Compare(a.ID, b.ID), b.EndedAt.Compare(a.EndedAt))
 	})
+
 	var problems notes
 	sum := client.Run{Counts: map[string]int{}}
 	for _, s := range slices.CompactFunc(all, func(a, b client.RunServer) bool { return a.ID == b.ID }) {
@@ -103,6 +108,7 @@ func printSiteOutcome(w *term.Screen, moves []*move) {
 			problems.add(cmp.Or(s.Name, s.ID), s.State+", "+s.Problem)
 		}
 	}
+
 	if len(all) > 0 {
 		problems.print(w)
 		w.Line("instances: "+advice.Servers(sum), "")

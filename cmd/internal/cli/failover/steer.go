@@ -53,6 +53,7 @@ func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
 	if err != nil {
 		return err
 	}
+
 	c, ctx, cancel, err := a.ClientToWait(cmd, s.wait)
 	if err != nil {
 		return err
@@ -61,6 +62,7 @@ func (s *steering) steer(a *term.App, cmd *cobra.Command, id string) error {
 	if r, err = s.send(ctx, a, c, r); err != nil {
 		return err
 	}
+
 	if !s.wait && s.accepted != "" && !r.Finished() {
 		return a.Show(r, func(w *term.Screen) { w.Say(strings.ReplaceAll(s.accepted, "%s", r.ID)) })
 	}
@@ -100,7 +102,8 @@ func (s *steering) confirmed(a *term.App, cmd *cobra.Command, id string) (client
 	return r, a.Confirm(s.consent, r.Cluster, s.kind.parent+" "+s.verb, advice.Run(r).Text, s.stakes(r))
 }
 
-// refuseChanged keeps a person's answer from applying to a step that the question has not named.
+// refuseChanged returns an error if the run has changed while the user was asked, so that the answer cannot apply
+// to a step that the question did not name.
 func (s *steering) refuseChanged(a *term.App, cmd *cobra.Command, shown client.Run) error {
 	if s.stakes == nil || shown.Finished() || !isAsked(a, s.consent) {
 		return nil

@@ -43,6 +43,7 @@ With --site, every cluster that is active at that site switches over.`,
 			return switchOver(a, cmd, name, f)
 		},
 	}
+
 	f.registerTarget(cmd)
 	f.register(cmd)
 	s.register(cmd)

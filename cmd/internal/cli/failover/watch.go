@@ -27,6 +27,7 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 		stopped = len(reason) > 0
 		p.warn(reason, time.Since(begin))
 	}, func() { last, err = follow(ctx, c, f, p) })
+
 	if last.Phase == "" && ctx.Err() != nil && f.Phase != "" { // the node has accepted it
 		return outOfSight(ctx, "failover", "history failovers watch", f.ID, err)
 	}
@@ -36,6 +37,7 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 	if last.Phase == client.PhasePreparing {
 		return watchRun(ctx, a, c, last.Run, asFailover)
 	}
+
 	if showErr := a.Show(last, func(w *term.Screen) { printEnd(w, last) }); showErr != nil {
 		return showErr
 	}
@@ -49,6 +51,7 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 		}
 		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep history failovers watch %s", last.ID, known, last.ID))
 	}
+
 	showSites(ctx, a, c, last)
 	if last.Run != "" {
 		a.Err.Printf("to see its other steps, type: %s\n", watchCommand(last))
@@ -66,6 +69,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 		w.Printf("%s was already active at %s: nothing has changed\n", f.Subject(), f.SiteName(f.Target))
 		return
 	}
+
 	when := ""
 	if took := lasted(f.RequestedAt, f.FinishedAt); took != "" {
 		when = fmt.Sprintf(", at %s, after %s", term.Clock(f.FinishedAt), took)
@@ -79,6 +83,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 		w.Printf("%s switched to %s, epoch %d%s\n", f.Subject(), f.SiteName(f.Target), f.Epoch, when)
 	}
 	printLoss(w, f)
+
 	for _, m := range f.Members {
 		if !m.Stayed() && m.State != client.MemberSwitched {
 			w.Printf("%s is down; it switches before it serves again\n", m.Host)
@@ -86,7 +91,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 	}
 }
 
-// printLoss says which writes a forced failover has left behind. A user who passes --yes sees no plan.
+// printLoss says which writes a forced failover has lost, because a user who passes --yes has seen no dry run.
 func printLoss(w *term.Screen, f client.Failover) {
 	lag, measuredAt := f.LostWrites()
 	switch {
@@ -125,7 +130,7 @@ func verdict(f client.Failover) error {
 	return nil
 }
 
-// laggards lists the volumes and members that did not follow a failover. The note follows the number of volumes.
+// laggards lists the volumes and members that did not fail over, with volumesNote after the number of volumes.
 func laggards(f client.Failover, volumesNote string) string {
 	var parts []string
 	if f.Results.Failed > 0 {
@@ -142,7 +147,7 @@ func laggards(f client.Failover, volumesNote string) string {
 	return strings.Join(parts, ", ")
 }
 
-// firstFailed names the first volume that did not follow.
+// firstFailed names the first volume that did not fail over.
 func firstFailed(f client.Failover) string {
 	if len(f.Results.Volumes) == 0 {
 		return ""
@@ -188,6 +193,8 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	if err != nil || s.Leader != "" && s.FailureTolerance >= 0 { // a leader outlasts its majority for a while
 		return nil
 	}
+
+	// There is no leader, or no quorum for it. Find out why.
 	peers, err := c.Peers(probe)
 	if err != nil {
 		return []string{"There is no leader."}
@@ -203,7 +210,7 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	return []string{reason.Text, "next: lockstep status"}
 }
 
-// answersWithoutToken tells nodes that wait for Keystone from nodes that are down.
+// answersWithoutToken distinguishes nodes that wait for Keystone from nodes that are down.
 func answersWithoutToken(ctx context.Context, c *client.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, term.Probe)
 	defer cancel()
