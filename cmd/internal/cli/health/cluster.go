@@ -89,6 +89,7 @@ func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
 	if cl.Disabled {
 		status = term.WithReason("disabled", cl.DisabledReason)
 	}
+
 	var t term.Table
 	t.Add("cluster", cl.Name)
 	t.Add("site", fmt.Sprintf("%s (epoch %d)", cl.SiteLabel(cl.ActiveBackendID), cl.Epoch))
@@ -103,6 +104,7 @@ func printCluster(w *term.Screen, cl client.Cluster, q advice.Quorum) {
 	t.Add("failover", cmp.Or(cl.Failover, "none unfinished"))
 	w.Table(t)
 	PrintSteps(w, q.Next(cl))
+
 	w.Blank()
 	printMembers(w, cl)
 	printSites(w, cl)
@@ -170,10 +172,11 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 	if cl.SiteUnknown {
 		return term.Exit(term.ExitRefused, errors.New(cl.Error))
 	}
+
 	a.Err.Printf("%s\n", cl.Error)
 	for _, s := range cl.Sites {
 		found := ""
-		if s.InUse || s.Volumes > 0 { // the copies at a site that follows do not count as volumes
+		if s.InUse || s.Volumes > 0 { // replicas do not count as volumes
 			found = fmt.Sprintf(", volumes found: %d", s.Volumes)
 		}
 		a.Err.Printf("site %s: storage %s, epoch %d claim %d, in use: %s%s\n", cl.SiteLabel(s.BackendID), s.Identity, s.Epoch, s.Claim, term.YesNo(s.InUse), found)
@@ -185,16 +188,18 @@ func adopt(ctx context.Context, a *term.App, c *client.Client, name string, ok t
 	for _, id := range cl.Unreached {
 		a.Err.Printf("warning: no live member has found %s, which may be the active site: unless it is lost, make it reachable and start again\n", cl.SitePhrase(id))
 	}
+
 	if err := a.Confirm(ok, name, "adopting the state of the storage", "Lockstep will record the active site that the storage reports."); err != nil {
 		return err
 	}
+
 	if err := c.AdoptCluster(ctx, name, name, cl.Shown); err != nil {
 		return err
 	}
 	return a.Done("adopted %s", name)
 }
 
-// adoptSite records the active site of a storage that does not tell it.
+// adoptSite records the active site of storage that does not report it.
 func adoptSite(ctx context.Context, a *term.App, c *client.Client, name, site string, ok term.Consent) error {
 	cl, err := c.Cluster(ctx, name)
 	if err != nil {

@@ -53,6 +53,8 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		findings = append(findings, doctor.Files(cfg)...)
 		findings = append(findings, doctor.Directories(cmd.Context(), file, cfg)...)
 		findings = append(findings, doctor.Clock())
+
+		// Ask the agent. Even a refusal shows that it runs, so the ports are checked only if it does not answer.
 		seen, err = ownHealth(a, cmd, cfg)
 		findings = append(findings, doctor.Ways(cmd.Context(), cfg, gossipNames(seen))...)
 		findings = append(findings, doctor.Patience(cfg)...)
@@ -62,15 +64,18 @@ func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
 		} else {
 			findings = append(findings, diagnosis(cfg.Node, seen, err)...)
 		}
+
 		findings = append(findings, backupsAndSites(cfg, seen)...)
 		findings = append(findings, catalogFindings(cfg, seen)...)
 		findings = append(findings, doctor.Nova(cmd.Context(), cfg)...)
 	}
+
 	if bundle != "" {
 		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
 			return err
 		}
 	}
+
 	if err := a.Show(findings, func(w *term.Screen) { printFindings(w, findings) }); err != nil {
 		return err
 	}
@@ -123,6 +128,7 @@ func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, err
 		}
 	}
 	a.Addrs = []string{address}
+
 	c, ctx, cancel, err := a.Client(cmd)
 	if err != nil {
 		return nil, err
@@ -143,11 +149,13 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if refused != nil {
 		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + refused.Error()}}
 	}
+
 	var unready error
 	if !h.Ready {
 		unready = fmt.Errorf("it is not ready: %s", cmp.Or(h.NotStarted, notReady(*h)))
 	}
 	all := []doctor.Finding{doctor.Found("agent", unready, doctor.Broken, "it is ready, version "+h.Version)}
+
 	switch {
 	case h.NotCurrent != "":
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Broken, Message: h.NotCurrent + ": 'lockstep status' says what to do"})
@@ -156,6 +164,7 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	default:
 		all = append(all, doctor.Finding{Check: "leader", Result: doctor.Sound, Message: h.Leader + " leads"})
 	}
+
 	for _, p := range h.Peers {
 		if p.Error != "" {
 			all = append(all, doctor.Finding{Check: "node", Result: doctor.Warning, Message: p.ID + ": " + p.Error})
@@ -164,15 +173,18 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	if slow := advice.QuorumOf(h.Status, h.Peers).Slow(); slow != nil {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
+
 	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
 		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)),
 		warnings("retention", advice.Retention(h.Retention)), warnings("default type", advice.DefaultType(h.UnreplicatedDefaultType)),
 		warnings("restore", advice.Unconfirmed(h.UnconfirmedVolumes)), warnings("transfers", advice.Untransferred(h.UntransferredVolumes)))
 	all = append(all, keystoneFindings(node, h.Peers)...)
 	all = append(all, servicesOn(node, h.Membership)...)
+
 	if h.Move != "" { // no driver measures the sites
 		return append(all, doctor.Finding{Check: "move", Result: doctor.Warning, Message: "the deployment is " + h.Move + ", so users cannot write: 'lockstep status' has the next step"})
 	}
+
 	for _, cl := range h.Membership {
 		if slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node }) {
 			all = append(all, sitesOf(cl)...)
@@ -252,6 +264,7 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 			if m.Node != node {
 				continue
 			}
+
 			f := doctor.Finding{Check: "service", Result: doctor.Sound, Message: fmt.Sprintf("%s is %s", m.Host, m.State)}
 			switch m.State {
 			case client.StateCurrent, client.StateStandby:
@@ -265,6 +278,7 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 			if cl.Held {
 				f.Result, f.Message = doctor.Broken, fmt.Sprintf("%s does not serve, because %s is held: 'lockstep status' says what to do", m.Host, cl.Name)
 			}
+
 			all = append(all, f)
 		}
 	}
@@ -289,6 +303,7 @@ func writeBundle(name, file, release string, findings []doctor.Finding, seen *he
 		_, err := archive.Write(content)
 		return err
 	}
+
 	if findings[0].Result == doctor.Sound { // an invalid file may hold a secret anywhere
 		text, err := userfile.Read(file, userfile.MaxText)
 		if err == nil {
@@ -301,6 +316,7 @@ func writeBundle(name, file, release string, findings []doctor.Finding, seen *he
 			return err
 		}
 	}
+
 	for name, v := range map[string]any{"version.json": release, "findings.json": findings, "status.json": seen} {
 		content, err := json.MarshalIndent(v, "", "  ")
 		if err == nil {

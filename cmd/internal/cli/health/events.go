@@ -60,16 +60,19 @@ func followEvents(a *term.App, cmd *cobra.Command, f eventFlags) error {
 	if a.Timeout > 0 {
 		return term.Usage("--timeout: events runs until it is interrupted")
 	}
+
 	after, err := readPosition(f.position)
 	if err != nil {
 		return err
 	}
+
 	c, _, cancel, err := a.Client(cmd)
 	if err != nil {
 		return err
 	}
 	cancel() // of the usual time limit
 	ctx := cmd.Context()
+
 	var last string
 	for e, err := range c.Events(ctx, after) {
 		if err != nil {
@@ -78,6 +81,7 @@ func followEvents(a *term.App, cmd *cobra.Command, f eventFlags) error {
 		if e.Type == "present" { // the names that exist, after a reconnection
 			continue
 		}
+
 		err := handle(ctx, a, changed{Index: e.Index, Type: e.Type, Record: e.Data}, f.run, &last)
 		if ctx.Err() != nil {
 			return nil // an interruption is no error, and the next start handles this change again
@@ -85,6 +89,7 @@ func followEvents(a *term.App, cmd *cobra.Command, f eventFlags) error {
 		if err != nil {
 			return err
 		}
+
 		if err := writePosition(f.position, e.Index); err != nil {
 			return err
 		}
@@ -92,13 +97,14 @@ func followEvents(a *term.App, cmd *cobra.Command, f eventFlags) error {
 	return nil
 }
 
-// handle prints a change, or passes it to a command until that succeeds. It prints no line
-// that is like the last one: such a line leaves out the field that differs.
+// handle prints a change, or passes it to a command until that succeeds. It skips a line that equals the previous
+// one, which happens if the changed field is not part of the line.
 func handle(ctx context.Context, a *term.App, e changed, run string, last *string) error {
 	line, err := json.Marshal(e)
 	if err != nil {
 		return fmt.Errorf("change %d: %w", e.Index, err)
 	}
+
 	if run == "" {
 		if a.Output != term.FormatTable {
 			a.Out.JSON(line)
@@ -108,6 +114,7 @@ func handle(ctx context.Context, a *term.App, e changed, run string, last *strin
 		}
 		return a.Out.Failure()
 	}
+
 	line = append(line, '\n')
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		hook := exec.CommandContext(ctx, "/bin/sh", "-c", run)
@@ -152,6 +159,7 @@ func (e changed) String() string {
 			return strings.TrimSpace(fmt.Sprintf("member %s  %s  %s", m.Host, m.State, m.Error))
 		}
 	}
+
 	return e.Type + " " + string(e.Record)
 }
 

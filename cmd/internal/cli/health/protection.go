@@ -35,10 +35,12 @@ the RPO target, with each cause and its remedy. Those that could not be checked 
 			case a.Output != term.FormatTable && !cmd.Flags().Changed("limit"):
 				q.Limit = 0
 			}
+
 			q.Cluster, a.Timeout = strings.Join(args, ""), a.TimeoutOr(wait+time.Minute)
 			return a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return protection(ctx, a, c, q, wait) })(cmd, args)
 		},
 	}
+
 	cmd.Flags().StringVar(&q.Project, "project", "", "count and list only the project with this id")
 	cmd.Flags().StringVar(&q.Cause, "cause", "", "list only those with this cause, such as unreplicated")
 	cmd.Flags().StringVar(&q.Search, "search", "", "list only those with this text in their name, or whose id begins with it (6 characters or more)")
@@ -78,6 +80,7 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	for _, v := range p.Verification {
 		w.Say(advice.Verification(v).Text + ".")
 	}
+
 	for _, c := range p.Causes {
 		step := advice.Protect(c)
 		w.Printf("\n%s (%s)\n", c.Code, advice.Verdict(c.Verdict).Text)
@@ -87,10 +90,12 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		step.Problem = ""
 		PrintSteps(w, []advice.Step{step})
 	}
+
 	for _, warning := range p.Warnings {
 		w.Blank()
 		w.Say(warning)
 	}
+
 	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG", "BACKUP", "VERIFIED"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
 		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag, backupAge(v), verifiedAge(v)}
 	})
@@ -104,6 +109,7 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	if p.OwnOnly {
 		w.Say(advice.OwnOnly)
 	}
+
 	printCovered(w, []string{"INSTANCE", "ID", "PROJECT", "CAUSE"}, p.Servers, p.NextServers, func(s client.ServerProtection) []string {
 		var codes []string
 		for _, c := range s.Causes {

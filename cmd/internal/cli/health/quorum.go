@@ -56,10 +56,12 @@ func quorumShow(ctx context.Context, a *term.App, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+
 	now, losses := q.NoLeader(), q.Losses(clusters)
 	if a.Outdated == nil {
 		now = advice.Sentence{Text: q.Count().Text + ", and " + q.Count().More + "."}
 	}
+
 	return a.Show(losses, func(w *term.Screen) {
 		printVoters(w, now, q)
 		PrintSteps(w, q.Next(clusters...))
@@ -82,6 +84,7 @@ func simulateLoss(ctx context.Context, a *term.App, c *client.Client, site strin
 	if err != nil {
 		return err
 	}
+
 	if i := slices.IndexFunc(peers, func(p client.Peer) bool { return p.ID == site }); i >= 0 {
 		peers[i].Site = "" // only this node is lost, and not its site
 	}
@@ -90,6 +93,7 @@ func simulateLoss(ctx context.Context, a *term.App, c *client.Client, site strin
 	if known := q.Sites(); !slices.Contains(known, naming.SiteID(site)) {
 		return term.Usage("--lose %q: must be a node, or the key site of one: %s", site, strings.Join(naming.SiteLabels(known), ", "))
 	}
+
 	l := q.Lose(naming.SiteID(site), clusters)
 	err = a.Show(l, func(w *term.Screen) {
 		t := term.Table{Header: []string{"CLUSTER", "MEMBERS LEFT", "STORAGE LEFT", "PROBLEM"}}

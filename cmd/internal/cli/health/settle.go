@@ -72,10 +72,12 @@ func (s *settling) run(ctx context.Context, c *client.Client, cluster string) er
 	if err := c.Settle(ctx, cluster, s.volumes); err != nil {
 		return err
 	}
+
 	count := explain.Count(len(s.volumes), "volume")
 	if !s.wait {
 		return s.Done("settling %s; to see when that is done, type: lockstep cluster show %s", count, cluster)
 	}
+
 	var failure error
 	shown := 0
 	err := term.AwaitStatus(ctx, cluster, "settling", "lockstep cluster show "+cluster, func() (string, error) {
@@ -93,6 +95,7 @@ func (s *settling) run(ctx context.Context, c *client.Client, cluster string) er
 	if err := cmp.Or(err, failure); err != nil {
 		return err
 	}
+
 	s.Err.Say("if both sites took writes, those of the other one are quarantined; to see them, type: lockstep lost-writes list " + cluster)
 	return s.Done("settled %s of %s", count, cluster)
 }

@@ -47,10 +47,12 @@ func siteList(ctx context.Context, a *term.App, c *client.Client) error {
 	if err != nil {
 		return err
 	}
+
 	sites := map[string][]client.StorageSite{}
 	for _, cl := range clusters {
 		sites[cl.Name] = term.NotNil(cl.Sites)
 	}
+
 	return a.Show(sites, func(w *term.Screen) {
 		t := term.Table{Header: []string{"CLUSTER", "SITE", "IN USE", "STORAGE", "BOUND BY", "STATE", "FAILOVER"}}
 		for _, cl := range clusters {

@@ -47,6 +47,7 @@ The next steps come last, the most urgent first.`,
 			if verbose {
 				layout = printVerbose
 			}
+
 			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 				if watch {
 					return watchStatus(cmd.Context(), a, c, layout) //nolint:contextcheck // ctx has the timeout of one request
@@ -55,6 +56,7 @@ The next steps come last, the most urgent first.`,
 			})(cmd, args)
 		},
 	}
+
 	cmd.Flags().BoolVar(&watch, "watch", false, "show the status again every "+watchEvery.String()+", until interrupted")
 	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "add the details of Raft, nodes, members and sites")
 	return a.MayBeStale(cmd)
@@ -116,10 +118,13 @@ func gatherHealth(ctx context.Context, a *term.App, c *client.Client) (health, e
 	if h.Peers, err = c.Peers(ctx); err != nil {
 		return h, err
 	}
+
 	led := h.Leader != "" && !h.Expelled
 	if led && !a.Stale {
 		err = upToDate(ctx, a, c, &h)
 	}
+
+	// Without a current answer from the leader, fall back to this node's own state.
 	if !led || a.Stale || err != nil {
 		noteAge(a, &h, err)
 		c = c.Stale()
@@ -129,6 +134,7 @@ func gatherHealth(ctx context.Context, a *term.App, c *client.Client) (health, e
 		}
 		h.Membership = term.NotNil(clusters)
 	}
+
 	for _, id := range h.UnfinishedFailovers {
 		f, err := c.Failover(ctx, id)
 		if err != nil {
@@ -172,6 +178,7 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 	if h.NotReady != "" {
 		t.Add("not ready", notReady(h))
 	}
+
 	if h.without == nil { // otherwise printVoters says more
 		t.Add("quorum", q.Count().Text)
 		t.Add("voters", q.Count().More)
@@ -180,6 +187,7 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 		t.Add("holds", term.Holds(h.Clusters, h.Services, h.Volumes))
 		t.Add("failovers", strconv.Itoa(len(h.Failovers))+" unfinished")
 	}
+
 	if n := h.Notifications; n != nil {
 		t.Add("notifications", fmt.Sprintf("%d waiting, %d lost", n.Waiting, n.Lost))
 	}
@@ -194,10 +202,11 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 		details := fmt.Sprintf("%s on %s by %s", term.Clock(r.At), r.Node, cmp.Or(r.By, "an unknown user"))
 		t.Add(event, term.WithReason(strings.TrimSpace(details), r.Reason))
 	}
+
 	w.Table(t)
 }
 
-// notReady says why the node is not ready. A member's error stands below, with its cluster.
+// notReady says why the node is not ready. It omits a member's error, which is printed below with the cluster.
 func notReady(h health) string {
 	text := h.NotReady
 	for _, cl := range h.Membership {
@@ -218,6 +227,7 @@ func printVerbose(w *term.Screen, h health) {
 	for _, cl := range h.Membership {
 		printFacts(w, cl, h.glanceAt(cl))
 	}
+
 	w.Blank()
 	printSummary(w, h, q)
 	w.Blank()
@@ -226,12 +236,14 @@ func printVerbose(w *term.Screen, h health) {
 		w.Blank()
 		printVoters(w, q.NoLeader(), q)
 	}
+
 	for _, cl := range h.Membership {
 		w.Printf("\n%s at %s, epoch %d, %s\n", cl.Name, cl.SiteName(cl.ActiveBackendID), cl.Epoch, remarks(cl))
 		printMembers(w, cl)
 		printSites(w, cl)
 		PrintPromise(w, cl.Naming, cl.Promise)
 	}
+
 	printUnfinished(w, h)
 	printAgenda(w, steps) // last, because long tables scroll away
 }
@@ -265,7 +277,7 @@ func logProgress(s client.Status) string {
 // remarks returns the state of a cluster's replication, and what restricts the cluster.
 func remarks(cl client.Cluster) string {
 	text := cl.ReplicationStatus
-	if text == "disabled" && len(cl.Targets) == 0 { // which would read as if the cluster were
+	if text == "disabled" && len(cl.Targets) == 0 { // "disabled" would read as if the cluster were disabled
 		text = "not replicated"
 	}
 	if cl.Disabled {
