@@ -30,6 +30,7 @@ func attachmentList(a *term.App, cmd *cobra.Command, stale bool) error {
 		return err
 	}
 	defer cancel()
+
 	wanted := c.Attachments(ctx)
 	if stale {
 		wanted = c.StaleAttachments(ctx)
@@ -38,11 +39,13 @@ func attachmentList(a *term.App, cmd *cobra.Command, stale bool) error {
 	if err != nil {
 		return err
 	}
+
 	if stale && a.Output == term.FormatJSON {
 		for i := range list {
 			addConnection(cmd.Context(), a, c, &list[i])
 		}
 	}
+
 	return a.Show(list, func(w *term.Screen) {
 		t := term.Table{Header: []string{"ATTACHMENT", "VOLUME", "INSTANCE", "HOST", "CONNECTED TO", "VOLUME IS AT"}}
 		for _, at := range list {

@@ -94,6 +94,7 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 			}
 			r.SnapshotID = sn.ID
 		}
+
 		id, err := w.CreateVolumeBackup(ctx, r)
 		if err != nil {
 			return err
@@ -104,6 +105,7 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 		}
 		return showBackup(ctx, a, w.Client, b)
 	})
+
 	flags := cmd.Flags()
 	flags.StringVar(&r.Name, "name", "", "display name")
 	flags.StringVar(&r.SnapshotID, "snapshot", "", "back up this snapshot of the volume, by id or name")
@@ -130,6 +132,7 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		v, err := w.restored(ctx, id)
 		if err == nil && v.Status == "available" {
 			err = checkOverwritten(ctx, w.Client, id)
@@ -137,11 +140,13 @@ func backupRestoreCommand(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		if into.VolumeID == "" {
 			warnUnreplicated(ctx, a, w.Client, v)
 		}
 		return a.Show(v, func(s *term.Screen) { printVolume(s, v, "") })
 	})
+
 	cmd.Flags().StringVar(&into.Name, "name", "", "name of the new volume (default: that of the original)")
 	cmd.Flags().StringVar(&into.VolumeID, "over", "", "overwrite this volume, by id or name")
 	cmd.Flags().StringVar(&volumeType, "type", "", "type of the new volume")
@@ -223,6 +228,7 @@ func backupListCommand(a *term.App) *cobra.Command {
 				}
 				filter.VolumeID = v.ID
 			}
+
 			list, err := term.Collect(c.VolumeBackups(ctx, filter))
 			if err != nil {
 				return err
@@ -234,6 +240,7 @@ func backupListCommand(a *term.App) *cobra.Command {
 			return a.Show(rows, func(w *term.Screen) { printBackups(w, rows) })
 		}),
 	}
+
 	cmd.Flags().StringVar(&filter.VolumeID, "volume", "", "list only the backups of this volume, by id or name")
 	cmd.Flags().BoolVar(&filter.AllProjects, "all-projects", false, "list those of all projects, as an administrator")
 	return a.MayBeStale(cmd)
@@ -268,11 +275,13 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 	if err != nil && !hidesClusters(err) { // only operators see stores
 		return err
 	}
+
 	whole := struct {
 		client.VolumeBackup
 
 		Chain client.BackupChain `json:"chain,omitzero"`
 	}{b, chain}
+
 	return a.Show(whole, func(w *term.Screen) {
 		var t term.Table
 		for _, row := range [][2]string{
@@ -298,6 +307,7 @@ func showBackup(ctx context.Context, a *term.App, c *client.Client, b client.Vol
 			}
 		}
 		w.Table(t)
+
 		if chain.SameSite {
 			w.Say(fmt.Sprintf("The backup is stored at its volume's own site: losing %s would lose both.", chain.SitePhrase(chain.Site)))
 		}

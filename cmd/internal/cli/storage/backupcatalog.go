@@ -33,13 +33,16 @@ command retries the backups that have failed.`,
 		if err != nil {
 			return err
 		}
+
 		entries := parentsFirst(catalog)
 		if !plan {
 			err = importEntries(ctx, w, args[0], entries)
 		}
+
 		shown := a.Show(entries, func(s *term.Screen) { printCatalog(s, entries) })
 		return errors.Join(shown, unreadableEntries(catalog), err)
 	})
+
 	cmd.Flags().BoolVar(&plan, "dry-run", false, "only list the backups in the store")
 	return cmd
 }
@@ -53,6 +56,7 @@ func parentsFirst(catalog []client.CatalogEntry) []client.CatalogEntry {
 			pending[e.ID] = e
 		}
 	}
+
 	ordered := []client.CatalogEntry{}
 	var addChain func(id string)
 	addChain = func(id string) {
@@ -62,6 +66,7 @@ func parentsFirst(catalog []client.CatalogEntry) []client.CatalogEntry {
 			ordered = append(ordered, e)
 		}
 	}
+
 	byAge := func(x, y client.CatalogEntry) int { return x.DataAt.Compare(y.DataAt) }
 	for _, e := range slices.SortedStableFunc(slices.Values(catalog), byAge) {
 		addChain(e.ID)
@@ -79,8 +84,10 @@ func unreadableEntries(catalog []client.CatalogEntry) error {
 	return errors.Join(failures...)
 }
 
-// importEntries notes the new statuses in the list. One backup that fails does not stop the others.
+// importEntries imports the entries that need it, and updates their statuses in place. One backup that fails does
+// not stop the others.
 func importEntries(ctx context.Context, w *jobWatch, store string, entries []client.CatalogEntry) error {
+	// Start all imports first, and then wait for each.
 	failures := make([]error, len(entries))
 	for i, e := range entries {
 		if !e.NeedsImport || ctx.Err() != nil {
@@ -92,6 +99,7 @@ func importEntries(ctx context.Context, w *jobWatch, store string, entries []cli
 			entries[i].Status = "creating"
 		}
 	}
+
 	for i, e := range entries {
 		if e.Status == "creating" && ctx.Err() == nil {
 			b, err := w.backup(ctx, e.ID, "creating")

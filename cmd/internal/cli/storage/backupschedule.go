@@ -50,6 +50,7 @@ and backs up a volume that a rescue has created in place of a selected one. This
 	}
 	schedule := cmd.Flags().String("schedule", "", "the schedule that follows the volume")
 	_ = cmd.MarkFlagRequired("schedule") // the flag exists
+
 	return delayableRemoval{
 		kind: fsm.ChangeUnfollowVolume, action: "ending the backups of a volume",
 		warning: "This stops the schedule's backups of the volume %s. Its existing backups stay, and no longer expire.",
@@ -77,6 +78,7 @@ Retention deletes only the schedule's own backups, and only after newer ones hav
 A change that shortens the history asks for confirmation.`,
 		Example: "  lockstep volume backup schedule set nightly --at 02:00 --keep 14",
 	}
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var old client.BackupSchedule
 		err := a.Asking(func(ctx context.Context, c *client.Client, _ []string) (err error) {
@@ -86,21 +88,25 @@ A change that shortens the history asks for confirmation.`,
 		if err != nil {
 			return err
 		}
+
 		if old.Name != "" {
 			keepOmittedSettings(cmd, &settings, old.BackupScheduleSettings)
 		}
 		if cmd.Flags().Changed("expire-orphaned") {
 			settings.ExpireOrphaned = &expireOrphaned
 		}
+
 		if warning := shorteningWarning(old, settings); warning != "" {
 			if err := a.Confirm(consent, old.Name, "shortening the retention", warning); err != nil {
 				return err
 			}
 		}
+
 		return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 			return setSchedule(ctx, a, c, args[0], settings)
 		})(cmd, args)
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&settings.VolumeType, "type", "", "back up the volumes of this type")
 	flags.StringVar(&settings.ProjectID, "project", "", "back up the volumes of the project with this id")
@@ -114,7 +120,8 @@ A change that shortens the history asks for confirmation.`,
 	return a.TakesReason(cmd)
 }
 
-// shorteningWarning says which backups new settings would delete, or returns "". Invalid settings are left to the node.
+// shorteningWarning says which backups the new settings would delete, or returns "". It leaves invalid settings for
+// the node to refuse.
 func shorteningWarning(old client.BackupSchedule, settings client.BackupScheduleSettings) string {
 	before := retentionRules(old.BackupScheduleSettings)
 	after := retentionRules(settings)
@@ -174,14 +181,17 @@ func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string
 		}
 		settings.VolumeID = v.ID
 	}
+
 	request := func() error { return c.SetBackupSchedule(ctx, name, settings) }
 	if err := changeSettings(ctx, a, c, fsm.ChangeSetSchedule, name, request); err != nil {
 		return err
 	}
+
 	schedule, err := findSchedule(ctx, c, name)
-	if err != nil || schedule.Name == "" { // the lock can delay a new schedule
+	if err != nil || schedule.Name == "" { // the retention lock can delay a new schedule
 		return err
 	}
+
 	if schedule.Volumes == 0 && settings.ProjectID != "" {
 		a.Err.Line("warning: no volume matches yet; --project takes the id of a project, not its name")
 	}
@@ -189,6 +199,7 @@ func setSchedule(ctx context.Context, a *term.App, c *client.Client, name string
 		a.Err.Say("warning: no member has a backup store, so the schedule makes no backups yet: " +
 			"set volume_backups.stores on each node, as the files of 'lockstep init' or 'lockstep config example' show, and restart the nodes")
 	}
+
 	return a.Show(schedule, func(w *term.Screen) { printSchedules(w, []client.BackupSchedule{schedule}) })
 }
 
@@ -212,6 +223,7 @@ func scheduleNotes(s client.BackupSchedule) (notes []string) {
 		notes = append(notes, fmt.Sprintf("no recent off-site backup of %s, such as %s; to see the stores, type: lockstep volume backup store list",
 			explain.Count(s.OnSiteOnly, "volume"), s.OnSiteExample))
 	}
+
 	if s.Unscheduled > 0 {
 		notes = append(notes, fmt.Sprintf("no longer selects %s, such as %s; add a schedule, or delete the old backups",
 			explain.Count(s.Unscheduled, "volume"), s.UnscheduledExample))
@@ -220,6 +232,7 @@ func scheduleNotes(s client.BackupSchedule) (notes []string) {
 		notes = append(notes, fmt.Sprintf("follows %s since a transfer, retype or rescue; to end that for one, type: "+
 			"lockstep volume backup schedule unfollow %s --schedule %s", explain.Count(s.Followed, "volume"), s.FollowedExample, s.Name))
 	}
+
 	if s.Orphaned > 0 {
 		fate := "; to let them expire, type: lockstep volume backup schedule set " + s.Name + " --expire-orphaned"
 		if expiresOrphans(s.BackupScheduleSettings) {
@@ -227,6 +240,7 @@ func scheduleNotes(s client.BackupSchedule) (notes []string) {
 		}
 		notes = append(notes, "keeps "+explain.Count(s.Orphaned, "backup")+" of deleted or transferred volumes"+fate)
 	}
+
 	if s.Undeletable > 0 {
 		notes = append(notes, "the store has refused to delete "+explain.Count(s.Undeletable, "backup"))
 	}

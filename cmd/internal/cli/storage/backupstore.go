@@ -38,6 +38,7 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 		w.Say("No member has a backup store. Set volume_backups.stores in the configuration of the nodes.")
 		return
 	}
+
 	t := term.Table{Header: []string{"STORE", "STATUS", "SITE", "FOR", "BACKUPS", "OWNER", "LOCATION"}}
 	var notes []string
 	for _, s := range stores {
@@ -58,6 +59,7 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 				s.Name, explain.Count(s.SameSiteBackups, "backup"), s.SitePhrase(s.Site)))
 		}
 	}
+
 	w.Table(t)
 	if len(notes) > 0 {
 		w.Blank()
@@ -67,7 +69,8 @@ func printStores(w *term.Screen, stores []client.BackupStore) {
 	}
 }
 
-// storeBackups counts no store as empty whose backups are merely not checked or not imported.
+// storeBackups returns the number of backups for the table. It never shows a store as empty if its backups are only
+// unchecked or not imported yet.
 func storeBackups(s client.BackupStore) string {
 	switch {
 	case s.UncheckedBackups > 0 && s.Backups > 0:

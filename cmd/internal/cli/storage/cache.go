@@ -27,6 +27,7 @@ func cacheCommand(a *term.App) *cobra.Command {
 			})
 		}),
 	})
+
 	empty := a.TakesReason(&cobra.Command{
 		Use: "clear", Short: "Delete all cached images", Args: cobra.NoArgs,
 		RunE: a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
@@ -36,5 +37,6 @@ func cacheCommand(a *term.App) *cobra.Command {
 			return a.Done("deleting the cached images; 'lockstep volume job list' shows what is left")
 		}),
 	})
+
 	return term.Parent("cache", "List and clear the image cache", list, empty)
 }

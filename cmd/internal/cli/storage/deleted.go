@@ -42,6 +42,7 @@ func printDeleted(w *term.Screen, all client.DeletedVolumes) {
 		w.Say("No deleted volume is retained. 'lockstep volume retention show' says which would be.")
 		return
 	}
+
 	t := term.Table{Header: []string{"ID", "NAME", "PROJECT", "SIZE", "SNAPSHOTS", "STATE", "DELETED", "EXPIRES"}}
 	for _, v := range all.Volumes {
 		expires := "never"
@@ -52,6 +53,7 @@ func printDeleted(w *term.Screen, all client.DeletedVolumes) {
 			term.Clock(v.DeletedAt), expires)
 	}
 	w.Table(t)
+
 	w.Blank()
 	for _, v := range all.Volumes {
 		if v.Reason != "" {
@@ -68,6 +70,7 @@ func findDeleted(ctx context.Context, c *client.Client, project, typed string) (
 	if err != nil {
 		return client.DeletedVolume{}, err
 	}
+
 	var ids, named []string
 	for _, v := range all.Volumes {
 		ids = append(ids, v.ID)
@@ -75,6 +78,7 @@ func findDeleted(ctx context.Context, c *client.Client, project, typed string) (
 			named = append(named, v.ID)
 		}
 	}
+
 	var id string
 	switch len(named) {
 	case 0:
@@ -87,6 +91,7 @@ func findDeleted(ctx context.Context, c *client.Client, project, typed string) (
 	if err != nil {
 		return client.DeletedVolume{}, err
 	}
+
 	if i := slices.Index(ids, id); i >= 0 {
 		return all.Volumes[i], nil
 	}
@@ -94,8 +99,8 @@ func findDeleted(ctx context.Context, c *client.Client, project, typed string) (
 	return client.DeletedVolume{}, term.Exit(term.ExitRefused, err)
 }
 
-// findRetained finds a deleted volume that can be restored, if the output has room for a note about it.
-// It ignores errors, because only operators may ask.
+// findRetained finds a deleted volume that can be restored, so that a note can mention it. It finds nothing unless
+// the output is a table. It ignores errors, because only operators may ask.
 func findRetained(ctx context.Context, a *term.App, c *client.Client, project, typed string) (client.DeletedVolume, bool) {
 	if a.Output != term.FormatTable {
 		return client.DeletedVolume{}, false

@@ -24,6 +24,7 @@ func deletedBackupCommand(a *term.App) *cobra.Command {
 			return a.Show(backups, func(w *term.Screen) { printDeletedBackups(w, backups) })
 		}),
 	})
+
 	purge := delayableRemoval{
 		kind: fsm.ChangePurgeBackup, action: "purging a backup",
 		warning: "This removes the deleted backup %s from its store. It cannot be undone.",
@@ -35,6 +36,7 @@ func deletedBackupCommand(a *term.App) *cobra.Command {
 			return id, "purging " + id + "; 'lockstep volume backup deleted list' shows it until its data is gone", c.PurgeDeletedBackup(ctx, id)
 		},
 	}.complete(a, &cobra.Command{Use: "purge ID", Short: "Remove a deleted backup from its store before it expires", Args: term.Arguments("ID")})
+
 	return term.Parent("deleted", "List and purge deleted scheduled backups", list, purge)
 }
 

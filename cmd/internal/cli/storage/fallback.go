@@ -57,6 +57,7 @@ The exit code is 4 if a volume has no restorable backup, or if a newer backup wa
 		r.cluster = args[0]
 		return r.run(ctx)
 	})
+
 	flags := cmd.Flags()
 	flags.BoolVar(&r.plan, "dry-run", false, "only check and list the volumes and their backups")
 	flags.BoolVar(&r.all, "all", false, "take every volume of the cluster, as when it is lost and cannot fail over")
@@ -136,11 +137,13 @@ func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, er
 	if err != nil {
 		return nil, err
 	}
+
 	list = slices.DeleteFunc(list, func(f client.Fallback) bool {
 		volumeMatches := r.volume == "" || r.volume == f.VolumeID || r.volume == f.VolumeName
 		projectMatches := r.project == "" || r.project == f.ProjectID
 		return !volumeMatches || !projectMatches
 	})
+
 	switch {
 	case len(list) > 1 && r.volume != "":
 		return nil, term.Usage("%d volumes have the name %q: give an id", len(list), r.volume)
@@ -156,6 +159,8 @@ func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, er
 	case r.volume != "", r.project != "", r.request.Into != "":
 		return nil, errors.New("no matching volume was left behind by a failover: to take other volumes, add --all")
 	}
+
+	// No volume was left behind. That must not look like success if the cluster is down and has yet to fail over.
 	cl, err := r.Cluster(ctx, r.cluster)
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// errNotInProject is the part of an error that says where [find] has looked in vain.
+// errNotInProject is the part of a not-found error that says where [find] has searched.
 var errNotInProject = errors.New("in your project")
 
 // onVolume returns a command's RunE, which finds the volume of its first argument for fn to change.
@@ -47,6 +47,7 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 	if uuid.Validate(typed) == nil {
 		return get(ctx, typed)
 	}
+
 	var found, none T
 	var ids, named []string
 	for record, err := range all {
@@ -58,12 +59,14 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 			found, named = record, append(named, id)
 		}
 	}
+
 	switch {
 	case len(named) == 1:
 		return found, nil
 	case len(named) > 1:
 		return none, term.Usage("%d %ss have the name %q: use an id: %s", len(named), noun, typed, strings.Join(named, ", "))
 	}
+
 	id, err := term.FullID(noun, typed, least, ids)
 	if err != nil {
 		return none, err

@@ -64,6 +64,7 @@ func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 	latestFirst := slices.Clone(all)
 	slices.SortStableFunc(latestFirst, func(a, b client.LostCopy) int { return b.WrittenAt.Compare(a.WrittenAt) })
+
 	for _, site := range sitesOf(all) {
 		t := term.Table{Header: []string{"ID", "NAME", "KIND", "GIB", "LAST WRITE", "RESCUED AS", "PROJECT"}}
 		for _, c := range latestFirst {
@@ -72,6 +73,7 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 					rescuedAs(c), cmp.Or(c.ProjectID, "unknown"))
 			}
 		}
+
 		w.Printf("%s has these copies, which may contain writes that no other site has:\n", advice.Capitalize(cl.SitePhrase(site)))
 		w.Table(t)
 		if hasWriteAfterFailover(cl, site, all) {
@@ -82,6 +84,7 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		}
 		w.Blank()
 	}
+
 	if slices.ContainsFunc(all, func(c client.LostCopy) bool { return c.RescuedID == "" }) {
 		w.Line("A rescue saves a copy as a new volume, and leaves the volume in use unchanged.")
 		w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cl.Name)
@@ -142,7 +145,7 @@ func explainUnreachable(err error, cl client.Cluster, only string) error {
 	return err
 }
 
-// printWayOn says what follows the rescues at some sites.
+// printWayOn prints the next step after the rescues at the given sites.
 func printWayOn(w *term.Screen, cl client.Cluster, sites ...string) {
 	if !advice.MayDiscard(cl) {
 		w.Line("when you have what you need, type: lockstep status")
@@ -181,6 +184,7 @@ With --all, the exit code is 4 if some copies were not rescued.`,
 			if all {
 				return (&bulkRescue{App: a, site: site, wait: wait}).run(cmd, args)
 			}
+
 			if len(args) == 1 {
 				cluster, err := a.OnlyCluster(cmd)
 				if err != nil {
@@ -188,6 +192,7 @@ With --all, the exit code is 4 if some copies were not rescued.`,
 				}
 				args = []string{cluster, args[0]}
 			}
+
 			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout) // finding the copy may take minutes
 			if err != nil {
 				return err
@@ -197,12 +202,14 @@ With --all, the exit code is 4 if some copies were not rescued.`,
 			if err != nil {
 				return err
 			}
+
 			r.Reference = lost.Reference
 			outcome, err := c.RescueCopy(ctx, args[0], lost.BackendID, r)
 			if err != nil {
 				return err
 			}
 			sayRescue(a.Err, lost, outcome)
+
 			waitWhile := ""
 			if wait {
 				waitWhile = "creating"
@@ -211,9 +218,11 @@ With --all, the exit code is 4 if some copies were not rescued.`,
 			if err != nil {
 				return err
 			}
+
 			if v.ReplicationStatus == string(fsm.ReplicationNotCapable) {
 				a.Err.Say("warning: " + advice.UnreplicatedRescue(v))
 			}
+
 			cl, _ := c.Cluster(ctx, args[0]) // only for advice
 			return a.Show(v, func(w *term.Screen) {
 				printVolume(w, v, "")
@@ -222,6 +231,7 @@ With --all, the exit code is 4 if some copies were not rescued.`,
 			})
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&site, "site", "", "the site of the copy, if several have one")
 	flags.StringVar(&r.Name, "name", "", "name of the new volume; default: NAME-rescued")

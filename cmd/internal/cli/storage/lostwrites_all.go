@@ -83,6 +83,7 @@ func (r *bulkRescue) start(ctx context.Context, c *client.Client, cluster string
 				byReference[lost.Reference] = lost
 			}
 		}
+
 		if len(references) > 0 {
 			r.Err.Printf("starting %s from %s\n", explain.Count(len(references), "rescue"), copies[0].SitePhrase(site))
 		}
@@ -90,6 +91,7 @@ func (r *bulkRescue) start(ctx context.Context, c *client.Client, cluster string
 		if err != nil {
 			return nil, err
 		}
+
 		for _, outcome := range outcomes {
 			results = append(results, rescuedCopy{RescueOutcome: outcome, Copy: byReference[outcome.Reference]})
 		}

@@ -56,10 +56,12 @@ func manageCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			warnUnreplicated(ctx, a, c, v)
 			return a.Show(v, func(w *term.Screen) { printVolume(w, v, "") })
 		}),
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&r.Name, "name", "", "display name")
 	flags.StringVar(&r.VolumeType, "type", "", "volume type, which decides whether the volume is replicated (required)")

@@ -53,7 +53,8 @@ func volumeMigrateCommand(a *term.App) *cobra.Command {
 	})
 }
 
-// move begins a retype or a migration, and shows the volume. A failure leaves its status as it was.
+// move begins a retype or a migration, and shows the volume. A failure does not change the volume's status, so
+// after a wait it is detected by the unchanged type and host.
 func (w *jobWatch) move(ctx context.Context, name string, begin func(client.Volume) error) error {
 	was, err := findVolume(ctx, w.Client, name, term.ToChange)
 	if err != nil {
@@ -62,6 +63,7 @@ func (w *jobWatch) move(ctx context.Context, name string, begin func(client.Volu
 	if err := begin(was); err != nil {
 		return err
 	}
+
 	var v client.Volume
 	if err := w.await(ctx, "volume", was.ID, "migrating", func() (_ string, err error) {
 		if v, err = w.Volume(ctx, was.ID); v.Status == "retyping" || v.Status == "maintenance" {
@@ -71,6 +73,7 @@ func (w *jobWatch) move(ctx context.Context, name string, begin func(client.Volu
 	}); err != nil {
 		return err
 	}
+
 	p, _ := problemOf(ctx, w.Client, v.ID) // the volume is shown without it
 	if w.wait && v.VolumeType == was.VolumeType && v.Host == was.Host {
 		return fmt.Errorf("volume %s: %s", v.ID, cmp.Or(p.Reason, "it is unchanged: see 'openstack volume message list'"))

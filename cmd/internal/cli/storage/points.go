@@ -37,6 +37,7 @@ func pointsStatusCommand(a *term.App) *cobra.Command {
 				}
 				names = term.NamesOf(clusters)
 			}
+
 			all := []client.PointStatus{}
 			for _, name := range names {
 				status, err := c.PointStatus(ctx, name)
@@ -45,6 +46,7 @@ func pointsStatusCommand(a *term.App) *cobra.Command {
 				}
 				all = append(all, status)
 			}
+
 			return a.Show(all, func(w *term.Screen) {
 				for i, status := range all {
 					if i > 0 {
@@ -78,10 +80,12 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 			w.Line("next: " + step.String())
 		}
 	}
+
 	for _, r := range s.Open {
 		w.Blank()
 		w.Say(advice.RollbackProgress(r))
 	}
+
 	if s.Kept.Count > 0 {
 		var lines []string
 		for _, p := range s.Kept.Points {
@@ -174,6 +178,7 @@ keeps the history as it is. A shorter history and the end of a hold wait for the
 			if cmd.Flags().Changed("hold") {
 				change.Hold = &hold
 			}
+
 			switch {
 			case cmd.Flags().Changed("rate") && change.Rate < 1:
 				return term.Usage("--rate %d: must be at least 1", change.Rate)
@@ -186,6 +191,7 @@ keeps the history as it is. A shorter history and the end of a hold wait for the
 			return setPointPolicy(a, cmd, args[0], change, consent)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&change.Recovery, "recovery", "", "what a forced failover gives an instance: consistent, point or newest")
 	flags.StringVar(&change.Interval, "interval", "", "time between two points, from 5s to 1h, or auto")

@@ -34,6 +34,7 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 			return discardKept(a, cmd, args, consent)
 		},
 	}
+
 	cmd.Flags().StringVar(&cluster, "all-in", "", "discard the kept writes of every instance in this `CLUSTER`")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
@@ -66,10 +67,12 @@ func discardAllKept(a *term.App, cmd *cobra.Command, cluster string, consent ter
 	if err != nil {
 		return err
 	}
+
 	kept := status.Kept.Points
 	if len(kept) == 0 {
 		return a.Done("%s keeps no writes", cluster)
 	}
+
 	rollbacks := explain.Count(len(kept), "rollback")
 	warning := fmt.Sprintf("This destroys the writes from before %s in %s. Copies of them stay.", rollbacks, cluster)
 	if err := a.Confirm(consent, cluster, "discarding kept writes", warning); err != nil {
@@ -81,6 +84,7 @@ func discardAllKept(a *term.App, cmd *cobra.Command, cluster string, consent ter
 		return err
 	}
 	defer cancel()
+
 	var refusals []error
 	for i, p := range kept {
 		err := c.DiscardKeptWrites(ctx, client.PointHistory{Cluster: cluster, Set: p.Set}, p.ID)
@@ -94,6 +98,7 @@ func discardAllKept(a *term.App, cmd *cobra.Command, cluster string, consent ter
 			a.Err.Printf("%d of %d\n", done, len(kept))
 		}
 	}
+
 	if len(refusals) > 0 {
 		return fmt.Errorf("the writes from before %d of %s are still kept: %w", len(refusals), rollbacks, refusals[0])
 	}

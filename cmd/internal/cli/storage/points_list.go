@@ -112,14 +112,15 @@ type chosenPoint struct {
 	volume  string // that the user has named in place of an instance
 }
 
-// findPoint reads the arguments INSTANCE and POINT of a command that changes something. It calls otherwise
-// unless POINT is an ID.
+// findPoint resolves the arguments INSTANCE and POINT of a command that changes something. If POINT is not the ID
+// of a point, it calls the function otherwise.
 func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFinder) (chosenPoint, error) {
 	c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 	if err != nil {
 		return chosenPoint{}, err
 	}
 	defer cancel()
+
 	found, err := c.Points(ctx, args[0])
 	if err != nil {
 		return chosenPoint{}, err
@@ -141,6 +142,7 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFi
 			return chosenPoint{}, err
 		}
 	}
+
 	switch len(matches) {
 	case 0:
 		return chosenPoint{}, term.Exit(term.ExitRefused,
@@ -154,7 +156,7 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFi
 // pointFinder returns the points that a text means.
 type pointFinder func(found client.PointHistories, typed string) ([]chosenPoint, error)
 
-// namedVolume returns the subject of some histories if that is a volume.
+// namedVolume returns the subject of the histories if the user has named a volume, or else "".
 func namedVolume(found client.PointHistories) string {
 	for _, h := range found.Histories {
 		for _, p := range h.Points {
@@ -174,8 +176,8 @@ func isPointID(id, typed string) bool {
 	return strings.HasPrefix(id, typed) && strings.HasPrefix(typed, shortPointID(id))
 }
 
-// pointsUpTo is a [pointFinder] for the last point in each cluster up to a time. Kept writes are no state that
-// an instance was in at their time.
+// pointsUpTo is a [pointFinder] for the last point in each cluster up to a time. It skips kept writes, because they
+// do not show the state that the instance was in at their recorded time.
 func pointsUpTo(found client.PointHistories, typed string) ([]chosenPoint, error) {
 	until, err := client.ParseMoment(typed, time.Now())
 	switch {

@@ -44,10 +44,12 @@ the disks still return; repeat it to unlock the instance.
 			if err := refuseOtherDisks(p); err != nil {
 				return err
 			}
+
 			consent.Expand(p.history.Set, args[0])
 			if err := a.Confirm(consent, args[0], "a restore", restoreStakes(p)...); err != nil {
 				return err
 			}
+
 			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 			if err != nil {
 				return err
@@ -56,12 +58,13 @@ the disks still return; repeat it to unlock the instance.
 			return restorePoint(ctx, a, c, p)
 		},
 	}
+
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
 }
 
-// pointsToRestore is a [pointFinder]. A point may expire with the end of its rollback, and the repeat of an
-// interrupted command must still unlock the instance.
+// pointsToRestore is a [pointFinder] that also finds the point of the last rollback. That point may have expired
+// when the rollback ended, and repeating an interrupted command must still unlock the instance.
 func pointsToRestore(found client.PointHistories, typed string) ([]chosenPoint, error) {
 	for _, h := range found.Histories {
 		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
@@ -137,6 +140,7 @@ func awaitRollback(ctx context.Context, a *term.App, c *client.Client, h client.
 	begin := time.Now()
 	var said string
 	var saidAt time.Time
+
 	err := term.AwaitStatus(ctx, "the restore of "+h.Set, open, repeat, func() (string, error) {
 		now, err := c.Rollback(ctx, h)
 		switch {
@@ -148,6 +152,7 @@ func awaitRollback(ctx context.Context, a *term.App, c *client.Client, h client.
 			r = now
 			return "ended", nil
 		}
+
 		if news := advice.RollbackProgress(now); news != said || time.Since(saidAt) >= rollbackNewsEvery {
 			a.Err.Printf("%5s  %s\n", time.Since(begin).Round(time.Second).String(), news)
 			said = news
@@ -178,11 +183,13 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 			if p.Disks, err = selectDisks(p.Point, only); err != nil {
 				return err
 			}
+
 			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 			if err != nil {
 				return err
 			}
 			defer cancel()
+
 			waitWhile := ""
 			if wait {
 				waitWhile = "creating"
@@ -190,12 +197,13 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 			return copyPoint(ctx, a, c, p, waitWhile)
 		},
 	}
+
 	cmd.Flags().StringSliceVar(&only, "volume", nil, "copy only the disks with these ids or names")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the new volumes are available")
 	return a.TakesReason(cmd)
 }
 
-// selectDisks returns the disks of a point that have some IDs or names, or all without any.
+// selectDisks returns the disks of a point that have the given IDs or names, or all disks if none are given.
 func selectDisks(p client.Point, only []string) ([]client.PointDisk, error) {
 	if len(p.Disks) == 0 {
 		return nil, term.Exit(term.ExitRefused, errors.New("the data of that recovery point has gone with its volumes: choose another"))

@@ -23,8 +23,8 @@ func problemOf(ctx context.Context, c *client.Client, id string) (client.VolumeP
 	return p, err
 }
 
-// checkEnd returns an error with the reason if a volume has ended in error, or a snapshot of
-// it unless snapshot is empty.
+// checkEnd returns an error with the reason if status is an error status. The status is that of the snapshot, or of
+// the volume if snapshot is empty.
 func checkEnd(ctx context.Context, c *client.Client, volume, snapshot, status string) error {
 	if !inError(status) {
 		return nil
@@ -46,9 +46,9 @@ func checkEnd(ctx context.Context, c *client.Client, volume, snapshot, status st
 	return fmt.Errorf("%s ended in status %s: %s", what, status, reason)
 }
 
-// warnUnreplicated tells the user that a new volume will not follow a failover, and how to
-// create one that does. Otherwise the user learns it when the site is lost. It says nothing
-// if the cluster has no other site, or if the user may not see the cluster.
+// warnUnreplicated tells the user that a new volume will not fail over, and how to create one that does. Otherwise
+// the user would learn that only when the site is lost. It says nothing if the cluster has no other site, or if the
+// user may not see the cluster.
 func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v client.Volume) {
 	var replicated []string // types whose volumes are replicated
 	for t, err := range c.VolumeTypes(ctx) {
@@ -62,6 +62,7 @@ func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v clie
 			replicated = append(replicated, t.Name)
 		}
 	}
+
 	clusters, err := c.AllClusters(ctx, client.Stale)
 	if err != nil {
 		return
@@ -70,6 +71,7 @@ func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v clie
 	if i < 0 {
 		return
 	}
+
 	a.Err.Say(fmt.Sprintf("warning: the type %s does not replicate its volumes, so this one cannot be used after a failover of %s", v.VolumeType, clusters[i].Name))
 	if len(replicated) == 0 {
 		a.Err.Say("hint: an admin can have new volumes replicated: lockstep volume type default --replicated")
@@ -78,8 +80,8 @@ func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v clie
 	a.Err.Say("hint: for a volume that fails over, pass --type " + replicated[0])
 }
 
-// mayHold reports whether a volume is in a cluster, as far as the user may know. The answer
-// names the place of a volume only to some users.
+// mayHold reports whether a volume may be in a cluster. The API shows a volume's host only to some users, and
+// without the host any cluster is possible.
 func mayHold(cl client.Cluster, v client.Volume) bool {
 	host, _, _ := strings.Cut(v.Host, "#") // without the pool
 	return host == "" || slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Host == host })

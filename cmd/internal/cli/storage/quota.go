@@ -59,11 +59,13 @@ func setQuota(a *term.App, cmd *cobra.Command, project string, settings []string
 		}
 		limits[resource] = limit
 	}
+
 	c, ctx, cancel, err := a.Client(cmd)
 	if err != nil {
 		return err
 	}
 	defer cancel()
+
 	now, err := c.Quotas(ctx, project)
 	if err != nil {
 		return err
@@ -73,6 +75,7 @@ func setQuota(a *term.App, cmd *cobra.Command, project string, settings []string
 			return term.Usage("resource %q: must be one of %s", resource, strings.Join(slices.Sorted(maps.Keys(now)), ", "))
 		}
 	}
+
 	if err := c.SetQuota(ctx, project, limits); err != nil {
 		return err
 	}
@@ -90,10 +93,12 @@ func showQuotas(ctx context.Context, a *term.App, c *client.Client, project stri
 		a.Err.Printf("warning: %q is not a project ID, so these limits apply to no Keystone project; "+
 			"'openstack project list' shows the IDs\n", project)
 	}
+
 	resources, err := c.Quotas(ctx, project)
 	if err != nil {
 		return err
 	}
+
 	return a.Show(quotas{project, resources}, func(w *term.Screen) {
 		t := term.Table{Header: []string{"RESOURCE", "IN USE", "LIMIT"}}
 		for _, resource := range slices.Sorted(maps.Keys(resources)) {

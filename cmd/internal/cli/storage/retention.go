@@ -38,6 +38,7 @@ With a lock, each request that would purge a deleted volume or a scheduled backu
 retention or lift the lock takes effect only after the delay. Until then it can be cancelled.`,
 		Example: "  lockstep volume retention set --scope all --period 72h\n  lockstep volume retention set --lock 3d",
 	}
+
 	set := a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 		var policy client.Retention
 		err := changeSettings(ctx, a, c, fsm.ChangeSetRetention, "", func() (err error) {
@@ -49,10 +50,12 @@ retention or lift the lock takes effect only after the delay. Until then it can 
 		}
 		return showRetention(a, policy)
 	})
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if change == (client.Retention{}) {
 			return term.Usage("nothing to change: pass --scope, --period, --limit or --lock")
 		}
+
 		warnings := map[string]string{
 			client.RetainWithinPool:  "Retained volumes will be purged early while less than 10% of their pool is free.",
 			client.RetainWithinQuota: "A project's next deletion will purge its retained volumes that exceed its quota.",
@@ -64,6 +67,7 @@ retention or lift the lock takes effect only after the delay. Until then it can 
 		}
 		return set(cmd, args)
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&change.Scope, "scope", "", "which deleted volumes to retain: zone-changed, all or none")
 	flags.StringVar(&change.Period, "period", "", "how long to retain them, such as 7d or 36h")
@@ -79,10 +83,12 @@ func showRetention(a *term.App, policy client.Retention) error {
 		fsm.RetainZoneChanged: "volumes deleted in another zone than they were created in",
 		fsm.RetainAll:         "every deleted volume",
 	}
+
 	period := readablePeriod(policy.Period)
 	if policy.ZoneChangedPeriod != "" {
 		period += ", or " + readablePeriod(policy.ZoneChangedPeriod) + " if the volume's zone has changed"
 	}
+
 	limit := "none: one project can fill a pool with deleted volumes"
 	if policy.Limit == client.RetainWithinQuota {
 		limit = "quota: as many gigabytes of each project as its quota allows"
@@ -90,10 +96,12 @@ func showRetention(a *term.App, policy client.Retention) error {
 	if policy.Limit == client.RetainWithinPool {
 		limit = "pool: purged early while less than 10% of their pool is free"
 	}
+
 	lock := "off: a purge or a shorter retention takes effect at once"
 	if policy.Lock != "" && policy.Lock != client.RetentionUnlocked {
 		lock = readablePeriod(policy.Lock) + ": the delay of a purge or a shorter retention"
 	}
+
 	return a.Show(policy, func(w *term.Screen) {
 		var t term.Table
 		t.Add("scope", policy.Scope+": "+meanings[fsm.RetentionScope(policy.Scope)])

@@ -117,6 +117,7 @@ type delayableRemoval struct {
 // complete gives a command its flags and its action.
 func (r delayableRemoval) complete(a *term.App, cmd *cobra.Command) *cobra.Command {
 	var consent term.Consent
+
 	remove := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 		subject, done, err := r.remove(ctx, c, args[0])
 		if err != nil {
@@ -128,12 +129,14 @@ func (r delayableRemoval) complete(a *term.App, cmd *cobra.Command) *cobra.Comma
 		}
 		return a.Report(cmp.Or(delayOf(changes, r.kind, subject), done))
 	})
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := a.Confirm(consent, args[0], r.action, fmt.Sprintf(r.warning, args[0])); err != nil {
 			return err
 		}
 		return remove(cmd, args)
 	}
+
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
 }

@@ -47,9 +47,11 @@ func snapshotCreateCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			return a.Show(s, func(w *term.Screen) { printSnapshots(w, []client.Snapshot{s}) })
 		}),
 	}
+
 	cmd.Flags().StringVar(&name, "name", "", "display name")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the snapshot is available")
 	return a.TakesReason(cmd)

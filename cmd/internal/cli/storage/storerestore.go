@@ -139,14 +139,15 @@ func (r *storeRestore) chooseBackups(ctx context.Context, volumes []*lostVolume)
 	_ = group.Wait() // the errors are in the volumes
 }
 
-// chooseBackup takes the newest candidate that is already restored or passes the check. A check without
-// a result is no reason to restore older data.
+// chooseBackup takes the newest candidate that is already restored or passes the check. If the check itself fails,
+// it returns the error and does not fall back to an older backup.
 func (r *storeRestore) chooseBackup(ctx context.Context, v *lostVolume) error {
 	for _, e := range v.candidates {
 		v.CatalogEntry = e
 		if e.RestoredID != "" {
 			return nil
 		}
+
 		check, err := r.CheckCatalogEntry(ctx, r.store, e.ID, r.cluster)
 		if err != nil {
 			return err
@@ -155,11 +156,14 @@ func (r *storeRestore) chooseBackup(ctx context.Context, v *lostVolume) error {
 		if check.Fault == "" || isOverruled {
 			return nil
 		}
+
 		if v.Skipped.Count == 0 {
 			v.Skipped = client.SkippedBackups{ID: e.ID, DataAt: e.DataAt, Reason: check.Fault}
 		}
 		v.Skipped.Count++
 	}
+
+	// Every candidate was skipped, so the volume has no backup to restore.
 	v.ID = ""
 	v.DataAt = time.Time{}
 	return nil

@@ -41,11 +41,13 @@ the same extra specs, encryption, QoS, projects, quota limits and backup schedul
 			if r.Replicated && len(args) > 0 {
 				return term.Usage("--replicated copies the present default type: leave out either TYPE or --replicated")
 			}
+
 			if r.Replicated || len(args) > 0 {
 				if err := c.SetDefaultType(ctx, r); err != nil {
 					return err
 				}
 			}
+
 			t, err := c.DefaultType(ctx)
 			if err != nil {
 				return err
@@ -58,6 +60,7 @@ the same extra specs, encryption, QoS, projects, quota limits and backup schedul
 			})
 		}),
 	}
+
 	cmd.Flags().BoolVar(&r.Replicated, "replicated", false, "make a replicated copy of the default type the default")
 	return a.TakesReason(cmd)
 }
@@ -78,6 +81,7 @@ func typeCreateCommand(a *term.App) *cobra.Command {
 			if replicated && unprotected {
 				return term.Usage("--unprotected is for a type without replication: leave out one of --replicated and --unprotected")
 			}
+
 			r.Name = args[0]
 			if replicated {
 				r.ExtraSpecs = map[string]string{client.SpecReplicated: client.SpecYes}
@@ -85,6 +89,7 @@ func typeCreateCommand(a *term.App) *cobra.Command {
 			if unprotected {
 				r.ExtraSpecs = map[string]string{client.SpecUnprotected: client.SpecYes}
 			}
+
 			t, err := c.CreateVolumeType(ctx, r)
 			if err != nil {
 				return err
@@ -92,6 +97,7 @@ func typeCreateCommand(a *term.App) *cobra.Command {
 			return a.Show(t, func(w *term.Screen) { printTypes(w, []client.VolumeType{t}) })
 		}),
 	}
+
 	cmd.Flags().BoolVar(&replicated, "replicated", false, "replicate volumes of this type: "+client.SpecReplicated+"='"+client.SpecYes+"'")
 	cmd.Flags().BoolVar(&unprotected, "unprotected", false, "opt out of protection, so that no report warns of these volumes: "+client.SpecUnprotected+"='"+client.SpecYes+"'")
 	cmd.Flags().StringVar(&r.Description, "description", "", "free text")

@@ -55,6 +55,7 @@ func verificationSetCommand(a *term.App) *cobra.Command {
 		if on && off {
 			return term.Usage("pass either --on or --off")
 		}
+
 		change.Rate = rate * mebibyte
 		if on || off {
 			change.Enabled = &on
@@ -62,12 +63,14 @@ func verificationSetCommand(a *term.App) *cobra.Command {
 		if change == (client.VerificationSettings{}) {
 			return term.Usage("nothing to change: pass --period, --rate, --on or --off")
 		}
+
 		v, err := c.SetVerification(ctx, args[0], change)
 		if err != nil {
 			return err
 		}
 		return showVerification(a, v)
 	})
+
 	cmd.Flags().StringVar(&change.Period, "period", "", "compare every allocated byte within this time, such as 7d or 36h")
 	cmd.Flags().Int64Var(&rate, "rate", 0, "read at most this many MiB per second at each site")
 	cmd.Flags().BoolVar(&on, "on", false, "turn verification on again")
@@ -92,6 +95,7 @@ snapshot still differs, else 11 if one could not be compared completely.`,
 			if s.trust && len(args) < 2 {
 				return term.Usage("--trust-volume needs a VOLUME")
 			}
+
 			c, ctx, cancel, err := a.ClientToWait(cmd, s.wait)
 			if err != nil {
 				return err
@@ -100,6 +104,7 @@ snapshot still differs, else 11 if one could not be compared completely.`,
 			return s.run(ctx, c, args)
 		},
 	}
+
 	cmd.Flags().BoolVar(&s.wait, "wait", false, "wait for the result, and show the progress")
 	cmd.Flags().BoolVar(&s.trust, "trust-volume", false, "overwrite its replicas, although a failover has promoted the volume from a faulty or unverified one")
 	return a.TakesReason(cmd)
@@ -127,6 +132,7 @@ func (s *verificationStart) run(ctx context.Context, c *client.Client, args []st
 		}
 		request.Volumes = []string{volume}
 	}
+
 	if err := c.StartVerification(ctx, cluster, request); err != nil {
 		return err
 	}
@@ -142,6 +148,7 @@ func (s *verificationStart) run(ctx context.Context, c *client.Client, args []st
 		printVerification(w, result)
 		printRepaired(w, result)
 	})
+
 	switch {
 	case err != nil:
 		return err
@@ -246,6 +253,7 @@ func printVerificationProblems(w *term.Screen, v client.Verification) {
 	if remedy := advice.ReplicaRemedy(v); remedy != "" {
 		w.Say(remedy)
 	}
+
 	if len(v.ChangedSnapshots) > 0 {
 		t := term.Table{Header: []string{"SNAPSHOT", "VOLUME", "DAMAGED"}}
 		for _, c := range v.ChangedSnapshots {

@@ -52,11 +52,13 @@ func volumeCreateCommand(a *term.App) *cobra.Command {
 			if r.Size < 1 {
 				return term.Usage("--size %d: must be at least 1 GiB", r.Size)
 			}
+
 			c, ctx, cancel, err := a.Client(cmd)
 			if err != nil {
 				return err
 			}
 			defer cancel()
+
 			v, err := c.CreateVolume(ctx, r)
 			if err == nil && wait {
 				v, err = awaitVolume(ctx, c, v, "creating")
@@ -64,10 +66,12 @@ func volumeCreateCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			warnUnreplicated(ctx, a, c, v)
 			return a.Show(v, func(w *term.Screen) { printVolume(w, v, "") })
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&r.Name, "name", "", "display name")
 	flags.Int64Var(&r.Size, "size", 0, "size in GiB (required)")
@@ -87,11 +91,13 @@ func volumeDeleteCommand(a *term.App) *cobra.Command {
 			if err := c.DeleteVolume(ctx, v.ID); err != nil {
 				return err
 			}
+
 			if retained, ok := findRetained(ctx, a, c, v.Project, v.ID); ok {
 				err := a.Done("deleted %s", v.ID) // no driver is called, so there is nothing to wait for
 				sayHowToUndelete(a, retained)
 				return err
 			}
+
 			if wait {
 				_, err := awaitVolume(ctx, c, v, "deleting")
 				if refused, ok := errors.AsType[*client.Error](err); !ok || refused.Code != client.CodeNotFound {
@@ -102,6 +108,7 @@ func volumeDeleteCommand(a *term.App) *cobra.Command {
 			return a.Done("deleting %s", v.ID)
 		}),
 	}
+
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume is deleted")
 	return a.TakesReason(cmd)
 }
@@ -117,6 +124,7 @@ func volumeForgetCommand(a *term.App) *cobra.Command {
 			if err := a.Confirm(ok, args[0], "forgetting a volume", warning); err != nil {
 				return err
 			}
+
 			return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
 				id, err := findLiveOrDeleted(ctx, c, args[0])
 				if err != nil {
@@ -129,6 +137,7 @@ func volumeForgetCommand(a *term.App) *cobra.Command {
 			})(cmd, args)
 		},
 	}
+
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
@@ -142,6 +151,7 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 			if err != nil || size < 1 {
 				return term.Usage("size %q: must be a whole number of GiB", args[1])
 			}
+
 			return onVolume(a, func(ctx context.Context, c *client.Client, v client.Volume) error {
 				if err := c.ExtendVolume(ctx, v.ID, size); err != nil {
 					return err
@@ -156,6 +166,7 @@ func volumeExtendCommand(a *term.App) *cobra.Command {
 			})(cmd, args)
 		},
 	}
+
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume has the new size")
 	return a.TakesReason(cmd)
 }
@@ -262,11 +273,13 @@ func printVolume(w *term.Screen, v client.Volume, reason string) {
 	if v.Project != "" {
 		t.Add("project", v.Project)
 	}
+
 	t.Add("size", fmt.Sprintf("%d GiB", v.Size))
 	t.Add("type", v.VolumeType)
 	if v.Encrypted {
 		t.Add("encrypted", "yes")
 	}
+
 	t.Add("replication", v.ReplicationStatus)
 	t.Add("cluster", v.ClusterName)
 	t.Add("host", v.Host)
