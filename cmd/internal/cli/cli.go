@@ -68,6 +68,7 @@ if the command only reads.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+
 	root.AddGroup(
 		&cobra.Group{ID: term.GroupEveryday, Title: "Every day:"},
 		&cobra.Group{ID: term.GroupManage, Title: "Manage and repair:"},
@@ -79,6 +80,7 @@ if the command only reads.`,
 		nodes.Commands(a), backup.Commands(a), local.Commands(a), move.Commands(a),
 	))
 	root.AddCommand(term.ExitCodesTopic())
+
 	shortenHelp(a, root)
 	a.Bind(root)
 	answerGuesses(root)

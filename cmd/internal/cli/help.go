@@ -38,6 +38,7 @@ With several clusters, name one. To learn more:
 func shortenHelp(a *term.App, root *cobra.Command) {
 	all := &cobra.Command{Use: "all", Short: "List every command, and the common flags"}
 	root.AddCommand(all)
+
 	usual := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		switch cmd {
@@ -53,6 +54,7 @@ func shortenHelp(a *term.App, root *cobra.Command) {
 			usual(cmd, args)
 		}
 	})
+
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(),
 		"Global Flags:\n{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
 		"For -o json, --addr, --timeout and the other common flags: lockstep help all", 1))

@@ -28,6 +28,7 @@ right. If the state lacks the transfer of a volume, name its owner with --projec
 attachment that the list shows for Nova, use --from-nova. --all omits what Nova contradicts.`,
 		Example: "  lockstep state confirm\n  lockstep state confirm VOLUME --project PROJECT_ID\n  lockstep state confirm --all",
 	}
+
 	listOrConfirm := a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
 		asked.Volumes = args
 		switch {
@@ -40,18 +41,21 @@ attachment that the list shows for Nova, use --from-nova. --all omits what Nova 
 		case asked.All || len(args) > 0:
 			return confirmVolumes(ctx, a, c, asked, consent)
 		}
+
 		closed, err := c.UnconfirmedVolumes(ctx)
 		if err != nil {
 			return err
 		}
 		return a.Show(closed, func(w *term.Screen) { printUnconfirmed(w, closed) })
 	})
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if err := listOrConfirm(cmd, args); err != nil || len(args) > 0 {
 			return err
 		}
 		return nameUnrecordedVolumes(a, cmd)
 	}
+
 	cmd.Flags().BoolVar(&asked.All, "all", false, "confirm all closed volumes")
 	cmd.Flags().BoolVar(&asked.FromNova, "from-nova", false, "replace the attachments on record with Nova's")
 	cmd.Flags().StringVar(&asked.ProjectID, "project", "", "`ID` of the project that owns the volumes now")
@@ -64,6 +68,7 @@ func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked cl
 	if err != nil {
 		return err
 	}
+
 	volumes := explain.Count(len(asked.Volumes), "volume")
 	if asked.All {
 		volumes = explain.Count(status.UnconfirmedVolumes, "volume")
@@ -75,12 +80,15 @@ func confirmVolumes(ctx context.Context, a *term.App, c *client.Client, asked cl
 	if asked.FromNova {
 		warning = fmt.Sprintf("This replaces the attachments of %s with Nova's. A deleted volume that Nova has attached is undeleted.", volumes)
 	}
+
 	if err := a.Confirm(consent, status.Deployment, "confirming restored volumes", warning); err != nil {
 		return err
 	}
+
 	if err := c.ConfirmVolumes(ctx, asked); err != nil {
 		return err
 	}
+
 	if asked.ProjectID != "" {
 		return a.Report(fmt.Sprintf("project %s owns %s", asked.ProjectID, volumes), "next: lockstep state confirm")
 	}
@@ -99,6 +107,7 @@ func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
 		w.Line("no volume needs a confirmation")
 		return
 	}
+
 	t := term.Table{Header: []string{"VOLUME", "NAME", "PROJECT", "INSTANCES", "IN DOUBT"}}
 	for _, v := range closed.Volumes {
 		var doubts []string
@@ -128,6 +137,7 @@ func printUnconfirmed(w *term.Screen, closed client.UnconfirmedVolumes) {
 		w.Blank()
 		printChoice(w, v)
 	}
+
 	if hasOthers {
 		w.Blank()
 		w.Say("Look for transfers and attachments that the state lacks, as in the audit log. Then type: lockstep state confirm --all")

@@ -30,6 +30,7 @@ func inspect(a *term.App, path string) error {
 	if a.Output == term.FormatTable {
 		return a.Show(about, func(w *term.Screen) { printBackup(w, about, s) })
 	}
+
 	sites, left := []any{}, []any{}
 	for cl := range s.Clusters() {
 		sites = append(sites, records(s.Sites(cl.Name))...)
@@ -43,6 +44,7 @@ func inspect(a *term.App, path string) error {
 	if last, ok := s.Recovered(); ok {
 		recoveries = append(recoveries, record[fsm.Recovery]{last})
 	}
+
 	return a.Show(map[string]any{
 		"snapshot": about, "format": s.Format(), "recoveries": recoveries, "operations": operations, "quotas": records(s.Quotas()),
 		"nodes": records(s.Nodes()), "clusters": records(s.Clusters()), "services": records(s.Services()),

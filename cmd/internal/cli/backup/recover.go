@@ -60,7 +60,7 @@ func (f *recoverFlags) register(cmd *cobra.Command) {
 
 // recovery returns the record of what this command is about to do.
 func (f *recoverFlags) recovery() fsm.Recovery {
-	by := os.Getenv("SUDO_USER") // the agent's user, which must run the command, says nothing about who did
+	by := os.Getenv("SUDO_USER") // the command runs as the agent's user, whose name does not identify the operator
 	if who, err := user.Current(); err == nil && by == "" {
 		by = who.Username
 	}
@@ -116,10 +116,12 @@ func recoverFrom(ctx context.Context, a *term.App, path string, f recoverFlags) 
 	if err != nil {
 		return err
 	}
+
 	empty := fmt.Errorf("%s holds no deployment: name the configuration of a node that belonged to it", cfg.DataDir)
 	if _, err := os.Stat(filepath.Join(cfg.DataDir, "identity.json")); errors.Is(err, fs.ErrNotExist) {
 		return empty // opening the directory would create it
 	}
+
 	c, err := openCopy(ctx, a, cfg)
 	if err != nil {
 		return err
@@ -128,17 +130,20 @@ func recoverFrom(ctx context.Context, a *term.App, path string, f recoverFlags) 
 	if len(c.Voters) == 0 {
 		return empty
 	}
+
 	others := c.Survivors(ctx)
 	printCopy(a, cfg, c, others)
 	if err := recoverable(cfg.Node, c, others); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
+
 	warning := append(silentVoters(others),
 		fmt.Sprintf("This continues the deployment with the copy of %s. Changes that only other nodes have are lost.", cfg.Node),
 		"The others can return only with emptied data directories.")
 	if err := a.Confirm(f.consent, cfg.Deployment, "recovering a deployment", warning...); err != nil {
 		return err
 	}
+
 	did, err := c.Recover(f.recovery())
 	if err != nil {
 		return err
@@ -219,6 +224,7 @@ func recoverable(node string, c *raftnode.Copy, others []raftnode.Survivor) erro
 	if slices.Contains(c.Voters, node) {
 		up = 1 // once its agent runs
 	}
+
 	for _, o := range others {
 		switch {
 		case o.Failure != "":
@@ -231,6 +237,7 @@ func recoverable(node string, c *raftnode.Copy, others []raftnode.Survivor) erro
 			up++
 		}
 	}
+
 	if 2*up > len(c.Voters) {
 		return fmt.Errorf("a majority of the %s is there: start the agent of %s, and they elect a leader", explain.Count(len(c.Voters), "voter"), node)
 	}

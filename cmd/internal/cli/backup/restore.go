@@ -55,7 +55,7 @@ Use - as FILE to read standard input, together with --yes or --confirm.`,
 	return cmd
 }
 
-// restoreStopped founds the deployment again on a node without data.
+// restoreStopped bootstraps the deployment again from a backup, on a node without data.
 func restoreStopped(ctx context.Context, a *term.App, path, config string, f recoverFlags) error {
 	cfg, err := loadStopped(config)
 	if err != nil {
@@ -69,6 +69,7 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 		return term.Exit(term.ExitRefused, fmt.Errorf("the backup is of deployment %q, and %s configures %q: "+
 			"two deployments must not work on the same storage", about.Deployment, config, cfg.Deployment))
 	}
+
 	c, err := openCopy(ctx, a, cfg)
 	if err != nil {
 		return err
@@ -77,20 +78,24 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 	if err := restorable(c.SurvivorsOf(ctx, s)); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
+
 	printBackup(a.Err, about, s)
 	stored, _ := seal.Stored(cfg.DataDir) // a key that cannot be read is missing
 	first, _ := seal.ReadFirst(cfg.TLS.Key)
 	warnOfKeys(a.Err, s, append(stored, first.IDs()...), seal.Dir(cfg.DataDir))
+
 	warning := "This founds the deployment again. Changes since then are lost. Nodes that still have data of it can return only with"
 	if err := a.Confirm(f.consent, cfg.Deployment, "restoring a backup", "", warning, "empty data directories."); err != nil {
 		return err
 	}
+
 	recovery := f.recovery()
 	recovery.Final = snapshotfile.IsFinal(path, about, s) && time.Since(about.At.Time()).Abs() < finalFor
 	did, err := c.Restore(s, recovery)
 	if err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
+
 	if recovery.Final { // the deployment continues, perhaps with another directory for its backups
 		_ = os.Remove(snapshotfile.FinalMark(path, about.Deployment, about.Node)) // a copy may be read-only
 	} else {
@@ -102,8 +107,8 @@ func restoreStopped(ctx context.Context, a *term.App, path, config string, f rec
 // finalFor is how long a final backup counts as complete. A copy of its directory keeps the mark after the node has started again.
 const finalFor = 15 * time.Minute
 
-// restorable returns why a backup must not become the deployment. A node that runs with
-// data would work on beside it, on the same storage.
+// restorable returns why the backup must not be restored on this node, or nil. Another node that runs with its data
+// would continue as a second deployment on the same storage.
 func restorable(others []raftnode.Survivor) error {
 	for _, o := range others {
 		if o.Leads {
@@ -130,11 +135,14 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	if err != nil {
 		return err
 	}
+
 	c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 	if err != nil {
 		return err
 	}
 	defer cancel()
+
+	// Download the present state, to compare the backup with it.
 	var present bytes.Buffer
 	if err := c.SaveSnapshot(ctx, &present); err != nil {
 		return err
@@ -143,6 +151,7 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	if err != nil {
 		return fmt.Errorf("read the present state: %w", err)
 	}
+
 	if current.Deployment != about.Deployment {
 		return term.Exit(term.ExitRefused, fmt.Errorf("the backup is of deployment %q, and this is %q: "+
 			"two deployments must not work on the same storage", about.Deployment, current.Deployment))
@@ -154,6 +163,7 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 		return term.Exit(term.ExitRefused, fmt.Errorf("until the upgrade is finalized, a restore would forget %s: "+
 			"first type 'lockstep upgrade finalize'", some))
 	}
+
 	outdated := compareStates(a.Err, about, then, current, now)
 	if err := warnOfKeysAt(ctx, a.Err, c, then); err != nil {
 		return err
@@ -162,9 +172,11 @@ func restoreRunning(a *term.App, cmd *cobra.Command, path string, f recoverFlags
 	if err := a.Confirm(f.consent, about.Deployment, "restoring a backup", "", warning); err != nil {
 		return err
 	}
+
 	if err := c.RestoreSnapshot(ctx, bytes.NewReader(file), about.Deployment, f.reason); err != nil {
 		return err
 	}
+
 	done := []string{fmt.Sprintf("restored %s to %s", about.Deployment, term.Clock(about.At.Time()))}
 	for _, name := range outdated {
 		done = append(done, "next: lockstep cluster adopt "+name)
@@ -180,6 +192,7 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 	t.Add("saved", fmt.Sprintf("%s, %v ago", term.Clock(about.At.Time()), age), "-")
 	t.Add("log entry", fmt.Sprint(about.Index), fmt.Sprint(current.Index))
 	t.Add("holds", contents(then), contents(now))
+
 	for cl := range now.Clusters() {
 		was, known := then.Cluster(cl.Name)
 		if !known {
@@ -196,6 +209,7 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 		}
 	}
 	w.Table(t)
+
 	var notes []string
 	if then.Origin() != now.Origin() {
 		notes = append(notes, "The backup is of an earlier deployment with this name. Its volumes come back, and are in error if the driver does not find their data.")
@@ -208,6 +222,7 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 	for _, name := range outdated {
 		notes = append(notes, fmt.Sprintf("%s has switched sites since. It will serve nothing before you type: lockstep cluster adopt %s", name, name))
 	}
+
 	if len(notes) > 0 {
 		w.Blank()
 		w.Line(notes...)

@@ -34,6 +34,7 @@ standard error.`,
 				}
 				return save(a, cmd, standardStream, stale)
 			}
+
 			if info, err := os.Stat(args[0]); err == nil && !info.Mode().IsRegular() {
 				return term.Usage("%s is not a regular file: name one, or - for standard output", args[0])
 			}
@@ -43,6 +44,7 @@ standard error.`,
 			return save(a, cmd, args[0], stale)
 		},
 	}
+
 	cmd.Flags().BoolVar(&stale, "stale", false, "take what the node that answers has, without a leader")
 	cmd.Flags().BoolVar(&replace, "replace", false, "replace FILE if it exists")
 	return cmd
@@ -68,8 +70,8 @@ func save(a *term.App, cmd *cobra.Command, path string, stale bool) error { //no
 	return a.Show(about, func(w *term.Screen) { printBackup(w, about, state) })
 }
 
-// saveToOutput writes nothing before it has checked the backup, so that the next program
-// gets no torn one.
+// saveToOutput writes nothing before it has checked the backup, so that the next program in the pipeline never gets
+// an incomplete one.
 func saveToOutput(a *term.App, fetch func(io.Writer) error) error {
 	var content bytes.Buffer
 	if err := fetch(&content); err != nil {

@@ -68,6 +68,7 @@ func (o Options) Validate() error {
 			return fmt.Errorf("--admins %q: must be 1 to 64 letters, digits, '-' and '_'", user)
 		}
 	}
+
 	seen := []string{Primary}
 	for _, target := range o.Targets {
 		if !name.MatchString(target) || slices.Contains(seen, target) {
@@ -75,6 +76,7 @@ func (o Options) Validate() error {
 		}
 		seen = append(seen, target)
 	}
+
 	last := o.APIPort + portStep*(o.Nodes-1) + 2
 	switch {
 	case o.Auth != "" && len(o.Admins) > 0:
@@ -124,6 +126,7 @@ func Run(ctx context.Context, o Options) error {
 	if err := o.Validate(); err != nil {
 		return err
 	}
+
 	begin := time.Now()
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
@@ -134,6 +137,7 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	children := newChildren(o.Out)
 	defer children.end()
 	for _, n := range p.nodes {
@@ -141,16 +145,19 @@ func Run(ctx context.Context, o Options) error {
 			return err
 		}
 	}
+
 	if err := p.awaitReady(ctx, children); err != nil {
 		if ctx.Err() != nil {
 			return nil // the caller ended ctx
 		}
 		return err
 	}
+
 	if err := p.write(children); err != nil {
 		return err
 	}
 	p.greet(o.Out, time.Since(begin))
+
 	<-ctx.Done()
 	fmt.Fprintln(o.Out, "ending all nodes")
 	return os.Remove(p.file()) // the file describes running nodes
@@ -165,6 +172,7 @@ func (p *plan) awaitReady(ctx context.Context, children *children) error {
 	if err != nil {
 		return err
 	}
+
 	ticker := time.NewTicker(lookEvery)
 	defer ticker.Stop()
 	for {
@@ -180,6 +188,7 @@ func (p *plan) awaitReady(ctx context.Context, children *children) error {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), missing)
 		}
 	}
+
 	return all.EnsureVolumeType(ctx, replicatedType, map[string]string{"replication_enabled": "<is> True"})
 }
 
@@ -195,6 +204,7 @@ func (p *plan) missing(ctx context.Context, all *client.Client) error {
 			return fmt.Errorf("%s is not ready: %w", n.Name, err)
 		}
 	}
+
 	status, err := all.Status(ctx)
 	if err != nil {
 		return err
@@ -202,6 +212,7 @@ func (p *plan) missing(ctx context.Context, all *client.Client) error {
 	if status.Leader == "" {
 		return errors.New("there is no leader")
 	}
+
 	cl, err := all.Cluster(ctx, p.Cluster)
 	if err != nil {
 		return err
@@ -232,11 +243,13 @@ func (p *plan) greet(w io.Writer, took time.Duration) {
 	for _, n := range p.nodes {
 		fmt.Fprintf(w, "  %s  %s  pid %d  log %s\n", n.Name, n.API, n.PID, n.log)
 	}
+
 	fmt.Fprintf(w, "\nIn a browser: %s/ui\n", p.nodes[0].API)
 	fmt.Fprintf(w, "\nIn another terminal:\n\n  export LOCKSTEP_ADDR=%s\n", strings.Join(p.hosts(), ","))
 	if p.CACert != "" {
 		fmt.Fprintf(w, "  export LOCKSTEP_CACERT=%s\n", p.CACert)
 	}
+
 	program := "lockstep"
 	if _, err := exec.LookPath(program); err != nil {
 		program = os.Args[0]
@@ -245,6 +258,7 @@ func (p *plan) greet(w io.Writer, took time.Duration) {
 	if len(p.options.Targets) > 0 {
 		fmt.Fprintf(w, "  %[1]s failover %[2]s %[3]s --wait\n  %[1]s failback %[2]s --wait\n", program, p.Cluster, p.options.Targets[0])
 	}
+
 	fmt.Fprintf(w, "\nThe volumes are files in %s. Write to one with 'dd conv=notrunc'.\n", filepath.Join(p.Sites[Primary], "volumes"))
 	fmt.Fprintf(w, "To lose a site, rename its directory, such as %s. To bring it back, restore the name.\n", p.Sites[Primary])
 	fmt.Fprintf(w, "\nEverything is in %s. Interrupt to end all nodes.\n", p.options.Dir)

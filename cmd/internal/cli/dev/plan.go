@@ -91,15 +91,18 @@ func prepare(ctx context.Context, o Options) (*plan, error) {
 	for i := range o.Nodes {
 		p.nodes = append(p.nodes, newNode(o, i))
 	}
+
 	if err := p.checkPorts(ctx); err != nil {
 		return nil, err
 	}
+
 	if err := os.MkdirAll(p.backups(), 0o700); err != nil {
 		return nil, fmt.Errorf("--dir: %w", err)
 	}
 	if err := os.Remove(p.file()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("remove the files of an earlier run: %w", err)
 	}
+
 	deployment, err := deploymentID(o.Dir)
 	if err != nil {
 		return nil, err
@@ -109,6 +112,7 @@ func prepare(ctx context.Context, o Options) (*plan, error) {
 			return nil, err
 		}
 	}
+
 	for _, n := range p.nodes {
 		if n.client, err = client.New([]string{n.API}, client.Options{TLS: p.clientTLS, Token: o.Token}); err != nil {
 			return nil, err
@@ -176,6 +180,7 @@ func (p *plan) checkPorts(ctx context.Context) error {
 				return fmt.Errorf("check port %s: %w", address, err)
 			}
 		}
+
 		c, err := lc.ListenPacket(ctx, "udp", n.Gossip)
 		if err != nil {
 			return portError("gossip", n.Name, n.Gossip, err)
@@ -264,6 +269,7 @@ func (p *plan) writeConfigs(deployment string) error {
 	if err != nil {
 		return fmt.Errorf("template: %w", err)
 	}
+
 	auth, err := p.options.auth()
 	if err != nil {
 		return err
@@ -272,11 +278,13 @@ func (p *plan) writeConfigs(deployment string) error {
 	for _, n := range p.nodes {
 		join = append(join, n.Gossip)
 	}
+
 	for i, n := range p.nodes {
 		expect := min(len(p.nodes), maxVoters)
 		if i >= maxVoters {
 			expect = 0
 		}
+
 		var text bytes.Buffer
 		err := tmpl.Execute(&text, map[string]any{
 			"Name": n.Name, "Deployment": deployment, "Data": strconv.Quote(filepath.Join(n.Dir, "data")),
@@ -287,6 +295,7 @@ func (p *plan) writeConfigs(deployment string) error {
 		if err != nil {
 			return fmt.Errorf("template: %w", err)
 		}
+
 		path := filepath.Join(n.Dir, "lockstep.yaml")
 		if _, err := config.Parse(path, text.Bytes()); err != nil {
 			return err

@@ -39,6 +39,7 @@ func (p *plan) secure(deployment string) error {
 	if err != nil {
 		return err
 	}
+
 	err = unlessThere(filepath.Join(dir, "gossip.key"), func() error {
 		_, err := tlsfiles.CreateGossipKey(dir)
 		return err
@@ -46,6 +47,7 @@ func (p *plan) secure(deployment string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, n := range p.nodes {
 		err := unlessThere(filepath.Join(dir, n.Name+".pem"), func() error {
 			_, err := tlsfiles.CreateCertificate(dir, n.Name, nil, tlsfiles.NodeDays)
@@ -55,6 +57,7 @@ func (p *plan) secure(deployment string) error {
 			return err
 		}
 	}
+
 	pool, err := tlsfiles.Pool(p.CACert)
 	if err != nil {
 		return err

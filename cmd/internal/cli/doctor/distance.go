@@ -18,8 +18,8 @@ const (
 	farthest = 300 * time.Millisecond
 )
 
-// Ways checks that the nodes in gossip.join can be reached, and are near enough. Names has the
-// known nodes by their addresses.
+// Ways checks that the nodes in gossip.join are reachable, and that their round-trip time is short enough. The map
+// names has the names of the known nodes by address.
 func Ways(ctx context.Context, cfg config.Config, names map[string]string) []Finding {
 	var all []Finding
 	var longest time.Duration
@@ -28,6 +28,7 @@ func Ways(ctx context.Context, cfg config.Config, names map[string]string) []Fin
 		if address == cfg.Gossip.Endpoint().Address() {
 			continue
 		}
+
 		trip, err := roundTrip(ctx, address)
 		if name := names[address]; name != "" && err != nil {
 			err = fmt.Errorf("%s: %w", name, err)
@@ -39,6 +40,7 @@ func Ways(ctx context.Context, cfg config.Config, names map[string]string) []Fin
 			longest, remote = trip, address
 		}
 	}
+
 	if longest > 0 {
 		all = append(all, Distance(remote, longest))
 	}

@@ -1,5 +1,5 @@
-// Package doctor examines the machine of a node: its configuration, files, ports, disk and
-// clock, and the way to the other nodes. It needs no agent.
+// Package doctor examines the machine of a node: its configuration, files, ports, disk and clock, and its
+// connectivity to the other nodes. It needs no agent.
 package doctor
 
 import (
@@ -43,7 +43,8 @@ type Finding struct {
 	Message string `json:"message"` // what was found, and what to do about it
 }
 
-// Found returns a finding. A nil problem makes it sound, and the message is then the text.
+// Found returns a finding with the result bad for a problem. Without one, the result is [Sound] and the message is
+// text.
 func Found(check string, problem error, bad Result, text string) Finding {
 	if problem != nil {
 		return Finding{check, bad, problem.Error()}
@@ -66,7 +67,7 @@ func Files(cfg config.Config) []Finding {
 	return all
 }
 
-// certificates warns of those that end soon.
+// certificates checks the node's certificates, and warns of those that expire soon.
 func certificates(cfg config.Config) []Finding {
 	open, err := agent.OpenCertificates(cfg)
 	if err != nil {
@@ -174,6 +175,7 @@ func Redacted(text []byte) ([]byte, error) {
 	if err != nil { // the error may quote the file
 		return nil, errors.New("the configuration is not valid: see 'lockstep config validate'")
 	}
+
 	all, _ := yamlfile.Value(root).(map[string]any)
 	backends, _ := all["backends"].([]any)
 	for _, backend := range backends {
@@ -181,6 +183,7 @@ func Redacted(text []byte) ([]byte, error) {
 			fields["options"] = "removed"
 		}
 	}
+
 	receivers := []any{all["traces"]}
 	if webhooks, ok := all["webhooks"].(map[string]any); ok {
 		receivers = slices.AppendSeq(receivers, maps.Values(webhooks))
@@ -190,6 +193,7 @@ func Redacted(text []byte) ([]byte, error) {
 			fields["url"] = "removed"
 		}
 	}
+
 	out, err := yaml.MarshalWithOptions(all, yaml.CustomMarshaler(func(n json.Number) ([]byte, error) { return []byte(n), nil }))
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)

@@ -71,15 +71,18 @@ watchdog is not tested.`,
 	}
 	var consent term.Consent
 	consent.Register(cmd)
+
 	return onHost(cmd, func(cfg host.Config, machine host.Machine, _ []string) error {
 		const warning = "Every instance on this host that has a replicated volume will be paused for a few seconds."
 		if err := a.Confirm(consent, cfg.Host, "a rehearsal", warning); err != nil {
 			return err
 		}
+
 		requestedAt, err := machine.RequestRehearsal()
 		if err != nil {
 			return err
 		}
+
 		a.Err.Printf("Waiting for the guard, which first asks the voters. That can take half a minute.\n")
 		result, err := machine.AwaitRehearsal(cmd.Context(), requestedAt)
 		if err != nil {
@@ -119,6 +122,7 @@ guest whose instance was evacuated, so destroy such guests first. A host that ha
 its fence ignores the override.`,
 	}
 	accepted := cmd.Flags().Bool("accept-split-brain", false, "accept that instances may run at two sites")
+
 	return onHost(cmd, func(cfg host.Config, machine host.Machine, args []string) error {
 		on := args[0] == "on"
 		switch {
@@ -127,6 +131,7 @@ its fence ignores the override.`,
 		case on && !*accepted:
 			return term.Usage("another site may run this host's instances: make sure that none does, and add --accept-split-brain")
 		}
+
 		if err := machine.SetOverride(on); err != nil {
 			return err
 		}

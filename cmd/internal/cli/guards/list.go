@@ -74,6 +74,7 @@ func printUnguarded(w *term.Screen, list client.Guards) {
 	if len(list.Unguarded) == 0 {
 		return
 	}
+
 	advice := map[fsm.GuardGap]string{
 		fsm.GapNoGuard: "no guard has this name: install one, and register it under Nova's name for the host",
 		fsm.GapOtherSite: "its guard's site is not the cluster's active site: if the guard's site is wrong, " +
@@ -83,11 +84,13 @@ func printUnguarded(w *term.Screen, list client.Guards) {
 		fsm.GapIgnoresDisks: "has not confirmed that it stops instances with replicated disks: " +
 			"upgrade and restart its guard, and libvirt's container if it has one",
 	}
+
 	gaps := term.Table{Header: []string{"UNGUARDED HOST", "CLUSTER", "WHY"}}
 	toldToEnforce := map[string]bool{}
 	for _, g := range list.Guards {
 		toldToEnforce[g.Host] = fsm.GuardMode(g.Mode) == fsm.GuardEnforce
 	}
+
 	for _, h := range list.Unguarded {
 		gap := fsm.GuardGap(h.Reason)
 		why := cmp.Or(advice[gap], h.Reason)
@@ -96,6 +99,7 @@ func printUnguarded(w *term.Screen, list client.Guards) {
 		}
 		gaps.Add(h.Host, h.Cluster, why)
 	}
+
 	w.Blank()
 	w.Table(gaps)
 }

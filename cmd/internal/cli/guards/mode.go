@@ -93,6 +93,7 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		if all == (len(hosts) > 0) {
 			return term.Usage("give either host names or --all")
 		}
+
 		timeout := 2 * confirmTimeout
 		if m.prepare != nil {
 			timeout += prepareTimeout
@@ -102,6 +103,7 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 			return err
 		}
 		defer cancel()
+
 		if s, err := c.Status(ctx); err == nil && s.Leader == "" { // the next request reports an error
 			a.Err.Say("Waiting for a leader, without which no guard can change its mode. " + pausedGuestsHint)
 		}
@@ -109,10 +111,12 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		hosts = m.choose(a.Err, list.Guards, hosts)
 		if len(hosts) == 0 {
 			return a.End(term.Outcome{Message: "no guard to " + m.verb})
 		}
+
 		if m.prepare == nil {
 			return m.carryOut(ctx, a, c, hosts)
 		}
@@ -122,6 +126,7 @@ func (m modeChange) command(a *term.App) *cobra.Command {
 		}
 		return cmp.Or(m.carryOut(ctx, a, c, ready), unready)
 	}
+
 	cmd.Flags().BoolVar(&all, "all", false, "every guard to which the command applies")
 	return a.TakesReason(cmd)
 }
@@ -175,7 +180,8 @@ func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []s
 		if err != nil {
 			return list, err
 		}
-		// A guard is crossed off for good, because a new attachment may give it another order.
+
+		// Once a guard has confirmed, it is not checked again, because a new attachment may give it another order.
 		var pending []string
 		var reasons []error
 		for _, g := range list.Guards {
@@ -187,6 +193,7 @@ func (m modeChange) awaitGuards(ctx context.Context, c *client.Client, hosts []s
 			}
 		}
 		hosts = pending
+
 		if len(hosts) == 0 || time.Now().After(deadline) {
 			return list, errors.Join(reasons...)
 		}

@@ -23,12 +23,14 @@ func agentCommand(a *term.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			logger := a.Err.Logger(hclog.LoggerOptions{
 				Level: cfg.Level(), TimeFormat: "2006-01-02T15:04:05.000Z0700", JSONFormat: cfg.LogFormat == config.LogJSON,
 			})
 			for _, warning := range cfg.Warnings() {
 				logger.Warn("ambiguous name in the configuration", "reason", warning)
 			}
+
 			program, err := os.Executable()
 			if err != nil {
 				return fmt.Errorf("path of this program: %w", err)
@@ -36,6 +38,7 @@ func agentCommand(a *term.App) *cobra.Command {
 			return agent.Run(cmd.Context(), cfg, a.Release, agent.Processes(program), logger)
 		},
 	}
+
 	cmd.Flags().StringVar(&path, "config", "", "configuration file (required); see 'lockstep config example'")
 	term.MustHave(cmd, "config")
 	return cmd

@@ -48,10 +48,12 @@ func auditTail(a *term.App, path string, lines int) error {
 	if lines < 1 {
 		return term.Usage("--lines %d: must be at least 1", lines)
 	}
+
 	records, err := audit.Tail(path, lines)
 	if err != nil {
 		return err
 	}
+
 	return a.Show(append([]audit.Record{}, records...), func(w *term.Screen) {
 		t := term.Table{Header: []string{"AT", "USER", "ROLES", "FROM", "REQUEST", "REASON", "ANSWER"}}
 		for _, r := range records {
@@ -65,6 +67,7 @@ func auditTail(a *term.App, path string, lines int) error {
 			if r.Outcome != nil {
 				asked, answer = r.Outcome.Subject(), r.Outcome.State
 			}
+
 			t.Add(term.Clock(r.At), r.User, strings.Join(r.Roles, ","), r.From, asked, r.Reason, answer)
 		}
 		w.Table(t)
@@ -83,12 +86,14 @@ func auditVerify(a *term.App, dir, export string) error {
 	if err != nil {
 		return err
 	}
+
 	out := verified{Report: report}
 	if export != "" {
 		if out.Export, err = prove(dir, export); err != nil {
 			return err
 		}
 	}
+
 	if err := a.Show(out, out.print); err != nil {
 		return err
 	}
@@ -105,6 +110,7 @@ func (v verified) print(w *term.Screen) {
 	for _, p := range v.Problems {
 		w.Line(p.String())
 	}
+
 	if v.Dropped > 0 {
 		w.Printf("The node could not write %s. Its log has them.\n", explain.Count(v.Dropped, "record"))
 	}
@@ -114,6 +120,7 @@ func (v verified) print(w *term.Screen) {
 	if v.Unclosed {
 		w.Line("The last records may be missing: the node has stopped without closing its files. Look in its log.")
 	}
+
 	if v.Records == 0 {
 		w.Printf("no records in %s\n", explain.Count(v.Files, "file"))
 		return

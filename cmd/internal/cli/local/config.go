@@ -67,6 +67,7 @@ func validate(ctx context.Context, a *term.App, path string) error {
 	if err != nil {
 		return err
 	}
+
 	err = agent.CheckFiles(cfg)
 	warnings := append(cfg.Warnings(), agent.FileWarnings(cfg)...)
 	for _, problem := range writable.Problems(ctx, cfg, writable.Installed(path)) {
@@ -79,9 +80,11 @@ func validate(ctx context.Context, a *term.App, path string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+
 	for _, warning := range warnings {
 		a.Err.Line("warning: " + warning)
 	}
+
 	v := validated{Valid: true, File: path, Node: cfg.Node, Deployment: cfg.Deployment, Backends: len(cfg.Backends)}
 	if policies, err := auth.LoadPolicies(cfg.Auth.PolicyFiles(), secretfile.Read); err == nil { // CheckFiles has read them
 		v.Policies = policies.Digest()

@@ -68,12 +68,13 @@ type conversion struct {
 	all             bool
 }
 
-// importCinder converts Cinder's files. If it fails, it leaves no file of a secret.
+// importCinder converts Cinder's files. If it fails, it removes the secret files that it has created.
 func (how conversion) importCinder(a *term.App, paths []string) error {
 	files, notes, err := cinderconf.Read(paths)
 	if err != nil {
 		return err
 	}
+
 	driver, err := filepath.Abs(how.driver)
 	if err != nil { // a node takes no relative paths
 		return fmt.Errorf("--driver: %w", err)
@@ -82,6 +83,7 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 	if err != nil {
 		return fmt.Errorf("--secrets: %w", err)
 	}
+
 	converted, err := cinderconf.Convert(files, driver, secrets, how.moveIn)
 	if err != nil {
 		return err
@@ -91,6 +93,7 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 		converted.Auth.EmergencyTokens = path
 		notes = append(notes, note)
 	}
+
 	out, err := converted.YAML()
 	if err != nil {
 		return err
@@ -99,6 +102,7 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 	if err != nil {
 		return errors.Join(removeFiles(created), err)
 	}
+
 	for _, warning := range append(notes, converted.Warnings...) {
 		a.Err.Line("warning: " + warning)
 	}
@@ -109,6 +113,7 @@ func (how conversion) importCinder(a *term.App, paths []string) error {
 	} else if n := len(converted.Unneeded); n > 0 {
 		a.Err.Printf("not needed: %s, such as those for logs and the database; --all lists them\n", explain.Count(n, "setting"))
 	}
+
 	if _, err := a.Out.Raw().Write(out); err != nil {
 		return errors.Join(removeFiles(created), fmt.Errorf("print: %w: send the output elsewhere, and import again", err))
 	}

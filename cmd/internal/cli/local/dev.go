@@ -28,6 +28,7 @@ command that restarts it.`,
 			if err := o.Validate(); err != nil {
 				return term.Usage("%w", err)
 			}
+
 			binary, err := os.Executable()
 			if err != nil {
 				return err
@@ -37,10 +38,12 @@ command that restarts it.`,
 					return err
 				}
 			}
+
 			o.Binary, o.Out, o.Token = binary, a.Out.Raw(), a.Token
 			return dev.Run(cmd.Context(), o)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&o.Dir, "dir", "lockstep-dev", "directory for all data, logs and configuration")
 	flags.IntVar(&o.Nodes, "nodes", o.Nodes, "number of nodes")

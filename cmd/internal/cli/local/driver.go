@@ -121,6 +121,7 @@ func verifyDriver(a *term.App, cmd *cobra.Command, path string, v verification) 
 	if err != nil {
 		return err
 	}
+
 	dir, err := os.MkdirTemp("", "lockstep-verify-")
 	if err != nil {
 		return err
@@ -130,11 +131,13 @@ func verifyDriver(a *term.App, cmd *cobra.Command, path string, v verification) 
 	if err != nil {
 		return err
 	}
+
 	if !v.consent.Yes {
 		if err := confirmVerify(cmd.Context(), a, v.consent, cfg, backend.Name, checks); err != nil {
 			return err
 		}
 	}
+
 	if a.Output == term.FormatTable {
 		checks.Report = func(r verify.Result) { printCheck(a, r) }
 	}
@@ -142,6 +145,7 @@ func verifyDriver(a *term.App, cmd *cobra.Command, path string, v verification) 
 	if err != nil {
 		return err
 	}
+
 	if v.junit != "" {
 		if err := writeJUnit(v.junit, backend.Name, results); err != nil {
 			return err
@@ -192,6 +196,7 @@ func (v verification) checks(cfg config.Config, backend config.Backend, dir stri
 	if err := program.Startable(v.lab); v.lab != "" && err != nil {
 		return verify.Config{}, term.Usage("--lab %q: must be a program: %v", v.lab, errors.Unwrap(err))
 	}
+
 	command := agent.Command(lockstep, backend)
 	if err := program.Startable(command[0]); err != nil {
 		return verify.Config{}, fmt.Errorf("backend %s: driver: %w", backend.Name, err)
@@ -200,6 +205,7 @@ func (v verification) checks(cfg config.Config, backend config.Backend, dir stri
 	if err != nil {
 		return verify.Config{}, err
 	}
+
 	return verify.Config{
 		Driver: process.Config{
 			Command: command, Options: options, Kill: cfg.Lease.Kill, Lock: filepath.Join(dir, "driver.lock"),

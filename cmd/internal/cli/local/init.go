@@ -40,6 +40,7 @@ to an existing DIR, and copies the settings and tokens of a similar node.`,
 			if add {
 				return addNodes(a, o)
 			}
+
 			d, err := setup.Plan(o)
 			if err != nil {
 				return term.Usage("%w", err)
@@ -47,12 +48,14 @@ to an existing DIR, and copies the settings and tokens of a similar node.`,
 			if err := d.Write(); err != nil {
 				return err
 			}
+
 			if site := d.VitalSite(); site != "" {
 				a.Err.Printf("warning: without %s, too few nodes are left for a failover: spread the nodes over three sites, as with --witness\n", site)
 			}
 			return a.Show(d, func(w *term.Screen) { printNewDeployment(w, d) })
 		},
 	}
+
 	cmd.Flags().StringVar(&o.Name, "deployment", "", "name of the deployment (default: the name of DIR)")
 	cmd.Flags().StringSliceVar(&o.Witnesses, "witness", nil, "comma-separated nodes that only vote, and never touch the storage")
 	cmd.Flags().StringVar(&o.User, "user", "admin", "user of the administrator's token, recorded with each request")
@@ -104,6 +107,7 @@ func printNewDeployment(w *term.Screen, d *setup.Deployment) {
 		w.Printf("Keep %s safe, and off the nodes: it has the keys for renewals and restores.\n", filepath.Dir(d.Authority))
 		w.Printf("Each node saves state backups in %s.\n", setup.BackupDir)
 	}
+
 	switch storage := strings.Join(slices.Sorted(maps.Values(d.Storage)), ", "); {
 	case d.CephPool != "":
 		w.Line("All nodes but witnesses need lockstep-driver-rbd, and must be able to read:")
@@ -115,6 +119,7 @@ func printNewDeployment(w *term.Screen, d *setup.Deployment) {
 	default:
 		w.Printf("All nodes but witnesses must share these directories, owned by the user lockstep:\n  %s\n", storage)
 	}
+
 	if len(d.Stores) == 0 {
 		w.Line("No volume is backed up until you enable the stores that each lockstep.yaml suggests.")
 	}

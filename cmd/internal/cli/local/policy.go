@@ -34,12 +34,14 @@ For a rule, the list has those of Lockstep's roles that may act on their own rec
 			for _, f := range policies.Findings() {
 				a.Err.Line("warning: " + f.String())
 			}
+
 			if withRules {
 				return a.Show(policies.Applied(), func(w *term.Screen) { printRules(w, policies) })
 			}
 			return a.Show(policies.Rules(), func(w *term.Screen) { printRoles(w, policies) })
 		},
 	}
+
 	list.Flags().StringVar(&files.File, "file", "", "policy file to check and show")
 	list.Flags().StringArrayVar(&files.Dirs, "dir", nil, "directory of further policy files; may be repeated")
 	list.Flags().StringVar(&node, "config", "", "configuration whose policies to show")
@@ -65,7 +67,8 @@ func loadPolicies(a *term.App, node string, files auth.PolicyFiles) (*auth.Polic
 	return auth.LoadPolicies(files, func(path string) ([]byte, error) { return userfile.Read(path, userfile.MaxText) })
 }
 
-// printRoles adds the rules that files have changed, because roles alone would hide a cloud's own.
+// printRoles lists the roles of each policy. It adds the rules that files have changed, because the roles alone
+// would hide a cloud's custom rules.
 func printRoles(w *term.Screen, policies *auth.Policies) {
 	t, roles := term.Table{Header: []string{"POLICY", "ROLES"}}, policies.Rules()
 	if policies.HasRules() {

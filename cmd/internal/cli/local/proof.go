@@ -123,6 +123,7 @@ func parseExport(text []byte) (*proof, error) {
 		failover.Runs = append(failover.Runs, run)
 		p.Runs = append(p.Runs, runProof{Run: run.ID, match: m})
 	}
+
 	slices.SortStableFunc(failover.Runs, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
 	p.Failover = failover.ID
 	p.Summary = p.summaryOf(failover)

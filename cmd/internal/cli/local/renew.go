@@ -50,10 +50,12 @@ func renew(ctx context.Context, a *term.App, dir string, f renewFlags) error {
 	if f.within < 0 {
 		return term.Usage("--within %v: must not be negative", f.within)
 	}
+
 	r, err := setup.Renew(dir, f.days, f.within)
 	if err != nil {
 		return argumentError(err)
 	}
+
 	if !f.filesOnly {
 		if err := a.Credentials(ctx); err != nil {
 			return err
@@ -62,6 +64,7 @@ func renew(ctx context.Context, a *term.App, dir string, f renewFlags) error {
 		defer cancel()
 		r.HandOver(ctx, a.Addrs, client.Options{Token: a.Token, Reason: f.reason})
 	}
+
 	if err := a.Show(r, func(w *term.Screen) { printRenewal(w, r, f) }); err != nil {
 		return err
 	}
@@ -86,6 +89,7 @@ func printRenewal(w *term.Screen, r *setup.Renewal, f renewFlags) {
 		changed = changed || n.Renewed
 	}
 	w.Table(t)
+
 	for _, n := range r.Nodes {
 		if n.Problem != "" {
 			w.Say(n.Node + ": " + n.Problem)
@@ -94,6 +98,7 @@ func printRenewal(w *term.Screen, r *setup.Renewal, f renewFlags) {
 			w.Say(n.Node + ": " + n.Note)
 		}
 	}
+
 	if f.filesOnly && changed {
 		w.Say("next: install each NODE.pem at its node, which reads it without a restart")
 	}

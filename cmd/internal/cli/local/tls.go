@@ -40,6 +40,7 @@ can pose as any node. The command never overwrites a file.`,
 			return showCreated(a, made)
 		},
 	}
+
 	cmd.Flags().StringVar(&deployment, "deployment", "", "deployment name, as in the configuration (required)")
 	cmd.Flags().IntVar(&days, "days", tlsfiles.AuthorityDays, "lifetime in days")
 	dirFlag(cmd, &dir)
@@ -64,6 +65,7 @@ names in --host are for API clients, which check them against the address they u
 			return showCreated(a, made)
 		},
 	}
+
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "comma-separated host names and IP addresses of the API; localhost is always included")
 	cmd.Flags().IntVar(&days, "days", tlsfiles.NodeDays, "lifetime in days")
 	dirFlag(cmd, &dir)

@@ -43,6 +43,7 @@ With Keystone, the file is the one that auth.emergency_tokens names.`,
 			if !cmd.Flags().Changed("project") && isForTenant(roles) {
 				return term.Usage("--role %s needs --project: name the project whose volumes the user may access", strings.Join(roles, ","))
 			}
+
 			var expires time.Time
 			if days < 0 {
 				return term.Usage("--days %d: must not be negative", days)
@@ -50,6 +51,7 @@ With Keystone, the file is the one that auth.emergency_tokens names.`,
 			if days > 0 {
 				expires = time.Now().AddDate(0, 0, days)
 			}
+
 			token, entry, err := auth.NewToken(user, project, roles, expires)
 			if err != nil {
 				return term.Usage("%w", err)
@@ -58,11 +60,13 @@ With Keystone, the file is the one that auth.emergency_tokens names.`,
 			if err != nil {
 				return err
 			}
+
 			return a.Show(createdToken{token, entry}, func(w *term.Screen) {
 				w.Printf("token, shown this once:\n\n%s\n\nline for the file of tokens, below \"tokens:\":\n\n- %s\n", token, line)
 			})
 		},
 	}
+
 	cmd.Flags().StringVar(&user, "user", "", "name of the token's user, recorded with each request (required)")
 	cmd.Flags().StringVar(&project, "project", "admin", "the user's project; required for a member or viewer")
 	cmd.Flags().StringSliceVar(&roles, "role", nil, "comma-separated roles out of "+strings.Join(auth.Roles(), ", ")+" (required)")
@@ -71,7 +75,7 @@ With Keystone, the file is the one that auth.emergency_tokens names.`,
 	return cmd
 }
 
-// isForTenant reports whether only its project separates a token with these roles from other users' volumes.
+// isForTenant reports whether a token with these roles is a tenant's, whose access is limited only by its project.
 func isForTenant(roles []string) bool {
 	has := func(role string) bool { return slices.Contains(roles, role) }
 	return (has(auth.RoleMember) || has(auth.RoleViewer)) && !has(auth.RoleAdmin) && !has(auth.RoleOperator)
@@ -135,6 +139,7 @@ func revoke(path, id string) error {
 	if err != nil {
 		return err
 	}
+
 	var ids []string
 	for _, e := range entries {
 		ids = append(ids, e.ID)
@@ -146,12 +151,15 @@ func revoke(path, id string) error {
 	if !slices.ContainsFunc(entries, has) {
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no token with the id %q: 'lockstep security token list %s' shows them", path, id, path))
 	}
+
 	var kept strings.Builder
 	for line := range strings.Lines(string(content)) {
 		if !strings.HasPrefix(strings.TrimSpace(line), "- {") || !strings.Contains(strings.ToLower(line), id) {
 			kept.WriteString(line)
 		}
 	}
+
+	// Write the file only if it is still valid, and exactly this token is gone.
 	left, err := auth.ParseTokens(path, []byte(kept.String()))
 	if err != nil || slices.ContainsFunc(left, has) || len(left) != len(entries)-1 {
 		return fmt.Errorf("%s: token %s is not on a line of its own, as 'lockstep security token create' prints it: remove it with an editor", path, id)

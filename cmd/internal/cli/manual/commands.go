@@ -44,6 +44,7 @@ func commandsPage(root *cobra.Command) string {
 // writeSection writes the help of cmd under a heading, and then that of its subcommands.
 func writeSection(b *strings.Builder, heading string, cmd *cobra.Command) {
 	fmt.Fprintf(b, "\n%s %s\n\n%s.\n", heading, cmd.CommandPath(), cmd.Short)
+
 	var parts []string
 	if hasUsage(cmd) {
 		parts = append(parts, "Usage: "+useLine(cmd))
@@ -60,6 +61,7 @@ func writeSection(b *strings.Builder, heading string, cmd *cobra.Command) {
 	if len(parts) > 0 {
 		fmt.Fprintf(b, "\n```text\n%s\n```\n", strings.Join(parts, "\n\n"))
 	}
+
 	for _, sub := range listed(cmd) {
 		writeSection(b, heading+"#", sub)
 	}

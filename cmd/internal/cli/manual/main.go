@@ -35,6 +35,7 @@ func main() {
 func pages(root *cobra.Command, version, date string) map[string]string {
 	root.InitDefaultHelpFlag()
 	root.InitDefaultCompletionCmd("manual")
+
 	all := map[string]string{}
 	write := func(cmd *cobra.Command, body func(*page)) {
 		name := strings.ReplaceAll(cmd.CommandPath(), " ", "-")
@@ -46,6 +47,7 @@ func pages(root *cobra.Command, version, date string) map[string]string {
 		body(p)
 		all[name+".1"] = p.String()
 	}
+
 	write(root, func(p *page) {
 		p.command(root)
 		p.macro("SH", "COMMANDS")
@@ -55,6 +57,7 @@ func pages(root *cobra.Command, version, date string) map[string]string {
 			p.text(cmd.Short)
 		}
 	})
+
 	for _, cmd := range listed(root) {
 		write(cmd, func(p *page) {
 			p.tree(cmd)

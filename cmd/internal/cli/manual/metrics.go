@@ -41,6 +41,7 @@ func metricParts(root string) ([]part, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var usual, journals, instances []string
 	for _, m := range all {
 		switch {
@@ -52,6 +53,7 @@ func metricParts(root string) ([]part, error) {
 			usual = append(usual, m.row())
 		}
 	}
+
 	table := func(title string, rows []string) string {
 		slices.Sort(rows)
 		return tableHead(title, "type", "labels", "means") + strings.Join(slices.Compact(rows), "")
@@ -67,11 +69,12 @@ func metricParts(root string) ([]part, error) {
 func metricsBelow(dirs ...string) (all []declaredMetric, err error) {
 	visit := func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && entry.Name() == "manual" {
-			return fs.SkipDir // this package has the beginnings of names
+			return fs.SkipDir // its strings are prefixes of metric names, not metrics
 		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
+
 		source, err := os.ReadFile(path)
 		if err != nil {
 			return err
@@ -80,6 +83,7 @@ func metricsBelow(dirs ...string) (all []declaredMetric, err error) {
 		all = append(all, found...)
 		return err
 	}
+
 	for _, dir := range dirs {
 		if err := filepath.WalkDir(dir, visit); err != nil {
 			return nil, err
@@ -94,11 +98,13 @@ func metricsIn(path, source string) ([]declaredMetric, error) {
 	if !strings.Contains(source, `/client_golang/prometheus"`) && !strings.Contains(source, `/api/metric"`) {
 		return nil, nil
 	}
+
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, path, source, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
 	}
+
 	var all []declaredMetric
 	var unreadable []error
 	lists := labelLists{}

@@ -61,6 +61,7 @@ not protected, else 11 if any is unknown.`,
 			tooSlow := fmt.Errorf("the assessment has not ended within %s: raise --timeout", timeout)
 			ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout, tooSlow)
 			defer cancel()
+
 			report, err := f.assessCloud(ctx, a, paths)
 			if err != nil {
 				return err
@@ -68,6 +69,7 @@ not protected, else 11 if any is unknown.`,
 			return f.showReport(a, report)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&f.html, "html", "", "also write the report as a self-contained page to this `FILE`")
 	flags.DurationVar(&f.maxLoss, "rpo", preflight.LongLag, "the RPO target")
@@ -90,6 +92,7 @@ func (f *assessFlags) assessCloud(ctx context.Context, a *term.App, paths []stri
 	}
 	options.Progress = func(step string) { a.Err.Line(step + "...") }
 	options.Warn = func(text string) { a.Err.Line("warning: " + text) }
+
 	if len(paths) > 0 && len(f.configFiles) > 0 {
 		return nil, term.Usage("the order of the files matters: pass all as arguments, or all with --config-file")
 	}
@@ -97,6 +100,7 @@ func (f *assessFlags) assessCloud(ctx context.Context, a *term.App, paths []stri
 	if len(paths) == 0 && f.dump == "" {
 		paths = []string{defaultCinderConf}
 	}
+
 	options.Files, err = assess.ReadConfiguration(paths)
 	if err != nil {
 		return nil, err
@@ -105,6 +109,7 @@ func (f *assessFlags) assessCloud(ctx context.Context, a *term.App, paths []stri
 	if err != nil {
 		return nil, err
 	}
+
 	if err := connectToNova(ctx, &options); err != nil {
 		return nil, fmt.Errorf("log in to Keystone: %w; to assess only the volumes, unset OS_AUTH_URL and OS_CLOUD", err)
 	}
@@ -144,6 +149,7 @@ func (f *assessFlags) options() (assess.Options, error) {
 	if f.maxLoss < time.Second || f.maxLoss > longestRPOTarget {
 		return o, term.Usage("--rpo %s must be between 1s and %s", f.maxLoss, longestRPOTarget)
 	}
+
 	addHosts := func(site, name string) { o.ComputeHosts[site] = append(o.ComputeHosts[site], name) }
 	addKeyring := func(site, path string) { o.CephKeyrings[site] = path }
 	addProbe := func(section, path string) { o.Probes[section] = program.ReplicationProbe(path, section) }

@@ -29,11 +29,13 @@ func (d *deployment) cancel(ctx context.Context, consent term.Consent) error {
 	if d.found.Phase != client.MovePaused {
 		return d.app.End(term.Outcome{Message: fmt.Sprintf("deployment %s is %s, not paused", name, d.found.Phase)})
 	}
+
 	err := d.app.Confirm(consent, name, "ending the pause of an export",
 		fmt.Sprintf("Deployment %s works on the storage again.", name), "If Cinder has run since the export, that can destroy data.")
 	if err != nil {
 		return err
 	}
+
 	err = d.persist(ctx, func() error {
 		m, err := d.Move(ctx)
 		if err == nil && m.Phase == client.MovePaused {

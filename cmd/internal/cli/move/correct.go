@@ -111,8 +111,9 @@ func (d *deployment) findCorrections(ctx context.Context, flags correctFlags) ([
 	return corrections, nil
 }
 
-// replicationInDump returns, by volume id, whether Cinder had a volume as replicated. It has only the volumes
-// that contradict their type, because the import was right about the others, or has found their replicas missing.
+// replicationInDump returns, by volume ID, whether Cinder counted a volume as replicated. It includes only the
+// volumes whose status contradicts their type. For the others, the import was right, or has found their replicas
+// missing.
 func (d *deployment) replicationInDump(path string, current []fsm.Record) (map[string]bool, error) {
 	l, err := load(path, nil)
 	switch {
@@ -167,6 +168,7 @@ func (d *deployment) applyCorrections(ctx context.Context, corrections []correct
 	shown := newProgress(d.app.Err)
 	sent := bar{label: "Correcting volumes", total: uint64(len(corrections))}
 	refusals := 0
+
 	for i := range corrections {
 		c := &corrections[i]
 		err := d.CorrectReplication(ctx, client.ReplicationCorrection{VolumeID: c.VolumeID, Replicated: c.Replicated})
@@ -183,6 +185,7 @@ func (d *deployment) applyCorrections(ctx context.Context, corrections []correct
 		shown.update(sent)
 	}
 	shown.end(sent)
+
 	if refusals > 0 {
 		return refused("%s could not be corrected: fix each listed problem, and repeat this command", explain.Count(refusals, "volume"))
 	}

@@ -39,6 +39,7 @@ until 'lockstep export cancel'. Repeat an export that was interrupted.`,
 					return err
 				}
 			}
+
 			file, err := os.Open(args[0])
 			if err != nil {
 				return err
@@ -49,6 +50,7 @@ until 'lockstep export cancel'. Repeat an export that was interrupted.`,
 			})
 		},
 	}
+
 	cmd.Flags().StringVar(&flags.sql, "sql", "", "file to write; only an earlier export is replaced")
 	cmd.Flags().BoolVar(&flags.onlyPlan, "dry-run", false, "only say what differs and what Cinder cannot take; pauses nothing")
 	takesDrop(cmd, &flags.drop, back.Droppable())
@@ -97,18 +99,21 @@ func (e *export) run(ctx context.Context) error {
 	if e.paused = e.found.Phase == client.MovePaused; !e.paused && e.found.Phase != client.MoveServing {
 		return refused("deployment %s has not served yet, so Cinder lacks nothing: stop the nodes, and start Cinder", name)
 	}
-	// A wrong dump or a loss must show before users are shut out.
+
+	// Compare first, so that a wrong dump or a blocker is reported before the pause keeps users from writing.
 	if err := e.persist(ctx, func() error { return e.compare(ctx, nil) }); err != nil {
 		return err
 	}
 	if e.onlyPlan || e.changes.Blocked() {
 		return e.report("")
 	}
+
 	err := e.app.Confirm(e.consent, name, "an export",
 		fmt.Sprintf("Deployment %s pauses until 'lockstep export cancel'.", name), "Users cannot write, and nothing fails over. Cinder must still be stopped.")
 	if err != nil {
 		return err
 	}
+
 	if err = e.write(ctx); err != nil && e.paused {
 		stays := errors.New("the deployment stays paused: repeat the export, or end it with 'lockstep export cancel'")
 		return term.Exit(term.ExitError, errors.Join(err, stays)) // a refusal would claim that nothing has changed
@@ -136,6 +141,7 @@ func (e *export) compareAtRest(ctx context.Context) error {
 		return err
 	}
 	e.paused = true
+
 	connections, err := e.awaitConnections(ctx)
 	if err != nil {
 		return err
@@ -144,9 +150,12 @@ func (e *export) compareAtRest(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if err := e.compare(ctx, connections); err != nil {
 		return err
 	}
+
+	// The comparison is valid only if no other command has ended or repeated the pause meanwhile.
 	now, err := e.Move(ctx)
 	if err != nil {
 		return err

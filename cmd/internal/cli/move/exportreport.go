@@ -46,6 +46,7 @@ func (r exportReport) print(w *term.Screen) {
 	} else {
 		w.Table(t)
 	}
+
 	if r.Retained > 0 {
 		w.Blank()
 		w.Say(fmt.Sprintf("Deleted volumes that are still retained (%d) go to the project %s, and do not expire in Cinder. "+
@@ -55,6 +56,7 @@ func (r exportReport) print(w *term.Screen) {
 		w.Blank()
 		printLoss(w, loss)
 	}
+
 	w.Blank()
 	switch {
 	case r.SQL != "":

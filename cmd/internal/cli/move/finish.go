@@ -46,7 +46,7 @@ To abort before that, stop the nodes and start Cinder. Afterwards, roll back wit
 	return a.TakesReason(cmd)
 }
 
-// finish is the last pass, with the checks and the opening after it.
+// finish is the last pass of an import, followed by the storage checks and the start of service.
 type finish struct {
 	*pass
 
@@ -61,6 +61,7 @@ func (d *deployment) finishImport(ctx context.Context, path string, flags finish
 	if err := l.refuseFinish(d.app); err != nil { //mutant:finish-beside-cinder
 		return err
 	}
+
 	f := finish{pass: newPass(d, l, flags.importFlags), accept: flags.accept}
 	if err := d.persist(ctx, func() error { return f.findWithoutPolicy(ctx, &l.Plan) }); err != nil {
 		return err
@@ -68,16 +69,18 @@ func (d *deployment) finishImport(ctx context.Context, path string, flags finish
 	if problem := f.summary.policyProblem(); problem != "" && !f.done(f.found) {
 		return refused("%s", problem)
 	}
+
 	if err := f.confirm(flags.consent); err != nil {
 		return err
 	}
+
 	if err := d.persist(ctx, func() error { return f.advance(ctx) }); err != nil {
 		return err
 	}
 	return f.report()
 }
 
-// done reports whether the deployment has opened with the records of this dump.
+// done reports whether the deployment already serves with the records of this dump.
 func (f finish) done(m client.Move) bool {
 	return m.Phase == client.MoveServing && m.Imported && m.Tally == f.summary.Tally
 }
@@ -104,9 +107,11 @@ func (f finish) advance(ctx context.Context) error {
 		f.summary.Phase = m.Phase
 		return err
 	}
+
 	if m, err = f.check(ctx); err != nil {
 		return err
 	}
+
 	f.summary.Phase, f.summary.Checks, f.summary.Findings = m.Phase, m.Checks, []client.ImportFinding{}
 	for finding, err := range f.ImportFindings(ctx) {
 		if err != nil {
@@ -114,6 +119,7 @@ func (f finish) advance(ctx context.Context) error {
 		}
 		f.summary.Findings = append(f.summary.Findings, finding)
 	}
+
 	if f.done(m) || (f.summary.blockingFindings() > 0 && !f.accept) {
 		return nil
 	}
@@ -122,8 +128,9 @@ func (f finish) advance(ctx context.Context) error {
 	return err
 }
 
-// check returns the move at the end of a round of checks. It joins one that is under way for
-// this dump. No other counts, because Cinder or the operator may have changed the storage since.
+// check sends what still differs, and returns the migration's state after a round of storage checks. It joins a
+// round that is under way for this dump. An earlier round does not count, because Cinder or the operator may have
+// changed the storage since.
 func (f finish) check(ctx context.Context) (client.Move, error) {
 	if err := f.run(ctx); err != nil {
 		return client.Move{}, err
@@ -133,6 +140,7 @@ func (f finish) check(ctx context.Context) (client.Move, error) {
 	if joins := checking(m) && f.isSourceOf(f.found); err == nil && !joins && !f.done(m) {
 		m, err = f.FinishImport(ctx, f.summary.Tally)
 	}
+
 	shown := newProgress(f.app.Err)
 	for err == nil && checking(m) {
 		shown.update(barsOf(m.Checks)...)
@@ -143,6 +151,7 @@ func (f finish) check(ctx context.Context) (client.Move, error) {
 		return m, err
 	}
 	shown.end(barsOf(m.Checks)...)
+
 	if m.Phase == client.MoveImporting || m.Tally != f.summary.Tally {
 		return m, errors.New("another import has changed the records meanwhile: let it end, and repeat this with the newest dump")
 	}

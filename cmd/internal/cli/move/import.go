@@ -78,16 +78,19 @@ func (d *deployment) importDump(ctx context.Context, path string, flags importFl
 	if err := l.refuseImport(d.app); err != nil {
 		return err
 	}
+
 	p := newPass(d, l, flags)
 	if err := d.persist(ctx, func() error { return p.run(ctx) }); err != nil {
 		return err
 	}
+
 	early := p.summary.Phase == client.MoveImporting
 	if early {
 		if err := d.persist(ctx, func() error { return p.preview(ctx, &l.Plan) }); err != nil {
 			return err
 		}
 	}
+
 	return d.app.Show(p.summary, func(w *term.Screen) {
 		p.summary.print(w)
 		if early {

@@ -45,17 +45,21 @@ func (p *pass) run(ctx context.Context) error {
 	if err := p.refusal(m); err != nil {
 		return err
 	}
+
 	p.summary.Phase = m.Phase
 	if !p.isSourceOf(m) {
-		// From here on the log refuses a pass with an older dump, which would spoil the comparison.
+		// Send an empty batch to record this dump as the source. The Raft log then refuses a pass with an older
+		// dump, which would invalidate the comparison.
 		if _, err := p.sendBatch(ctx, nil); err != nil {
 			return err
 		}
 	}
+
 	changes, err := p.compare(ctx)
 	if err != nil {
 		return err
 	}
+
 	shown, sent := newProgress(p.app.Err), bar{label: "Sending records", total: uint64(len(changes))}
 	for sent.done < sent.total {
 		n, err := p.sendBatch(ctx, changes[sent.done:])
@@ -73,7 +77,7 @@ func (p *pass) isSourceOf(m client.Move) bool {
 	return m.Source.Cloud == p.source.Cloud && m.Source.At.Equal(p.source.At)
 }
 
-// refusal says in the words of the command line why the log would refuse this dump.
+// refusal returns why the Raft log would refuse this dump, with advice for the command line, or nil.
 func (p *pass) refusal(m client.Move) error {
 	const remedy = "start a new deployment with await_import: true, which 'lockstep config import --move-in' writes"
 	name, awaits := p.status.Deployment, m.Phase == client.MoveImporting || m.Phase == client.MoveChecking
@@ -100,6 +104,7 @@ func (p *pass) compare(ctx context.Context) ([]change, error) {
 	for i := range p.records {
 		places[keyOf(&p.records[i])] = i
 	}
+
 	var changes []change
 	known, equal := make([]bool, len(p.records)), make([]bool, len(p.records))
 	shown, seen := newProgress(p.app.Err), bar{label: "Comparing records"}
@@ -116,6 +121,7 @@ func (p *pass) compare(ctx context.Context) ([]change, error) {
 		shown.update(seen)
 	}
 	shown.end(seen)
+
 	for i := range p.records {
 		if r := &p.records[i]; !equal[i] {
 			changes = append(changes, change{key: keyOf(r), record: r, known: known[i]})
@@ -143,12 +149,14 @@ func (p *pass) sendBatch(ctx context.Context, changes []change) (n int, err erro
 			put = append(put, *c.record)
 		}
 	}
+
 	if batch.Put, err = fsm.EncodeRecords(put); err != nil {
 		return 0, err
 	}
 	if err := p.Import(ctx, batch); err != nil {
 		return 0, err
 	}
+
 	p.replace = false // the consent does not cover a dump that somebody sends later
 	p.summary.note(changes[:n])
 	return n, nil

@@ -8,13 +8,14 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// printMarkdown prints a plan for a ticket. It has no table, because a bar ends a cell even inside code.
+// printMarkdown prints a plan for a ticket. It uses no table, because "|" ends a table cell even in a code span.
 func printMarkdown(w *term.Screen, p *plan.Plan) {
 	w.Printf("# Moving from Cinder to Lockstep\n\n**%s**\n\n%s\n\n## Backends\n\n", planVerdict(p), planContents(p))
 	for _, b := range p.Backends {
 		w.Printf("- %s becomes the cluster %s, at site %s: %s, %s\n",
 			codeSpan(b.Cinder), codeSpan(b.Cluster), codeSpan(b.Site), explain.Count(b.Services, "service"), explain.Count(b.Volumes, "volume"))
 	}
+
 	for _, c := range chaptersOf(p.Findings) {
 		w.Printf("\n## %s\n", c.title)
 		for _, f := range c.findings {
@@ -28,6 +29,7 @@ func printMarkdown(w *term.Screen, p *plan.Plan) {
 			w.Line("", remedyOf(&f))
 		}
 	}
+
 	w.Printf("\n## %s\n\n", unknownTitle)
 	for _, text := range p.Unknown {
 		w.Line("- " + text)

@@ -22,6 +22,7 @@ func (p *pass) preview(ctx context.Context, of *plan.Plan) error {
 	for i, b := range backends {
 		p.summary.Checks[i] = client.ImportCheck{Cluster: b.Cluster, Total: uint64(b.Volumes)} //nolint:gosec // a count
 	}
+
 	shown := newProgress(p.app.Err)
 	for i := range p.summary.Checks {
 		sum := &p.summary.Checks[i]
@@ -39,6 +40,7 @@ func (p *pass) preview(ctx context.Context, of *plan.Plan) error {
 			shown.update(barsOf(p.summary.Checks)...)
 		}
 	}
+
 	shown.end(barsOf(p.summary.Checks)...)
 	return p.findWithoutPolicy(ctx, of)
 }
@@ -51,7 +53,7 @@ func addPage(sum *client.ImportCheck, page client.ImportCheck) {
 	sum.Unchecked = fsm.JoinUnchecked(sum.Unchecked, page.Unchecked)
 }
 
-// printOutlook ends an early pass with what stands before the cut-over.
+// printOutlook ends an early pass by saying what must be fixed before the cut-over.
 func (s *summary) printOutlook(w *term.Screen) {
 	if len(s.Blockers) > 0 {
 		w.Blank()

@@ -124,6 +124,7 @@ func (s *summary) print(w *term.Screen) {
 	}
 	w.Table(t)
 	w.Printf("\n%s, digest %.16s\n", explain.Count(s.Records, "record"), s.Digest)
+
 	for _, c := range s.Checks {
 		switch {
 		case c.Problem != "":
@@ -138,6 +139,7 @@ func (s *summary) print(w *term.Screen) {
 			w.Say(fmt.Sprintf("%s: not checked: %s", c.Cluster, c.Unchecked))
 		}
 	}
+
 	printStorageFindings(w, s.Findings)
 	if expected := len(s.Findings) - s.blockingFindings(); expected > 0 {
 		w.Say(fmt.Sprintf("No fix is needed for %s that Cinder had begun to delete.", explain.Count(expected, "missing record")))

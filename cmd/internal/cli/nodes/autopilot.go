@@ -49,6 +49,7 @@ removed node joins again only with an emptied data directory.`,
 				return err
 			}
 			change.Reason = reason
+
 			c, ctx, cancel, err := a.Client(cmd)
 			if err != nil {
 				return err
@@ -61,6 +62,7 @@ removed node joins again only with an emptied data directory.`,
 			return showAutopilot(a, rules)
 		},
 	}
+
 	cmd.Flags().StringVar(&voters, "voters", "", `how many nodes vote at most: 1 to 7, or "`+ByDefault+`"`)
 	cmd.Flags().StringVar(&replace, "replace-voter-after", "", `time after which a spare replaces an unreachable voter: 1s to 24h, or "`+ByDefault+`"`)
 	cmd.Flags().StringVar(&remove, "remove-node-after", "", `time after which an unreachable non-voter is removed: 0s for never, 1h to 8760h, or "`+ByDefault+`"`)
@@ -74,6 +76,7 @@ func autopilotChange(voters, replace, remove string) (change client.AutopilotCha
 	if voters+replace+remove == "" {
 		return change, term.Usage("nothing to set: give --voters, --replace-voter-after or --remove-node-after")
 	}
+
 	switch voters {
 	case "":
 	case ByDefault:
@@ -85,6 +88,7 @@ func autopilotChange(voters, replace, remove string) (change client.AutopilotCha
 		}
 		change.Voters = &n
 	}
+
 	for _, rule := range []struct {
 		flag, name, value string
 		to                *string
@@ -119,6 +123,7 @@ func showAutopilot(a *term.App, rules client.Autopilot) error {
 			t.Add(rule[0], rule[1], by)
 		}
 		w.Table(t)
+
 		if rules.Voters%2 == 0 {
 			w.Blank()
 			w.Say(fmt.Sprintf("note: an even number of voters survives no more losses than one less, so the leader lets %d vote", rules.Voters-1))

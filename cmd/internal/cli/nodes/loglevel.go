@@ -19,6 +19,7 @@ func logLevelCommand(a *term.App) *cobra.Command {
 		Use: "list", Short: "List the log levels of the nodes", Args: cobra.NoArgs,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return logLevelList(ctx, a, c, server) }),
 	}
+
 	set := &cobra.Command{
 		Use: "set LEVEL", Short: "Set the log level of the nodes until they restart", Args: term.Arguments("LEVEL"),
 		Long: "Set the log level of the nodes to one of " + strings.Join(config.LogLevels(), ", ") + `.
@@ -34,6 +35,7 @@ configuration again.`,
 			})(cmd, args)
 		},
 	}
+
 	for _, cmd := range []*cobra.Command{list, set} {
 		cmd.Flags().StringVar(&server, "node", "", "limit to one node, or to the nodes of a member or cluster (default: all)")
 	}

@@ -19,6 +19,7 @@ func memberCommand(a *term.App) *cobra.Command {
 		}),
 	}
 	disable.Flags().StringVar(&reason, "reason", "", "reason to record")
+
 	return term.Parent("member", "List, enable, disable and remove members of clusters",
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the members of all clusters", Args: cobra.NoArgs,

@@ -27,6 +27,7 @@ With --cert, revoke only the key of that certificate, such as one that you have 
 			if err != nil {
 				return term.Exit(term.ExitUsage, err)
 			}
+
 			subject := "the certificates of " + node
 			if file != "" {
 				subject = "the key of " + file
@@ -34,12 +35,14 @@ With --cert, revoke only the key of that certificate, such as one that you have 
 			if err := a.Confirm(consent, node, "revoking a certificate", "This revokes "+subject+" for good."); err != nil {
 				return err
 			}
+
 			if err := c.RevokePeer(ctx, node, key); err != nil {
 				return err
 			}
 			return a.Done("revoked %s", subject)
 		}),
 	}
+
 	cmd.Flags().StringVar(&file, "cert", "", "revoke only the certificate in this `FILE`")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)

@@ -45,16 +45,19 @@ you will not roll back.`,
 			if u.Next == u.Finalized {
 				return a.End(term.Outcome{Message: fmt.Sprintf("nothing to finalize: log format %d is in use, and no node reads a newer one", u.Finalized)})
 			}
+
 			warning := fmt.Sprintf("Once log format %d is finalized, releases that read only format %d cannot be started any more.", u.Next, u.Finalized)
 			if err := a.Confirm(ok, fmt.Sprint(u.Next), "finalizing an upgrade", warning); err != nil {
 				return err
 			}
+
 			if u, err = c.FinalizeUpgrade(ctx, u.Next); err != nil {
 				return err
 			}
 			return a.Done("log format %d is finalized", u.Finalized)
 		}),
 	}
+
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
 }
@@ -65,6 +68,7 @@ func printUpgrade(w *term.Screen, u client.Upgrade) {
 	t.Add("next", nextFormat(u))
 	w.Table(t)
 	w.Blank()
+
 	nodes := term.Table{Header: []string{"NODE", "UP", "VERSION", "READS FORMATS"}}
 	for _, n := range u.Nodes {
 		reads := fmt.Sprintf("1 to %d", n.Format)
@@ -74,6 +78,7 @@ func printUpgrade(w *term.Screen, u client.Upgrade) {
 		nodes.Add(n.ID, term.YesNo(n.Alive), n.Version, reads)
 	}
 	w.Table(nodes)
+
 	if slices.ContainsFunc(u.Nodes, func(n client.NodeFormat) bool { return n.Problem != "" }) {
 		w.Blank()
 	}

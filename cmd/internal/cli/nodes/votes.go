@@ -87,6 +87,7 @@ func awaitVotes(ctx context.Context, c *client.Client, id string, moved func(p c
 	defer cancel()
 	ticker := time.NewTicker(term.LookEvery)
 	defer ticker.Stop()
+
 	p.ID = id
 	for {
 		s, err := c.Status(ctx)
@@ -97,6 +98,7 @@ func awaitVotes(ctx context.Context, c *client.Client, id string, moved func(p c
 				return p, tolerance
 			}
 		}
+
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():

@@ -41,6 +41,7 @@ func findCloud(getenv func(string) string, name string) (cloud, error) {
 	if err != nil {
 		return cloud{}, err
 	}
+
 	c := cloud{name: name, file: cmp.Or(plain.path, secure.path), top: map[string]string{}, auth: map[string]string{}}
 	own := []entry{{plain.path, plain.clouds[name]}, {secure.path, secure.clouds[name]}}
 	switch {
@@ -49,6 +50,7 @@ func findCloud(getenv func(string) string, name string) (cloud, error) {
 	case own[0].node == nil && own[1].node == nil:
 		return c, fmt.Errorf("%s has no such cloud, only %q", c.file, slices.Sorted(maps.Keys(plain.clouds)))
 	}
+
 	if err := c.add(own...); err != nil {
 		return c, err
 	}
@@ -59,7 +61,7 @@ func findCloud(getenv func(string) string, name string) (cloud, error) {
 	return c, err
 }
 
-// addProfile puts the profile that the cloud names below its own entries.
+// addProfile adds the profile that the cloud names. The cloud's own entries take precedence.
 func (c *cloud) addProfile(dirs []string, own []entry) error {
 	profile := cmp.Or(c.top["profile"], c.top["cloud"])
 	if profile == "" {
@@ -114,6 +116,7 @@ func (c *cloud) setRegions(file string, node ast.Node) error {
 	if !ok {
 		return wrongKind(node)
 	}
+
 	if len(list.Values) > 0 {
 		c.regions = nil
 	}

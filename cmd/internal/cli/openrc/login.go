@@ -48,10 +48,12 @@ func (s *Settings) Session(ctx context.Context) (*gophercloud.ProviderClient, er
 	if options.IdentityEndpoint, err = s.address(); err != nil {
 		return nil, err
 	}
+
 	secure, err := s.keystoneTLS()
 	if err != nil {
 		return nil, err
 	}
+
 	provider, err := openstack.NewClient(options.IdentityEndpoint)
 	if err != nil {
 		return nil, s.explain(err)
@@ -60,6 +62,7 @@ func (s *Settings) Session(ctx context.Context) (*gophercloud.ProviderClient, er
 	if err != nil {
 		return nil, err
 	}
+
 	if err := openstack.Authenticate(ctx, provider, options); err != nil {
 		return nil, s.explain(err)
 	}

@@ -54,6 +54,7 @@ func (s *Settings) options() (o gophercloud.AuthOptions, err error) {
 	if err != nil {
 		return o, err
 	}
+
 	scope, err := s.scope()
 	o.Scope, o.TenantID, o.TenantName = &scope, scope.ProjectID, scope.ProjectName // version 2 of the API reads the tenant
 	return o, err

@@ -14,13 +14,15 @@ import (
 // keys is a section of a configuration.
 type keys = map[string]any
 
-// adapt returns the configuration of a node's model, with the node's own name and addresses.
+// adapt returns the configuration of a new node: that of its model, the existing node that it is copied from, with
+// the new node's own name and addresses.
 func (a *Addition) adapt(model []byte, n Node) ([]byte, error) {
 	root, err := yamlfile.Parse(model)
 	if err != nil {
 		return nil, err
 	}
 	all, _ := yamlfile.Value(root).(keys) // the model is valid
+
 	a.movePaths(all, n)
 	all["node"], all["site"] = n.Name, n.Site
 	delete(all, "bootstrap_expect") // it must never found a second deployment
@@ -29,6 +31,8 @@ func (a *Addition) adapt(model []byte, n Node) ([]byte, error) {
 		delete(all, "hooks")
 		delete(all, "steps") // the second name of that key
 	}
+
+	// Give the node its own certificate and addresses. The model's other settings in these sections stay.
 	for name, own := range map[string]keys{
 		"tls":    {"cert": a.installed(n, n.Name+".pem"), "key": a.installed(n, n.Name+"-key.pem")},
 		"api":    {"listen": n.api()},
@@ -42,11 +46,12 @@ func (a *Addition) adapt(model []byte, n Node) ([]byte, error) {
 		maps.Copy(own, section)
 		all[name] = own
 	}
+
 	text, err := yaml.MarshalWithOptions(all, yaml.CustomMarshaler(func(n json.Number) ([]byte, error) { return []byte(n), nil }))
 	return fmt.Appendf(nil, "# The settings of %s. 'lockstep config example' explains these keys and all others.\n%s", n.Model, text), err
 }
 
-// movePaths points what leads into the model's folder to the node's.
+// movePaths redirects the paths into the model's folder to the new node's folder.
 func (a *Addition) movePaths(section keys, n Node) {
 	for key, value := range section {
 		switch value := value.(type) {

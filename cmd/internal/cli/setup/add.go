@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/files/tlsfiles"
 )
 
-// Addition is a checked plan of further nodes. Its Nodes are only those.
+// Addition is a checked plan for adding nodes to a deployment. Its Nodes are only the new ones.
 type Addition struct {
 	*Deployment
 
@@ -35,6 +35,7 @@ func PlanAddition(o Options) (*Addition, error) {
 	if !f.authority.Lasts(tlsfiles.NodeDays) {
 		return nil, fmt.Errorf("the CA certificate expires on %s: first type 'lockstep security tls renew %s'", f.authority.Until().Format(time.DateOnly), Quote(o.Dir))
 	}
+
 	d.Name = f.authority.Deployment
 	a := &Addition{Deployment: d, folder: f}
 	for _, name := range f.nodes {
@@ -42,6 +43,7 @@ func PlanAddition(o Options) (*Addition, error) {
 			return nil, err
 		}
 	}
+
 	for i, n := range d.Nodes {
 		if d.Nodes[i].Model, err = a.modelFor(n); err != nil {
 			return nil, err
@@ -99,14 +101,15 @@ func (a *Addition) Write() error {
 	return w.undoAfter(updateAddresses(a.Env, slices.Concat(a.present, a.Nodes)))
 }
 
-// filesFor returns what a node takes from the folder of its model, which the operator may have
-// added to. That is all but the model's own certificates and keys.
+// filesFor returns the files that a new node gets from the folder of its model, including any that the operator has
+// added there. It leaves out the model's own certificates and keys.
 func (a *Addition) filesFor(n Node) (map[string][]byte, error) {
 	model, errModel := config.Load(a.folder.file(n.Model, configFile))
 	entries, err := os.ReadDir(a.folder.file(n.Model, ""))
 	if err = cmp.Or(errModel, err); err != nil {
 		return nil, err
 	}
+
 	files := map[string][]byte{}
 	for _, entry := range entries {
 		if entry.IsDir() {
@@ -116,9 +119,11 @@ func (a *Addition) filesFor(n Node) (map[string][]byte, error) {
 			return nil, err
 		}
 	}
+
 	for _, own := range []string{model.TLS.Cert, model.TLS.Key, model.API.Cert, model.API.Key} {
 		delete(files, filepath.Base(own))
 	}
+
 	if files[configFile], err = a.adapt(files[configFile], n); err != nil {
 		return nil, err
 	}

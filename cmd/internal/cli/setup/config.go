@@ -43,6 +43,7 @@ func (d *Deployment) configuration(n Node) []byte {
 	for _, founder := range founders {
 		join = append(join, strconv.Quote(founder.gossip()))
 	}
+
 	line("# 'lockstep config example' explains these keys and all others.")
 	line("node: %q", n.Name)
 	line("deployment: %q", d.Name)
@@ -54,11 +55,13 @@ func (d *Deployment) configuration(n Node) []byte {
 	if slices.Contains(founders, n) {
 		line("bootstrap_expect: %d", len(founders))
 	}
+
 	line("tls: {ca: %q, cert: %q, key: %q}", in(caFile), in(n.Name+".pem"), in(n.Name+"-key.pem"))
 	line("auth: {mode: tokens, tokens: %[1]q, emergency_tokens: %[1]q}", in(tokensFile))
 	line("api: {listen: %q}", n.api())
 	line("raft: {listen: %q}", n.raft())
 	line("gossip: {listen: %q, key_file: %q, join: [%s]}", n.gossip(), in("gossip.key"), strings.Join(join, ", "))
+
 	if len(d.Stores) > 0 && !n.Witness {
 		line("volume_backups:\n  stores:")
 		for _, site := range slices.Sorted(maps.Keys(d.Stores)) {
@@ -68,6 +71,7 @@ func (d *Deployment) configuration(n Node) []byte {
 	if len(d.Stores) == 0 && !n.Witness {
 		line("%s", d.suggestedStores())
 	}
+
 	switch {
 	case n.Witness:
 	case d.CephPool != "":

@@ -24,10 +24,10 @@ const (
 	newsTimeout = 10 * time.Second // in this time, nodes ask each other twice for their certificates
 )
 
-// HandOver gives each node the certificate in its folder, and checks that the node then shows it.
-// It asks each node itself, so it works when ended certificates have cost the leader. Nodes of the
-// deployment without a folder are added as missed. It sets the TLS of user for each node.
-// A node whose folder tells no address is looked for at addresses.
+// HandOver gives each node the certificate in its folder, and checks that the node then presents it. It contacts
+// each node directly, so it works even if expired certificates have left the deployment without a leader. Nodes of
+// the deployment without a folder are added as missed. It overrides user.TLS for each node. If a node's folder does
+// not give its address, the node is searched for at addresses.
 func (r *Renewal) HandOver(ctx context.Context, addresses []string, user client.Options) {
 	served := make([]*client.Client, len(r.Nodes))
 	var wg sync.WaitGroup
@@ -50,7 +50,7 @@ func (r *Renewal) HandOver(ctx context.Context, addresses []string, user client.
 	}
 }
 
-// peersOf returns the nodes that the served ones know. It has a client or nil for each of r.Nodes.
+// peersOf returns the nodes that the updated nodes know. The list served has a client or nil for each of r.Nodes.
 func (r *Renewal) peersOf(ctx context.Context, served []*client.Client) (all []client.Peer) {
 	news, cancel := context.WithTimeout(ctx, newsTimeout)
 	defer cancel()
@@ -85,17 +85,19 @@ func (r *Renewal) outdated(p client.Peer) bool {
 	})
 }
 
-// handTo serves one node, and returns a client of it.
+// handTo installs the certificate at one node unless the node already uses it, and returns a client for that node.
 func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, addresses []string, user client.Options) (*client.Client, error) {
 	address, err := r.addressOf(ctx, n, addresses)
 	if err != nil {
 		return nil, err
 	}
+
 	user.TLS = tlsfiles.DialHolder(n.cert)
 	c, err := client.New([]string{address}, user)
 	if err != nil {
 		return nil, err
 	}
+
 	shown, err := n.checkServed(ctx, address)
 	if errors.Is(err, errEarlier) {
 		err = c.RenewCertificate(ctx, tlsfiles.PEM(n.cert))
@@ -109,6 +111,7 @@ func (r *Renewal) handTo(ctx context.Context, n *NodeCertificate, addresses []st
 	if err != nil {
 		return nil, err
 	}
+
 	n.Served = true
 	return c, nil
 }
@@ -128,8 +131,8 @@ var (
 	errNowhere = errors.New("add the address of its running agent to --addr or LOCKSTEP_ADDR")
 )
 
-// addressOf returns the address in a node's configuration. If that needs the node's own
-// environment, it returns the one of addresses at which the node's key is.
+// addressOf returns the address in a node's configuration. If the configuration cannot be loaded here, as when it
+// needs the node's own environment, it returns the one of addresses that answers with the node's key.
 func (r *Renewal) addressOf(ctx context.Context, n *NodeCertificate, addresses []string) (string, error) {
 	cfg, unread := config.Load(r.folder.file(n.Node, configFile))
 	if unread == nil {

@@ -150,6 +150,7 @@ func (d *Deployment) placeStorage() error {
 			sites = append(sites, site)
 		}
 	}
+
 	switch {
 	case len(sites) == 0:
 		return errors.New("no node would serve volumes: name a node that is not a witness")
@@ -158,6 +159,7 @@ func (d *Deployment) placeStorage() error {
 	case len(sites) == 1:
 		sites = append(sites, "site-b")
 	}
+
 	root := storageDir
 	if d.Local {
 		root = filepath.Join(d.dir, sitesDir)
@@ -168,6 +170,7 @@ func (d *Deployment) placeStorage() error {
 			d.Storage[site] = filepath.Join(cephDir, site+".conf")
 		}
 	}
+
 	if d.Local && d.CephPool == "" {
 		d.Stores = map[string]string{}
 		for site, dir := range d.Storage {

@@ -33,9 +33,9 @@ type NodeCertificate struct {
 	cert *x509.Certificate
 }
 
-// Renew signs the certificates in the nodes' folders again, for so many days. It leaves alone those
-// that last longer than within, unless that is 0. It also renews an authority that would end first.
-// Keys stay and each file changes at once, so it can be interrupted and repeated.
+// Renew signs the certificates in the nodes' folders again, with a lifetime of days. It skips those that last
+// longer than within, unless that is 0. It also renews the CA certificate if that would expire first. The keys
+// stay, and each file is replaced atomically, so Renew can be interrupted and repeated.
 func Renew(dir string, days int, within time.Duration) (*Renewal, error) {
 	f, err := openFolder(dir)
 	if err != nil {
@@ -45,6 +45,7 @@ func Renew(dir string, days int, within time.Duration) (*Renewal, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := &Renewal{Authority: Certificate{f.file(authorityDir, caFile), extended, f.authority.Until()}, folder: f}
 	for _, node := range f.nodes {
 		n, before := NodeCertificate{Node: node}, tlsfiles.EndOf(f.certificate(node))
@@ -58,6 +59,7 @@ func Renew(dir string, days int, within time.Duration) (*Renewal, error) {
 		} else if n.Until.Before(before) {
 			n.Note = "its folder had a longer certificate, until " + before.Format(time.DateOnly) + ", which the node may still use"
 		}
+
 		r.Nodes = append(r.Nodes, n)
 	}
 	return r, nil

@@ -83,6 +83,7 @@ func (w *writer) all() error {
 	if err != nil {
 		return err
 	}
+
 	admin, err := json.Marshal(w.admin) // one line, as 'lockstep security token revoke' needs it
 	if err != nil {
 		return err
@@ -93,6 +94,7 @@ func (w *writer) all() error {
 			return err
 		}
 	}
+
 	authority, err := tlsfiles.OpenAuthority(w.Authority)
 	if err != nil {
 		return err
@@ -103,6 +105,7 @@ func (w *writer) all() error {
 			return err
 		}
 	}
+
 	if err := w.stores(); err != nil {
 		return err
 	}

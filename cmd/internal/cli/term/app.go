@@ -42,8 +42,8 @@ type App struct {
 
 	interrupted <-chan struct{} // closed by Ctrl-C
 
-	// untrusting is why the environment's CA cannot be used. It stops only commands that ask a
-	// node, since the variable may be left from a deployment that init is about to replace.
+	// untrusting is why the CA from the environment variable cannot be used. It fails only commands that ask a
+	// node, because the variable may be left over from a deployment that init is about to replace.
 	untrusting error
 }
 
@@ -75,6 +75,7 @@ func (a *App) start(cmd *cobra.Command) error {
 	if err := checkFlags(cmd); err != nil {
 		return err
 	}
+
 	if err := a.Locate(); err != nil {
 		return err
 	}
@@ -84,6 +85,7 @@ func (a *App) start(cmd *cobra.Command) error {
 	if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil {
 		return err
 	}
+
 	a.started, a.interrupted = true, cmd.Context().Done()
 	return nil
 }
@@ -106,8 +108,8 @@ func (a *App) Finish(ctx context.Context, cmd *cobra.Command, err error) int {
 	return ExitCode(err)
 }
 
-// withAge tells that a command has read an old state, which may be why it has not found a record. An error
-// keeps its exit code.
+// withAge adds a note that the command has read a possibly outdated state, which may be why it has not found a
+// record. An error keeps its exit code.
 func (a *App) withAge(err error) error {
 	switch {
 	case a.Outdated == nil, ExitCode(err) == ExitNoLeader, late(err): // diagnose explains those errors

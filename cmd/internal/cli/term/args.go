@@ -38,7 +38,7 @@ func Arguments(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// omitsFirst reports whether too few arguments leave out an optional first one that a required one follows.
+// omitsFirst reports whether the user has omitted an optional first argument that precedes a required one.
 func omitsFirst(names, args []string) bool {
 	isOptional := func(name string) bool { return strings.HasPrefix(name, "[") }
 	return len(names) > 1 && len(args) < len(names) && isOptional(names[0]) && !isOptional(names[1])
@@ -52,8 +52,8 @@ func IsDestructive(name string) bool {
 	}, name)
 }
 
-// subcommand rejects the name of a subcommand that does not exist, and names those that are
-// spelled like it. A destructive one may be the opposite of what was meant, so it names only its help.
+// subcommand rejects the name of a subcommand that does not exist, and suggests those with a similar spelling. A
+// destructive command may be the opposite of what was meant, so only its help is suggested.
 func subcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -80,8 +80,8 @@ func checkFlags(cmd *cobra.Command) (err error) {
 	return err
 }
 
-// refuseRepeats makes the commands below parent refuse two values for a flag that takes one.
-// pflag would drop the first in silence.
+// refuseRepeats makes the commands below parent refuse two values for a flag that takes one. pflag would silently
+// drop the first.
 func refuseRepeats(parent *cobra.Command) {
 	for _, cmd := range parent.Commands() {
 		// Flags has no global flag yet. LocalNonPersistentFlags would add them to every command, which is slow.
@@ -127,10 +127,12 @@ func flagError(cmd *cobra.Command, err error) error {
 			return fmt.Errorf("%w: did you mean --%s?", err, meant)
 		}
 	}
+
 	wrong, ok := errors.AsType[*pflag.InvalidValueError](err)
 	if !ok {
 		return err
 	}
+
 	flag := wrong.GetFlag()
 	allowed, known := map[string]string{
 		"int": "a whole number", "int64": "a whole number", "duration": "a duration such as 10s", "bool": "true or false", "stringToString": "key=value",
@@ -138,6 +140,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !known || errors.Is(err, errRepeated) {
 		return fmt.Errorf("--%s %q: %w", flag.Name, wrong.GetValue(), wrong.Unwrap())
 	}
+
 	number, inDays := strings.CutSuffix(wrong.GetValue(), "d")
 	if days, err := strconv.ParseUint(number, 10, 16); err == nil && inDays && flag.Value.Type() == "duration" {
 		allowed = fmt.Sprintf("in hours: type %dh", days*24)

@@ -76,9 +76,11 @@ func ExitCode(err error) int {
 	if own, ok := errors.AsType[*exitError](err); ok {
 		return own.code
 	}
+
 	refused, ok := errors.AsType[*client.Error](err)
 	_, disk := errors.AsType[*raftnode.DiskError](err)
 	_, data := errors.AsType[*raftnode.DataError](err)
+
 	switch {
 	case disk:
 		return ExitDisk

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// complaint is an error in the output formats for programs.
+// complaint is an error as printed with -o json or -o yaml.
 type complaint struct {
 	Error    string   `json:"error"`
 	Code     string   `json:"code,omitempty"` // of a node's refusal, as are the next three
@@ -60,24 +60,28 @@ func (a *App) advice(err error, command string) string {
 	if ExitCode(err) == ExitUsage {
 		return fmt.Sprintf("'%s --help' shows the usage", command)
 	}
+
 	if unreachable, ok := errors.AsType[*client.UnreachableError](err); ok {
 		return adviceOnReaching(unreachable)
 	}
 	if errors.Is(err, context.Canceled) {
 		return ""
 	}
+
 	if a.failedAtKeystone(err) {
 		return "an emergency token works without Keystone: pass it with --token-file or " + tokenVariable
 	}
 	if without, ok := errors.AsType[*Leaderless](err); ok && without.refused {
 		return "the other nodes may have a leader: ask another node with --addr or " + AddressVariable
 	}
+
 	if ExitCode(err) == ExitNoLeader {
 		if command == "lockstep status" {
 			return "" // its output says what to do
 		}
 		return "'lockstep status' says which voters are missing, and what to do"
 	}
+
 	if refused, ok := errors.AsType[*client.Error](err); ok {
 		return a.adviceOn(refused, command)
 	}
@@ -101,6 +105,7 @@ func adviceOnReaching(err *client.UnreachableError) string {
 	_, plain := errors.AsType[tls.RecordHeaderError](err)
 	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
 	_, unresolved := errors.AsType[*net.DNSError](err)
+
 	switch {
 	case unresolved:
 		return "check the names in --addr or " + AddressVariable + "; if DNS is lost, add them to /etc/hosts, from hostnames.json in a node's data directory"
@@ -174,9 +179,11 @@ func adviceOnMissing(kind string) string {
 		client.SubjectVolume:     "lockstep volume list",
 		client.SubjectVolumeType: "lockstep volume type list",
 	}
+
 	if list, ok := listCommands[kind]; ok {
 		return fmt.Sprintf("'%s' shows the valid ids", list)
 	}
+
 	switch kind {
 	case client.SubjectBackupStore, client.SubjectDeleted, client.SubjectGuard, client.SubjectSchedule:
 		return "" // the message has the next step

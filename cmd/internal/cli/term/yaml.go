@@ -19,13 +19,14 @@ func yamlOf(encoded []byte) ([]string, error) {
 	return lines, err
 }
 
-// yamlValue converts the next value. opened is its first character if it has entries.
+// yamlValue converts the next value. For an object or array with entries, opened is its opening bracket.
 func yamlValue(d *json.Decoder) (lines []string, opened json.Delim, err error) {
 	next, err := d.Token()
 	opened, nested := next.(json.Delim)
 	if !nested {
 		return []string{yamlScalar(next)}, 0, err
 	}
+
 	entry := yamlItem
 	if opened == '{' {
 		entry = yamlField
@@ -37,6 +38,7 @@ func yamlValue(d *json.Decoder) (lines []string, opened json.Delim, err error) {
 		}
 		lines = append(lines, more...)
 	}
+
 	closed, err := d.Token()
 	if len(lines) == 0 {
 		return []string{fmt.Sprintf("%v%v", opened, closed)}, 0, err
