@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -193,8 +192,8 @@ func (n *Node) probe(ctx context.Context, hint identity.Peer) roster.ProbeResult
 			raw, err := n.asker.Ask(ctx, hint.ID, address, methodWho, request)
 			if err == nil {
 				responses[i], err = roster.DecodeResponse(raw, hint.ID, n.cfg.Deployment)
-			} else if errors.Is(err, fsm.ErrInvalid) && n.wasOutdated(hint.ID) {
-				err = identity.ErrOutdated // it does not even know the question
+			} else if isUnknownQuestion(err) && n.wasOutdated(hint.ID) {
+				err = identity.ErrOutdated
 			}
 			if err != nil {
 				errs[i] = fmt.Errorf("ask node %s at %s who it is: %w", hint.ID, address, err)

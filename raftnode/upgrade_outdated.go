@@ -2,12 +2,14 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/raftnode/internal/identity"
 )
 
@@ -39,6 +41,15 @@ func (n *Node) wasOutdated(id string) bool {
 		format = hint.Meta.Format
 	}
 	return format > 0 && format < identity.OldestPeerFormat
+}
+
+// isUnknownQuestion reports whether a peer's refusal of a probe means that its release lacks the question.
+// A node of another deployment refuses with the same code, whatever its release.
+func isUnknownQuestion(err error) bool {
+	if refusal, ok := errors.AsType[*fsm.Refusal](err); ok && refusal.Field == "deployment" {
+		return false
+	}
+	return errors.Is(err, fsm.ErrInvalid)
 }
 
 // checkPeerRelease rejects a Raft connection with a peer that may be outdated, unless the peer shows

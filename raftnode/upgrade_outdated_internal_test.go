@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -152,4 +153,14 @@ func TestANewNodeDoesNotJoinOutdatedOnes(t *testing.T) {
 			t.Errorf("%s ended with %v", n.id, err)
 		}
 	})
+}
+
+func TestANodeOfAnotherDeploymentIsNotOutdated(t *testing.T) {
+	t.Parallel()
+	for field, want := range map[string]bool{"deployment": false, "method": true} {
+		err := fmt.Errorf("ask: %w", &fsm.Refusal{Code: fsm.ErrInvalid, Field: field})
+		if got := isUnknownQuestion(err); got != want {
+			t.Errorf("a refusal of the field %s: got %t, want %t", field, got, want)
+		}
+	}
 }
