@@ -87,16 +87,19 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 	if r.Fault == "" && r.Who == fsm.GuardFence {
 		return "every host with a replicated volume has an enforcing guard"
 	}
+
 	cause := ""
 	if r.Err != nil {
 		cause = fmt.Sprintf("%.500s", Error(r.Err))
 	}
+
 	sentence := cmp.Or(autoFaults[r.Fault], autoPasses[r.Check])
 	if r.Unchecked {
 		sentence = "the replicas of {cluster} are untested, because its driver cannot run drills; an operator has accepted that"
 	} else if r.Fault == "" && r.Replicas > 0 {
 		sentence += ", except for {replicas} of {cluster} ({who}); the policy tolerates {tolerated}"
 	}
+
 	return strings.NewReplacer(
 		"{replicas}", Count(r.Replicas, "replica"),
 		"{tolerated}", strconv.Itoa(r.Tolerated),

@@ -19,12 +19,14 @@ func backups(b preflight.Backups) Words {
 			parts = append(parts, "store "+store.Name+" is at that site")
 		}
 	}
+
 	if b.Jobs > 0 {
 		parts = append(parts, fmt.Sprintf("%s would fail without the stores at %s", Count(b.Jobs, "job"), b.Site))
 	}
 	if b.Without > 0 {
 		parts = append(parts, Count(b.Without, "volume")+" would stay without a reachable backup")
 	}
+
 	for _, f := range b.Fallbacks[:min(len(b.Fallbacks), maxFallbacks)] {
 		parts = append(parts, fmt.Sprintf("volume %s stays, and has backup %s of %s", cmp.Or(f.Volume.Name, f.Volume.ID), f.Backup.ID, day(f.Backup.DataAt)))
 	}
@@ -39,8 +41,10 @@ func backups(b preflight.Backups) Words {
 	if b.Doubted > 0 {
 		parts = append(parts, fmt.Sprintf("%d of these backups could not be read the last time", b.Doubted))
 	}
+
 	if len(b.Fallbacks) > 0 {
 		parts = append(parts, "afterwards, type: lockstep volume backup rescue "+b.Cluster)
 	}
+
 	return Words{Value: strconv.Itoa(b.Lost), Threshold: "0 out of reach", Message: strings.Join(parts, "; ")}
 }

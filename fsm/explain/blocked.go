@@ -30,9 +30,11 @@ func BlockCauses(names []string) string {
 		"first_copy": "may have only a part of its first copy",
 		"rollback":   "has yet to return to a recovery point",
 	}
+
 	if slices.Contains(names, "storage_transfer") {
 		return "the storage has failed to give it to its new project"
 	}
+
 	const superseded = "a rescue has replaced it, and the rescued volume may have newer data"
 	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "superseded" })
 	if len(others) == 0 && len(names) > 0 {

@@ -122,6 +122,7 @@ func replicationWords(r preflight.Replication, mode fsm.Mode) Words {
 	lag := ShownLag(r.Lag)
 	w := Words{Value: cmp.Or(Lag(r.LossLag()), "unknown"), Threshold: fmt.Sprint("replicating, less than ", preflight.LongLag, " behind"), MeasuredAt: r.At}
 	lacks, _ := r.Lacks()
+
 	switch {
 	case (r.Health == preflight.Unmeasured || r.Health == preflight.Stale) && r.Contact.LagKnown:
 		w.MeasuredAt = r.Contact.At.Time()
@@ -199,6 +200,7 @@ func volumesWords(v preflight.Volumes) Words {
 	if v.Uncopied > 0 {
 		outcomes += fmt.Sprintf(", %d created since the last sync may have no replica", v.Uncopied)
 	}
+
 	parts := []string{outcomes}
 	for _, g := range v.TakenAlong[:min(len(v.TakenAlong), maxGroups)] {
 		parts = append(parts, fmt.Sprintf("group %s leaves %s, where it has its newest data", cmp.Or(g.Name, g.ID), g.Site))

@@ -20,6 +20,7 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 	default:
 		doubts = append(doubts, fmt.Sprintf("%[1]s has data that are %[2]s newer: to keep them in use, fail over to %[1]s", c.Newer, Lag(c.NewerBy)))
 	}
+
 	if len(c.Suspects) > 0 {
 		doubts = append(doubts, suspects(c, mode))
 	}
@@ -30,12 +31,14 @@ func copies(c preflight.Copies, mode fsm.Mode) Words {
 	if risk := c.DamageRisk; risk.Volumes > 0 {
 		doubts = append(doubts, DamageRisk(risk.Volumes, risk.VerifiedAt.Time()))
 	}
+
 	if c.Strays > 0 {
 		doubts = append(doubts, fmt.Sprintf("someone has switched %s at the storage; to undo that, type: lockstep cluster settle %s", Count(c.Strays, "volume"), c.Cluster))
 	}
 	if !c.Ancestry {
 		doubts = append(doubts, "the storage cannot tell whether a replica is damaged or newer than its source, so replication may overwrite a better copy")
 	}
+
 	return Words{Value: strconv.Itoa(len(doubts)), Threshold: "0 doubts", Message: cmp.Or(strings.Join(doubts, "; "), "none is known to be faulty, or newer elsewhere")}
 }
 

@@ -17,6 +17,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		pointLimit = "its interval explains"
 		limit = Span(preflight.LongLag)
 	}
+
 	cause = map[preflight.Cause]string{
 		preflight.NoTarget:          "the backend has no replication target",
 		preflight.Unreplicated:      "the volume is not replicated",
@@ -49,6 +50,7 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.OptedOut:          "the volume's type opts out of protection",
 		preflight.NoData:            "the volume has no data on the storage, for example because it is still being created",
 	}[e.Cause]
+
 	detail = cmp.Or(Error(e.Obstacle), e.Report)
 	if e.Cause == preflight.BlockedByFailover {
 		detail = BlockCauses(strings.Split(e.Report, ","))
@@ -59,5 +61,6 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 	if e.Group.ID != "" {
 		detail = strings.TrimSuffix(fmt.Sprintf("group %s is active at %s: %s", cmp.Or(e.Group.Name, e.Group.ID), e.Group.Site, detail), ": ")
 	}
+
 	return strings.ReplaceAll(cause, "SITE", e.Site), detail
 }

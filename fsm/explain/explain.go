@@ -40,6 +40,7 @@ func Refusal(r *fsm.Refusal) string {
 	if r.Message != "" {
 		return r.Message
 	}
+
 	sentence, ok := sentences[r.Reason]
 	if !ok {
 		return r.Error() // a newer release gave this reason
@@ -47,12 +48,15 @@ func Refusal(r *fsm.Refusal) string {
 	if r.Reason == fsm.VolumeBlocked && OnlyRollback(strings.Split(fact(r, "2"), ",")) {
 		sentence = rollingBack
 	}
+
+	// Replace each {name} with its fact. A name in double quotes becomes a quoted string.
 	text := named.ReplaceAllStringFunc(sentence, func(name string) string {
 		if inner, quoted := strings.CutPrefix(name, `"`); quoted {
 			return strconv.Quote(fact(r, strings.Trim(inner, `{}"`)))
 		}
 		return fact(r, strings.Trim(name, "{}"))
 	})
+
 	if r.Cause != nil {
 		text += ": " + Refusal(r.Cause)
 	}
@@ -79,6 +83,9 @@ func fact(r *fsm.Refusal, name string) string {
 		}
 		return strings.Join(quoted, ", ")
 	}
+
+	// Any other name is the number of an argument, from 1. It may be followed by a noun to count, by "causes", or
+	// by "..." for a list of all arguments from that one on.
 	number, noun, _ := strings.Cut(name, " ")
 	number, list := strings.CutSuffix(number, "...")
 	n, err := strconv.Atoi(number)

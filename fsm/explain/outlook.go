@@ -59,6 +59,7 @@ func Loss(l preflight.Loss) string {
 	if l.Writes >= 0 && l.SourceLost {
 		parts[0] += " before contact was lost, and any since"
 	}
+
 	if l.Excluded > 0 {
 		parts = append(parts, "possibly more on "+Count(l.Excluded, "broken or syncing replica"))
 	}
@@ -71,6 +72,7 @@ func Loss(l preflight.Loss) string {
 	if l.Uncopied > 0 {
 		parts = append(parts, "up to "+Count(l.Uncopied, "volume")+" created since the last sync")
 	}
+
 	if l.Newer != "" {
 		parts[len(parts)-1] += "; " + l.Newer + " has newer data"
 	}

@@ -37,12 +37,14 @@ func pointForecast(f preflight.PointForecast) Words {
 	default:
 		parts = append(parts, returning+agree(f.Returning, " returns", " return")+" to a recovery point, unless only one disk has changed since")
 	}
+
 	if f.Returning > 0 {
 		parts = append(parts,
 			"the oldest is from "+Clock(f.OldestAt.Time()),
 			fmt.Sprintf("loss with points: %s, of which the replicated writes are kept", lossBound(f.Loss)),
 			fmt.Sprintf("loss with --recovery newest: %s, but disks may not match", lossBound(f.NewestLoss)))
 	}
+
 	if f.Overdue {
 		parts = append(parts, "newer points have stopped arriving: see lockstep points status")
 	}
@@ -54,6 +56,7 @@ func pointForecast(f preflight.PointForecast) Words {
 		parts = append(parts, fmt.Sprintf("%s %s no point from before %s, and %s with later data", Count(f.NotEarlier, "instance"),
 			agree(f.NotEarlier, "has", "have"), Clock(f.Moment.Before.Time()), agree(f.NotEarlier, "recovers", "recover")))
 	}
+
 	return Words{Value: strconv.Itoa(f.Returning), Threshold: "every instance has the requested point", Message: strings.Join(parts, "; ")}
 }
 

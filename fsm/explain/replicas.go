@@ -70,6 +70,7 @@ func SetupProblem(f preflight.SetupFault, activeSite string) string {
 	case preflight.SetupMirrorStalled:
 		return fmt.Sprintf("the mirror daemon at site %s has stalled: %s", f.BackendID, f.Message)
 	}
+
 	stopsReceiving := f.Code != preflight.SetupSchedule // a slow schedule only delays what the site sends
 	if f.BackendID == activeSite && stopsReceiving {
 		return fmt.Sprintf("replication is misconfigured at the active site %s, so nothing may replicate back after a failover: %s", f.BackendID, f.Message)

@@ -43,6 +43,7 @@ func CheckSchedules(state *fsm.State, now fsm.Time, include func(*fsm.Volume) bo
 	if len(all) == 0 {
 		return nil
 	}
+
 	inSeries := make(map[*fsm.VolumeBackup]bool, state.VolumeCount()) // the newest backup of each series
 	for series := range state.ScheduledSeries() {
 		if backups := series.Backups(); len(backups) > 0 {
@@ -53,7 +54,7 @@ func CheckSchedules(state *fsm.State, now fsm.Time, include func(*fsm.Volume) bo
 		}
 	}
 
-	// Only the other backups tell of orphans, and of the volumes that no schedule selects.
+	// Only the remaining backups can be orphaned, or belong to volumes that no schedule selects.
 	counted := map[[2]string]bool{} // by schedule and volume
 	for alike := range state.ScheduledBackups() {
 		b := alike[0]
@@ -67,6 +68,7 @@ func CheckSchedules(state *fsm.State, now fsm.Time, include func(*fsm.Volume) bo
 		if state.IsOrphaned(b) {
 			all[i].Orphaned += len(alike)
 		}
+
 		v, _ := state.Volume(b.VolumeID)
 		if series := [2]string{b.Schedule, b.VolumeID}; !counted[series] && wasScheduled(state, &v, b) && include(&v) && !state.IsScheduled(&v) {
 			counted[series] = true
@@ -74,6 +76,7 @@ func CheckSchedules(state *fsm.State, now fsm.Time, include func(*fsm.Volume) bo
 			all[i].UnscheduledExample = v.ID
 		}
 	}
+
 	for b := range state.BackupsWithProblem() {
 		if i, hasSchedule := position[b.Schedule]; hasSchedule && b.Problem.Reason == fsm.DeletionFailed {
 			all[i].Undeletable++

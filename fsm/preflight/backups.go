@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Backups tells what the loss of the active site means for the backups of volumes.
+// Backups describes what the loss of the active site means for volume backups.
 type Backups struct {
 	Cluster, Site string
 	All           int        // usable backups of the deployment
@@ -36,6 +36,7 @@ func (s subject) checkBackups() Finding {
 	if !hasBackups(s.state) {
 		return nil
 	}
+
 	found := Backups{Cluster: s.Cluster, Site: s.From}
 	finder := backupFinder{s.state, s.state.BackupStores()}
 	for b := range s.state.StoredBackups() {
@@ -47,6 +48,8 @@ func (s subject) checkBackups() Finding {
 			found.Lost++
 		}
 	}
+
+	// If the site is lost, a volume that stays behind can only be recovered from a backup.
 	for v := range s.stayingVolumes() {
 		if v.RescuedFrom != "" && v.CatalogBackupID() == "" { // no failover brings back the original of a catalog entry
 			found.Rescued = append(found.Rescued, cmp.Or(v.Name, v.ID))
@@ -62,12 +65,14 @@ func (s subject) checkBackups() Finding {
 			found.Doubted++
 		}
 	}
+
 	for op := range s.state.Jobs() {
 		b, hasBackup := s.state.VolumeBackup(op.Job.BackupID)
 		if hasBackup && op.Cluster == s.Cluster && !finder.outlives(&b, s.From) {
 			found.Jobs++
 		}
 	}
+
 	found.Stores = finder.stores
 	return found
 }

@@ -30,7 +30,8 @@ type LagStep struct {
 }
 
 // SampleLags judges each site of a cluster for its lag history, with the verdicts of [CheckCompliance].
-// It leaves out a target without a recent measurement, and what a member has measured that alone lacks the active site.
+// It leaves out a target without a recent measurement. It also leaves out the measurement of a member that cannot
+// reach the active site while other members can.
 func SampleLags(state *fsm.State, cl *fsm.Cluster, e Evidence) map[string]LagStep {
 	samples := map[string]LagStep{cl.ActiveBackendID: {State: LagInUse, Peak: -1, MaxLoss: cl.Promise.MaxLoss}}
 	for _, site := range state.Standbys(cl) {
@@ -38,6 +39,7 @@ func SampleLags(state *fsm.State, cl *fsm.Cluster, e Evidence) map[string]LagSte
 		if !r.isRecent() || (r.Contact.Down && e.worksForOthers(state, cl, r.Host)) {
 			continue
 		}
+
 		sample := LagStep{State: LagOK, Peak: r.rpoLag(), MaxLoss: cl.Promise.MaxLoss}
 		switch {
 		case r.Contact.Down:

@@ -91,7 +91,8 @@ func (all Absentees) String() string {
 func (m Members) warns() bool         { return len(m.Absent) > 0 }
 func (m Members) fingerprint() string { return m.Absent.String() }
 
-// checkMembers counts on a member whose only problem is the active site, if the failover leaves it.
+// checkMembers finds the members that would not switch. A member whose only problem is the active site is
+// expected to switch, if the failover leaves that site.
 func (s subject) checkMembers() Finding {
 	cl := s.cluster()
 	var found Members

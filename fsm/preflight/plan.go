@@ -80,6 +80,7 @@ func (s subject) planChecks() []planCheck {
 		{name: "consistency", find: subject.checkConsistency, needsTarget: true},
 		{name: "zone", find: subject.checkZone, needsTarget: true},
 	}
+
 	if s.Idle {
 		return all[:1]
 	}
@@ -98,6 +99,8 @@ func NewPlan(state *fsm.State, r Request, e Evidence) Plan {
 	requestProblems := s.asRequestSeesIt().problems()
 
 	plan := Plan{Request: r, Possible: true}
+
+	// The version is a hash of the request and of the result of each check.
 	facts := fmt.Appendln(nil, r.Cluster, r.Group, r.From, r.To, r.Mode, s.cluster().Epoch)
 	facts = append(facts, r.Moment.Choice...)
 	for _, declared := range s.planChecks() {
@@ -114,6 +117,7 @@ func NewPlan(state *fsm.State, r Request, e Evidence) Plan {
 		plan.Checks = append(plan.Checks, c)
 		facts = fmt.Appendln(facts, c.Name, c.Result, c.Finding.fingerprint()) //mutant:plan-outlives-its-results
 	}
+
 	version := sha256.Sum256(facts)
 	plan.Version = hex.EncodeToString(version[:6])
 	return plan

@@ -126,6 +126,7 @@ func (s subject) forecastPoints() PointForecast {
 	if !s.state.ClusterPoints(s.Cluster).Used && s.Moment.Before == 0 {
 		return found
 	}
+
 	for _, set := range s.state.PointSets(s.Cluster) {
 		if set.Site == s.To || !slices.ContainsFunc(set.Volumes, s.moves) {
 			continue
@@ -137,6 +138,7 @@ func (s subject) forecastPoints() PointForecast {
 		if cover.Point == nil {
 			continue
 		}
+
 		if found.Returning == 0 || cover.Point.At < found.OldestAt {
 			found.OldestAt = cover.Point.At
 		}

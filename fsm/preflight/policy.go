@@ -201,12 +201,14 @@ func (all policyClusters) evaluateSinceFence(run *fsm.Run, stage fsm.AutoStage) 
 		return c.cluster.ActiveBackendID != run.From
 	})
 	waiting := slices.DeleteFunc(slices.Clone(atSite), func(c *policyCluster) bool { return !c.isPending() })
+
 	results := []CheckResult{fence}
 	for _, check := range policyChecks() {
 		applies := check.scope == untilPromoted || (check.scope == untilFenced && mayRetryFence)
 		if !applies || len(waiting) == 0 {
 			continue
 		}
+
 		concerned := waiting
 		if check.scope == untilFenced {
 			concerned = atSite

@@ -25,11 +25,13 @@ func (c *policyCluster) checkWithinRPO() CheckResult {
 	if result := c.checkRPOConfigured(); result.failed() {
 		return result
 	}
+
 	contact := c.lastContact()
 	_, late := c.recoveryPoint()
 	result := c.countAgainstTolerance(late)
 	result.Span = lagOf(contact)
 	result.Limit = c.cluster.Promise.MaxLoss
+
 	switch {
 	case result.Replicas > result.Tolerated:
 		result.Fault = TooManyLate
@@ -184,6 +186,7 @@ func (c *policyCluster) checkFaultyReplicas() CheckResult {
 	if len(faulty) == 0 {
 		return CheckResult{}
 	}
+
 	_, late := c.recoveryPoint()
 	result := c.countAgainstTolerance(slices.Concat(faulty, late)) //mutant:tolerance-spent-twice
 	switch {

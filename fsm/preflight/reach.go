@@ -72,6 +72,7 @@ func CheckReach(closes, target string, answers []Answer) error {
 			stranded = append(stranded, a)
 		}
 	}
+
 	switch {
 	case able && len(stranded) > 0: //mutant:planned-strands-a-member
 		return &ReachError{Strands, target, stranded}

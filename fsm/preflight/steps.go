@@ -23,6 +23,7 @@ func (s subject) checkSteps() Finding {
 	if !s.opensRun {
 		return nil
 	}
+
 	var found Steps
 	for _, st := range s.state.PlannedSteps(s.RequestFailover) {
 		able := st.Kind == fsm.StepFailover || st.Kind == fsm.StepEnable
@@ -34,16 +35,19 @@ func (s subject) checkSteps() Finding {
 				found.Missing = append(found.Missing, svc.Host)
 			}
 		}
+
 		found.Names = append(found.Names, st.Name)
 		if !able {
 			found.Unable = append(found.Unable, st.Name)
 		}
 	}
+
 	if slices.Contains(found.Names, fsm.GuardFence) {
 		for _, writer := range s.state.GuardCoverage([]string{s.Cluster}, s.cluster().ActiveBackendID).Writers {
 			found.Fenced = append(found.Fenced, writer.Host)
 		}
 	}
+
 	slices.Sort(found.Missing)
 	found.Missing = slices.Compact(found.Missing)
 	return found

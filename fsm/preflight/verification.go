@@ -116,6 +116,7 @@ func (v *Verification) judge(volume string, status *fsm.VerificationStatus) Veri
 			}
 		}
 	}
+
 	switch {
 	case status.VerifiedAt != 0 && v.now.Sub(status.VerifiedAt) < v.Policy.Period && !status.Faulty:
 		r.Result = Verified
@@ -172,10 +173,12 @@ func (v *Verification) Summary(include func(*fsm.Volume) bool) VerificationSumma
 		if volume.Retained() || !include(volume) {
 			continue
 		}
+
 		if requested && v.State == VerificationOn {
 			sum.Requested++
 		}
 		sum.addRepaired(volume.ID, replicas)
+
 		r := v.worst(volume.ID, replicas)
 		sum.Volumes[r.Result]++
 		if r.VerifiedAt != 0 && (sum.OldestAt == 0 || r.VerifiedAt < sum.OldestAt) {
@@ -185,6 +188,7 @@ func (v *Verification) Summary(include func(*fsm.Volume) bool) VerificationSumma
 			problems[r.Result] = append(problems[r.Result], r)
 		}
 	}
+
 	all := slices.Concat(problems[Differs], problems[Overdue], problems[Pending], problems[Verified])
 	sum.Problems = all[:min(len(all), maxVerificationProblems)]
 	v.addSnapshots(&sum, include)

@@ -55,12 +55,14 @@ func (s subject) countVolumes() Volumes {
 	from := cmp.Or(target.Group.Site, cl.ActiveBackendID)
 	broken, unnamedBroken := s.brokenReplicas()
 	unreadable := s.unreadableAtTarget()
+
 	found := Volumes{
 		Unreplicated: s.countLeftBehind(),
 		TakenAlong:   s.takenAlong(&cl),
 		stalled:      target.stalled(),
 		forced:       s.Mode == fsm.Forced,
 	}
+
 	for v := range s.state.PromotedVolumes(s.Cluster, s.Group) {
 		switch {
 		case !v.HasTenantData(): // an internal volume
