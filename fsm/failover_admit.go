@@ -24,12 +24,15 @@ func (s *State) Admit(host string, told uint64, call Call) error {
 	if !ok {
 		return ErrNotFound
 	}
+
+	// A failover closes the gate until its switch is committed.
 	if f, ok := s.unfinished(cl.Name); ok && f.Phase != Switching { //mutant:gate-open-while-draining
 		return ErrFailingOver
 	}
 	if _, ahead := s.Ahead(cl.Name); ahead { //mutant:ahead-admitted
 		return ErrAhead
 	}
+
 	switch {
 	case s.Resting(), s.move.Phase == MoveChecking && call != CallLook:
 		return ErrMoving

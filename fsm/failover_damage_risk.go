@@ -47,17 +47,20 @@ func (s *State) volumesAtRisk(f *Failover) iter.Seq[volumeVerification] {
 		if f.Mode != Forced || (!cluster.AtRisk && !cluster.FirstCopyAtRisk) {
 			return
 		}
+
 		for v := range s.PromotedVolumes(f.Cluster, f.Group) {
 			stored, _ := deref(s.verifications.Get(v.ID))
 			isAtRisk := (cluster.AtRisk && !stored.NotAtRisk) || (cluster.FirstCopyAtRisk && s.hasDoubtfulCopy(&v, f.Target))
 			if !isAtRisk || !v.HasTenantData() || v.Site == f.Target || !s.Promotes(f, &v) {
 				continue
 			}
+
 			stored.VolumeID = v.ID
 			stored.Unverified = UnverifiedChanges{Failover: f.ID, ComparedAt: s.comparedAt(&v, f.Target)}
 			if s.has(namesUnverified) && s.isIdleSince(&v, stored.Unverified.ComparedAt.add(-idleMargin)) { //mutant:used-volume-counts-as-verified
 				continue
 			}
+
 			if !yield(stored) {
 				return
 			}

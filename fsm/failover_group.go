@@ -29,6 +29,7 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	if c.Group == "" {
 		return nil
 	}
+
 	g, ok := s.groups.Get(c.Group)
 	if !ok || g.Cluster != cl.Name {
 		return noGroup(c.Group)
@@ -36,9 +37,12 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	if cl.Held && cl.HeldGroup != g.ID {
 		return s.serves(cl)
 	}
+
 	if c.isCompletion(s, cl) {
-		return nil // it disturbs no volume that is in use
+		return nil // a completion disturbs no volume that is in use
 	}
+
+	// Collect the statuses in which the group may fail over.
 	replication := []string{"enabled", "failed-over"}
 	if s.groupReplication(g) == ReplicationError { // like a cluster, a group may retry a failed failover
 		replication = append(replication, "error")
@@ -47,6 +51,7 @@ func (c RequestFailover) checkGroup(s *State, cl *Cluster) error {
 	if c.ignoresStatuses(s) && g.Status != GroupDeleting && g.Status != GroupCreating {
 		statuses = []string{string(g.Status)}
 	}
+
 	if err := s.checkReplicated(g, "failover", statuses, replication); err != nil {
 		return err
 	}

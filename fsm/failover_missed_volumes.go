@@ -27,8 +27,8 @@ func (s *State) missedVolumes(f *Failover) iter.Seq2[string, string] {
 	}
 }
 
-// reopensMissed reports whether a failover to the active site has work to do there: a volume
-// that an earlier one could not open.
+// reopensMissed reports whether a forced failover to the active site has work to do there: a volume that an
+// earlier failover could not make writable.
 func (s *State) reopensMissed(f *Failover) bool {
 	for _, site := range s.missedVolumes(f) {
 		if site == f.Target && f.Mode == Forced {
@@ -47,10 +47,13 @@ func (s *State) locateResult(f *Failover, r VolumeResult) VolumeResult {
 	if !s.has(recordsSites) || !ok || !known || !v.Replicated {
 		return r
 	}
+
 	leftAlone := v.BackendID != "" && !s.Promotes(f, &v)
 	if leftAlone && !r.Failed { //mutant:older-copy-promoted
 		r = VolumeResult{VolumeID: v.ID, Failed: true}
 	}
+
+	// Only a failed result can leave its volume pending.
 	switch {
 	case leftAlone:
 		r.PendingAt = s.pendingAt(&v)
@@ -60,6 +63,7 @@ func (s *State) locateResult(f *Failover, r VolumeResult) VolumeResult {
 	case !r.Failed:
 		r.PendingAt = ""
 	}
+
 	if r.Failed {
 		r.LeftAt = cmp.Or(v.BackendID, cl.siteOf(s.replicaGroup(&v)).backend) //mutant:left-where-it-was-not
 	}

@@ -61,7 +61,7 @@ func (s *State) OldSites(cluster string) iter.Seq[OldSite] {
 	}
 }
 
-// IsReprotected reports whether every site that a cluster has left follows the active one again.
+// IsReprotected reports whether replication has resumed to every site that a cluster has left.
 func (s *State) IsReprotected(cluster string) bool {
 	for range s.OldSites(cluster) {
 		return false
@@ -176,8 +176,8 @@ func (s *State) resetOldSite(old *OldSite, state OldSiteState, owner string, m M
 	s.putOldSite(next, m)
 }
 
-// expectClosed makes the next report that the site accepts writes differ from the last
-// one. Members report only what has changed.
+// expectClosed records the site as not in use. Members report only what has changed, so a member that finds the
+// site accepting writes will then report it again.
 func (s *State) expectClosed(cluster, backendID string) {
 	key := tree.ChildKey(cluster, backendID)
 	if site, ok := s.sites.Get(key); ok && site.Seen.InUse { //mutant:opened-again-unnoticed
@@ -187,9 +187,9 @@ func (s *State) expectClosed(cluster, backendID string) {
 	}
 }
 
-// markOldSiteOpen records that a member found an old site accepting writes. That member reaches
-// the site, so it closes it. An operator's request ends, because the site may have new
-// data that the operator did not know of.
+// markOldSiteOpen records that a member found an old site accepting writes. That member can reach the site, so it
+// must demote it. A request to resynchronise the site ends, because the site may have new data that the operator
+// did not know of.
 func (s *State) markOldSiteOpen(cluster, backendID, host string, m Meta) {
 	old, ok := s.oldSite(cluster, backendID)
 	if !ok || old.State == OldSiteOpen {
@@ -316,8 +316,8 @@ func (c SiteFailed) apply(s *State, m Meta) error {
 	return nil
 }
 
-// SiteResynced reports how far an old site follows the active one. After a report without
-// remaining volumes, it is a replication target like any other.
+// SiteResynced reports the progress of an old site's resync. After a report without remaining volumes, the site
+// is a replication target like any other.
 type SiteResynced struct {
 	Host      string `cbor:"1,keyasint"`
 	BackendID string `cbor:"2,keyasint"`
@@ -357,8 +357,8 @@ func (s *State) ResyncShown(c SiteResynced) bool {
 	return ok && c.Remaining != 0 && old.Remaining == c.Remaining && old.Note == c.Note
 }
 
-// ReprotectSite requests that a closed old site follows the active one again. What only
-// the old site has is lost by that, so nothing but this request starts it.
+// ReprotectSite requests that replication to a demoted old site resumes. That discards the site's unreplicated
+// writes, so nothing but this request starts it.
 type ReprotectSite struct {
 	Cluster   string `cbor:"1,keyasint"`
 	BackendID string `cbor:"2,keyasint,omitempty"` // empty selects the only old site
@@ -378,6 +378,7 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	if f, ok := s.unfinished(c.Cluster); ok && f.Phase != Switching {
 		return failingOver(f)
 	}
+
 	old, err := c.selectOldSite(s, cl)
 	if err != nil {
 		return err
@@ -388,9 +389,12 @@ func (c ReprotectSite) apply(s *State, m Meta) error {
 	case old.State != OldSiteClosed: //mutant:open-site-resynchronised
 		return old.unprotectedReason()
 	}
+
+	// The resync overwrites the site, so it must not destroy data that are still needed.
 	if err := cmp.Or(s.refuseRescuing(c.Cluster, old.BackendID), s.refuseOverwritingIntact(c.Cluster, old.BackendID)); err != nil {
 		return err
 	}
+
 	s.forgetIntactCopies(c.Cluster, old.BackendID) // those of retained volumes
 	next := new(*old)
 	next.State = OldSiteResyncing
@@ -406,10 +410,12 @@ func (c ReprotectSite) selectOldSite(s *State, cl *Cluster) (*OldSite, error) {
 	for old := range s.OldSites(cl.Name) {
 		sites = append(sites, old.BackendID)
 	}
+
 	name := c.BackendID
 	if name == "" && len(sites) == 1 {
 		name = sites[0]
 	}
+
 	old, ok := s.oldSite(cl.Name, name)
 	switch {
 	case ok:

@@ -14,6 +14,7 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	if !ok {
 		return nil
 	}
+
 	seen, lost := s.derive(&v)
 	switch {
 	case lost && !seen.Replicated:
@@ -27,6 +28,8 @@ func (s *State) VolumeProblem(id string) *Refusal {
 	case seen.busy():
 		return nil
 	}
+
+	// Without a recorded failure, the volume's flags and status must explain the problem.
 	_, failed := s.failureOf(id, "")
 	if !failed && v.Partial && !v.Uncreated {
 		return refuse(ErrConflict, CopyUnfinished)
@@ -82,11 +85,13 @@ func (s *State) SnapshotProblems(volume string) iter.Seq[SnapshotProblem] {
 		if lost || s.RefuseBlocked(volume) != nil {
 			return
 		}
+
 		tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 			sn, ok := s.Snapshot(key[len(volume)+1:])
 			if !ok || sn.busy() {
 				return true
 			}
+
 			why := s.statusProblem(volume, sn.ID, sn.Status, sn.Nominal, s.createdIn(sn.Index))
 			if slices.Contains(sn.AbsentAt, site) {
 				why = refuseField(ErrConflict, SnapshotAbsent, "site", site)
@@ -118,7 +123,7 @@ func (s *State) statusProblem(volume, snapshot string, status VolumeStatus, nomi
 	return refuse(ErrConflict, FailureUnknown)
 }
 
-// surveyedSince reports whether a recovery or an adoption may have had a volume looked for.
+// surveyedSince reports whether a recovery or an adoption may have begun a [Survey] since a volume was created.
 func (s *State) surveyedSince(v *Volume) bool {
 	last, _ := s.Recovered()
 	cl, _ := s.Cluster(v.clusterName())

@@ -188,6 +188,7 @@ func (c ReportChecked) apply(s *State, m Meta) error {
 	if !owed || check.Round != c.Round || check.After != c.After {
 		return overtaken()
 	}
+
 	check.Error = c.Error
 	if c.Error != "" {
 		check.Owner = s.memberAfter(check.Cluster, c.Host)
@@ -202,6 +203,7 @@ func (c ReportChecked) apply(s *State, m Meta) error {
 			s.addFinding(&check, f)
 		}
 	}
+
 	s.checks.Set(check.Cluster, &check)
 	s.touchCluster(check.Cluster, m)
 	return nil
@@ -245,6 +247,7 @@ func (s *State) acceptFinding(f Finding, m Meta) {
 	if err != nil {
 		return
 	}
+
 	if sn, ok := deref(s.snapshots.Get(f.SnapshotID)); ok {
 		if f.Kind == FindingMissing || f.Kind == "" {
 			sn.AbsentAt = append(slices.Clip(sn.AbsentAt), seen.Site)
@@ -252,6 +255,7 @@ func (s *State) acceptFinding(f Finding, m Meta) {
 		}
 		return
 	}
+
 	v.Replicated = false
 	v.BackendID = seen.Site
 	if f.Kind == FindingMissing {
@@ -259,6 +263,7 @@ func (s *State) acceptFinding(f Finding, m Meta) {
 		v.Nominal = true
 	}
 	s.putVolume(v, m)
+
 	for _, a := range s.Attachments(v.ID) {
 		// The connection stays valid, because an unreplicated volume has no epoch. See [State.reach].
 		a.SiteEpoch = 0

@@ -7,9 +7,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
-// BeginExport pauses the deployment, so that [State.Records] are final. The state rejects it while
-// the storage is changing or its site is in doubt, because Cinder would not continue that work.
-// Repeating it after [EndExport] wakes the drivers for another export.
+// BeginExport pauses the deployment, so that [State.Records] are final. The state rejects it while the storage is
+// changing or its site is in doubt, because Cinder would not continue that work. Repeating it after [EndExport]
+// reopens the drivers for another export.
 type BeginExport struct {
 	By string `cbor:"1,keyasint,omitempty"`
 }
@@ -21,6 +21,8 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	case s.move.Phase == MoveExporting:
 		return nil
 	}
+
+	// Nothing may be unfinished: no failover, run, work at a site, operation or internal volume.
 	if err := s.refuseFailovers(); err != nil {
 		return err
 	}
@@ -38,6 +40,7 @@ func (c BeginExport) apply(s *State, m Meta) error {
 	if err := s.refuseInternalVolumes(); err != nil {
 		return err
 	}
+
 	s.enterMovePhase(MoveExporting, c.By, m)
 	return nil
 }

@@ -187,6 +187,7 @@ func (t treeKind[V]) kind(name RecordKind) recordKind {
 		t.add = func(s *State, v *V) { t.tree(s).Set(t.id(v), v) }
 		t.remove = func(s *State, v *V) { t.tree(s).Delete(t.id(v)) }
 	}
+
 	return recordKind{
 		name:  name,
 		order: t.order,

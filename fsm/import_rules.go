@@ -49,6 +49,7 @@ func (r Record) checkBounds() error {
 		metadata = r.Backup.Metadata
 		r.Backup.Metadata = nil
 	}
+
 	return cmp.Or(
 		checkFields(reflect.ValueOf(r), ""),
 		checkItems(reflect.ValueOf(metadata), "Metadata", `items:"1000"`),

@@ -245,8 +245,8 @@ func (s *State) enable(cl *Cluster, m Meta) {
 	s.enableMembers(cl, m)
 }
 
-// followSite makes the status and the availability of a cluster and its members match its
-// active site.
+// followSite makes the status of a cluster match its active site. The cluster and its members are enabled at the
+// primary site, and disabled at any other.
 func (s *State) followSite(cl *Cluster, m Meta) {
 	cl.ReplicationStatus = cl.settledStatus()
 	if cl.ActiveBackendID == DefaultBackendID {
@@ -273,9 +273,12 @@ func (c SetFrozen) apply(s *State, m Meta) error {
 	if old.Frozen == c.Frozen {
 		return nil
 	}
+
+	// Choose the member that tells the driver. A member that still owes the previous freeze or thaw may be
+	// calling its driver now. It gets this call too, so that the two calls stay in order.
 	owner := s.memberOr(c.Cluster, c.Owner)
 	if old.FreezeOwner != "" { //mutant:thawed-while-another-freezes
-		owner = s.memberOr(c.Cluster, old.FreezeOwner) // this owner may be telling the driver the opposite now: only one member can keep the order
+		owner = s.memberOr(c.Cluster, old.FreezeOwner)
 	}
 	if !s.has(ordersFreezes) {
 		owner = s.memberOr(c.Cluster, c.Owner)
@@ -283,9 +286,11 @@ func (c SetFrozen) apply(s *State, m Meta) error {
 	if owner == "" {
 		return refuseField(ErrConflict, NoServiceLeft, "cluster", c.Cluster, c.Cluster)
 	}
+
 	cl := new(*old)
 	cl.Frozen, cl.FreezeOwner = c.Frozen, owner
 	s.putCluster(cl, m)
+
 	if c.Frozen {
 		s.setMembers(cl.Name, m, func(v *Service) {
 			if !v.Disabled { //mutant:freeze-forgets-members
@@ -294,6 +299,7 @@ func (c SetFrozen) apply(s *State, m Meta) error {
 		})
 		return nil
 	}
+
 	s.setMembers(cl.Name, m, func(v *Service) {
 		if v.DisabledReason == ReasonFrozen {
 			v.Disabled, v.DisabledReason = false, ""
@@ -327,8 +333,8 @@ func (s *State) owesFreeze(cl *Cluster, host string) bool {
 	return cl.FreezeOwner != "" && s.memberOr(cl.Name, cl.FreezeOwner) == host
 }
 
-// memberOr returns host if it is a member of cluster, else the first member. It passes over
-// standbys, unless the cluster has no other member.
+// memberOr returns host if it is a member of cluster, else the first member. It skips standbys, unless the
+// cluster has no other member.
 func (s *State) memberOr(cluster, host string) string {
 	var first, firstStandby string
 	for svc := range s.Members(cluster) {

@@ -28,8 +28,8 @@ func EventKinds() []string {
 // maxEvents is how many events the state keeps for webhooks that have not got them yet.
 const maxEvents = 4096
 
-// Event is something that webhooks tell to other systems. The state records it in the
-// entry that causes it, so every leader tells the same events in the same order.
+// Event is something that webhooks send to other systems. The state records it in the entry that causes it, so
+// every leader sends the same events in the same order.
 type Event struct {
 	Number  uint64 `cbor:"1,keyasint"` // counts the events of the deployment, from 1
 	Index   uint64 `cbor:"2,keyasint"` // log index of the cause
@@ -136,9 +136,11 @@ func (c ReportTarget) apply(s *State, m Meta) error {
 	if !slices.Contains(allowed, c.BackendID) {
 		return refuseField(ErrInvalid, TargetUnknown, "backend_id", c.BackendID, cl.Name).allowing(allowed...)
 	}
+
 	if cl.Ready(c.BackendID) == c.Ready {
 		return nil
 	}
+
 	next, what := new(*cl), EventNotReady
 	notReady := slices.DeleteFunc(cl.TargetsNotReady(), func(id string) bool { return id == c.BackendID })
 	if c.Ready {
@@ -147,6 +149,7 @@ func (c ReportTarget) apply(s *State, m Meta) error {
 		notReady = append(notReady, c.BackendID)
 	}
 	next.NotReady = strings.Join(notReady, "\n")
+
 	s.putCluster(next, m)
 	s.addEvent(Event{Kind: KindTarget, What: what, Cluster: cl.Name, BackendID: c.BackendID, Reason: c.Reason}, m)
 	return nil

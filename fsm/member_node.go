@@ -32,8 +32,8 @@ type Node struct {
 	VoteReason string `cbor:"14,keyasint,omitempty" since:"2"` // why the operator wants that
 }
 
-// Vote is an operator's wish about a node's vote in Raft. The leader follows it as far as
-// a majority stays up.
+// Vote is an operator's preference for a node's vote in Raft. The leader applies it as long as a majority of the
+// voters stays up.
 type Vote uint8
 
 // Values of Vote.
@@ -98,6 +98,7 @@ func (c RegisterNode) apply(s *State, m Meta) error {
 	if n.LeaseSpan < 0 || n.LeaseSpan > MaxLeaseSpan { //mutant:span-without-bound
 		return refuseField(ErrInvalid, LeaseSpanInvalid, "lease_span", n.LeaseSpan, MaxLeaseSpan).allowing("0s.." + MaxLeaseSpan.String())
 	}
+
 	n.CreatedAt, n.UpdatedAt, n.Index, n.Vote, n.VoteReason = m.At, m.At, m.Index, VoteByRule, ""
 	if old, ok := s.nodes.Get(n.ID); ok {
 		n.CreatedAt, n.Vote, n.VoteReason = old.CreatedAt, old.Vote, old.VoteReason // only an operator changes the vote
@@ -108,6 +109,7 @@ func (c RegisterNode) apply(s *State, m Meta) error {
 			n.LeaseSpan = max(n.LeaseSpan, old.LeaseSpan)
 		}
 	}
+
 	s.nodes.Set(n.ID, &n)
 	return nil
 }

@@ -124,11 +124,14 @@ func (c RegisterService) apply(s *State, m Meta) error {
 	if err := c.check(s); err != nil {
 		return err
 	}
+
 	svc := &Service{Host: intern(c.Host), Cluster: intern(c.Cluster), CreatedAt: m.At}
 	if s.origin == 0 {
 		s.firstRegistration(c, m)
 		s.origin = c.Origin
 	}
+
+	// The first member creates the cluster.
 	cl, ok := s.clusters.Get(svc.ClusterName())
 	if !ok {
 		cl = &Cluster{
@@ -137,6 +140,8 @@ func (c RegisterService) apply(s *State, m Meta) error {
 		}
 		s.putCluster(cl, m)
 	}
+
+	// A known service keeps its record. A new one takes its availability and its role from the cluster.
 	if old, ok := s.services.Get(c.Host); ok {
 		svc = new(*old)
 	} else {
@@ -146,6 +151,7 @@ func (c RegisterService) apply(s *State, m Meta) error {
 			svc.Role = RoleStandby
 		}
 	}
+
 	svc.Node = intern(c.Node)
 	svc.Targets = slices.Compact(slices.Sorted(slices.Values(c.Targets))) //mutant:registration-rewrites-the-cluster
 	isFirstTarget := len(svc.Targets) > 0 && !s.hasAnyTarget()
@@ -165,6 +171,7 @@ func (c RegisterService) check(s *State) error {
 	if node, backend, ok := strings.Cut(c.Host, "@"); !ok || node != c.Node || backend == "" { //mutant:service-of-another-node
 		return refuseField(ErrInvalid, HostInvalid, "host", c.Host, c.Node)
 	}
+
 	if c.Cluster != "" {
 		if err := checkName("cluster", c.Cluster); err != nil {
 			return err
@@ -173,6 +180,7 @@ func (c RegisterService) check(s *State) error {
 	if slices.Contains(c.Targets, DefaultBackendID) {
 		return refuseField(ErrInvalid, TargetIsPrimary, "targets", DefaultBackendID)
 	}
+
 	if misplaced := s.Misplaced(c.Host, c.Cluster); misplaced != nil {
 		return misplaced
 	}

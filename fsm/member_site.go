@@ -106,12 +106,16 @@ func (c ReportSites) apply(s *State, m Meta) error {
 	if err := c.checkEpochs(s, old.ClusterName()); err != nil {
 		return err
 	}
+
 	svc := new(*old)
 	svc.Sites = c.found(old)
 	if len(svc.Sites) > maxSites {
 		return tooManySites(len(svc.Sites))
 	}
 	s.putService(svc, m)
+
+	// Handle the sites that are already bound first. They show whether the member has found the cluster's
+	// storage, and only then may it bind the free sites.
 	var free []SiteReport
 	for _, r := range c.Sites {
 		if _, bound := s.Site(svc.ClusterName(), r.BackendID); bound || !s.has(distrustsForeign) {
@@ -126,6 +130,7 @@ func (c ReportSites) apply(s *State, m Meta) error {
 	for _, r := range free {
 		s.bind(svc, r, m)
 	}
+
 	s.sitesReported(svc.ClusterName(), m)
 	return nil
 }
@@ -203,6 +208,7 @@ func (c ReportSites) checkEpochs(s *State, cluster string) error {
 func (s *State) bind(svc *Service, r SiteReport, m Meta) {
 	key := tree.ChildKey(svc.ClusterName(), r.BackendID)
 	site := &Site{Cluster: svc.ClusterName(), BackendID: intern(r.BackendID), Identity: intern(r.Identity), BoundBy: svc.Host, BoundAt: m.At}
+
 	if old, bound := s.sites.Get(key); bound {
 		switch {
 		case old.Identity == r.Identity:
@@ -211,14 +217,20 @@ func (s *State) bind(svc *Service, r SiteReport, m Meta) {
 			return
 		}
 	}
+
+	// One storage cannot be two sites.
 	if other, taken := s.identities.Get(r.Identity); taken && other != key { //mutant:one-storage-two-sites
 		return
 	}
+
 	s.unbind(key)
+
+	// An operator's consent to discard quarantined copies ends when those copies change.
 	site.Discard = site.Discard && site.Seen.Aside.Mark == r.Aside.Mark //mutant:consent-covers-later-data
 	if site.Seen.InUse && !r.InUse && r.hasGreaterToken(site.Seen) {
 		s.siteClosed(site, m)
 	}
+
 	site.Seen, site.Reporter, site.SeenAt, site.Index = r, svc.Host, m.At, m.Index
 	s.restoreSite(site)
 	s.siteFound(site, svc, m)
@@ -368,8 +380,8 @@ func (s *State) SitesCurrent(c ReportSites) bool {
 	return true
 }
 
-// Aside describes what a driver has set aside at a site: data that only this site had, when
-// replication was about to overwrite them. They stay until an operator discards them.
+// Aside describes the quarantined copies at a site: data that only this site had when replication was about to
+// overwrite them. The driver keeps them until an operator discards them.
 type Aside struct {
 	Copies uint64 `cbor:"1,keyasint,omitempty"`              // of volumes and snapshots
 	Mark   string `cbor:"2,keyasint,omitempty"`              // changes whenever the copies do

@@ -102,8 +102,8 @@ func (s *State) putClusterVerification(v *ClusterVerification) {
 	s.clusterVerifications.Set(v.Cluster, v)
 }
 
-// ClusterVerification returns that of a cluster. Its policy has the defaults until an operator sets it.
-// For the rate, see [State.VerificationPolicyFor].
+// ClusterVerification returns the verification record of a cluster. Its policy has the defaults until an operator
+// sets it. For the rate, see [State.VerificationPolicyFor].
 func (s *State) ClusterVerification(cluster string) ClusterVerification {
 	v, _ := deref(s.clusterVerifications.Get(cluster))
 	v.Cluster = cluster
@@ -144,6 +144,7 @@ func (c SetVerification) apply(s *State, m Meta) error {
 	if c.Rate != 0 && (c.Rate < minVerificationRate || c.Rate > maxVerificationRate) {
 		return refuseField(ErrInvalid, RuleInvalid, "rate", c.Rate).allowing("1 MiB/s to 1 TiB/s")
 	}
+
 	s.editClusterVerification(c.Cluster, func(v *ClusterVerification) {
 		v.Policy.Period = cmp.Or(c.Period, v.Policy.Period)
 		v.Policy.Rate = cmp.Or(c.Rate, v.Policy.Rate)

@@ -6,26 +6,32 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
-// Up to format 2, the state derives from epochs and from the history of failovers where volumes
-// and groups are, and a restore believes its backup. This file has those rules, which old logs
-// replay by, and the step from them to format 3.
+// Up to format 2, the state derives the sites of volumes and groups from epochs and from the history of
+// failovers, and a restore trusts what its backup says about the storage. This file has those rules, by which old
+// logs replay, and the conversion to format 3.
 
 // recordSites writes into the records what the earlier formats derive. The state must still have
 // such a format.
 func (s *State) recordSites(m Meta) {
 	s.settleAllResults(m)
+
+	// Record the site of each volume that has missed a failover.
 	tree.Copy(s.volumes).Scan(func(_ string, r *record) bool {
 		if r.replicated && r.cold != nil && r.cold.failedEpoch != 0 {
 			s.recordMissed(new(r.unpack()))
 		}
 		return true
 	})
+
+	// Mark the groups that have failed over separately since their cluster's last switch.
 	for _, g := range slices.Collect(tree.Values(s.groups)) {
 		if cl, ok := s.clusters.Get(g.Cluster); ok && g.Switch.Epoch > cl.SiteEpoch {
 			g.Switch.Own = true
 			s.groups.Set(g.ID, &g)
 		}
 	}
+
+	// Record the sites that failed failovers may have promoted.
 	for _, cl := range slices.Collect(tree.Values(s.clusters)) {
 		if cl.Held {
 			for _, site := range s.uncertainInHistory(cl.Name) {
@@ -140,6 +146,7 @@ func (s *State) keepStorage(volumes tree.Map[string, *record], snapshots tree.Ma
 	for i := range changed {
 		s.putVolume(&changed[i], m)
 	}
+
 	for _, snap := range slices.Collect(tree.Values(s.snapshots)) {
 		if _, exists := snapshots.Get(snap.ID); !exists {
 			snap.Status, snap.Nominal = StatusError, false

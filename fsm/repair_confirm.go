@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file has the commands that end a [Doubt]: Nova's report, and an operator's word. A survey ends
+// This file has the commands that end a [Doubt]: Nova's report, and an operator's confirmation. A survey ends
 // doubts too, see [State.endSurveyedDoubts].
 
 // MaxVolumeUses is the number of volumes that one [ReportUses] may name.
@@ -90,6 +90,7 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, project string, m M
 			changed = true
 		}
 	}
+
 	for _, server := range use.Servers {
 		if _, known := s.attachments.Get(server.AttachmentID); known || server.AttachmentID == "" {
 			continue
@@ -102,6 +103,7 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, project string, m M
 		s.putAttachment(a)
 		changed = true
 	}
+
 	if !changed {
 		return
 	}
@@ -121,7 +123,7 @@ func (use VolumeUse) correctAttachments(s *State, v *Volume, project string, m M
 	s.putVolume(v, m)
 }
 
-// ConfirmVolumes is an operator's word that the owners and attachments on record are right.
+// ConfirmVolumes is an operator's confirmation that the recorded owners and attachments are right.
 type ConfirmVolumes struct {
 	IDs []string `cbor:"1,keyasint,omitempty" items:"1000"`
 	All bool     `cbor:"2,keyasint,omitempty"` // except those that Nova contradicts, see [Doubt.IsContradicted]

@@ -130,11 +130,10 @@ func (s *State) forgetCluster(cluster string) {
 	s.leavePolicy(cluster)
 }
 
-// ForgetSite removes the binding of a site whose storage was replaced, so that the next
-// report binds the site again. Nothing is due any more at an old site, see [OldSite]. But if
-// a member finds storage there again, it closes it, because that storage does not follow the
-// active site. The state rejects the command for the active site while a member works on it,
-// and for an old site that accepts writes.
+// ForgetSite removes the binding of a site whose storage was replaced, so that the next report binds the site
+// again. A former primary then needs no demotion or resync any more, see [OldSite]. But a member that finds
+// storage there again demotes it, because that storage does not replicate from the active site. The state rejects
+// the command for the active site while a member works on it, and for a former primary that accepts writes.
 type ForgetSite struct {
 	Cluster   string `cbor:"1,keyasint"`
 	BackendID string `cbor:"2,keyasint"`
@@ -145,6 +144,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 	if !ok {
 		return clusterNotFound(c.Cluster)
 	}
+
 	key := tree.ChildKey(c.Cluster, c.BackendID)
 	site, isBound := s.sites.Get(key)
 	old, isOldSite := s.oldSites.Get(key)
@@ -155,6 +155,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 		}
 		return refuseField(ErrNotFound, SiteNotBound, "backend_id", c.BackendID, c.Cluster).allowing(bound...)
 	}
+
 	if f, ok := s.unfinished(c.Cluster); ok {
 		return failingOver(f)
 	}

@@ -214,6 +214,7 @@ func (s *State) restoreClusters(from *State, m Meta) {
 		all = append(all, new(*now))
 		return true
 	})
+
 	for _, cl := range all {
 		if saved, ok := from.clusters.Get(cl.Name); ok {
 			cl.Disabled = saved.Disabled
@@ -225,12 +226,15 @@ func (s *State) restoreClusters(from *State, m Meta) {
 				cl.FreezeOwner = s.memberOr(cl.Name, cl.FreezeOwner)
 			}
 		}
+
+		// If the cluster may have switched since the backup, an operator must adopt its storage before it serves.
 		ahead := s.hasUnknownToken(cl)
 		cl.Unadopted = SwitchedSince(from, s, cl.Name) //mutant:restore-of-an-outdated-backup-in-silence
 		cl.Unadopted = cl.Unadopted || cl.SiteUnknown
 		if from.origin != s.origin && from.storesData(cl.Name) {
 			s.doubtSite(cl) // this log has not seen the failovers of the earlier deployment
 		}
+
 		awaitsOperator := cl.Unadopted || cl.Held || ahead // it serves nothing meanwhile
 		if !awaitsOperator {
 			// No driver was told this epoch. So every gate is closed until its driver was told
@@ -271,20 +275,24 @@ func SwitchedSince(backup, now *State, cluster string) bool {
 // are bound again, unless their storage has another use now. If the storage has seen more
 // than the backup knows, its first member will report that.
 func (s *State) restoreCluster(from *State, cl *Cluster, m Meta) {
+	// A failover that was under way in the backup does not continue. If it had a claim, it may have promoted the
+	// target, so the cluster is held.
 	if f, ok := from.unfinished(cl.Name); ok {
 		cl.ReplicationStatus = cl.settledStatus()
-		if f.ClaimIndex != 0 { // its end is unknown
+		if f.ClaimIndex != 0 { // its outcome is unknown
 			cl.Held = true
 			cl.HeldGroup = ""
 			cl.ReplicationStatus = ReplicationFailoverError
 			s.markTargetUncertain(cl, f)
 		}
 	}
+
 	if from.origin != s.origin && from.storesData(cl.Name) {
 		from.doubtSite(cl) // no member of this log has described its storage yet
 	}
 	cl.Failover = ""
 	s.putCluster(cl, m)
+
 	for site := range from.Sites(cl.Name) {
 		if _, taken := s.identities.Get(site.Identity); !taken {
 			s.restoreSite(&site)

@@ -25,6 +25,8 @@ func (r *restoration) keepVolumeBackups(from *State) {
 			r.checkBackup(b, checks)
 		}
 	}
+
+	// Correct the records: fail a backup whose job is gone, and end the orphan status of one whose volume is back.
 	for _, b := range slices.Collect(tree.Values(r.backups)) {
 		if b.Status.busy() && len(r.JobsOf(b.ID)) == 0 {
 			b.Status = StatusError
@@ -35,6 +37,7 @@ func (r *restoration) keepVolumeBackups(from *State) {
 			r.setOrphaned(b, false)
 		}
 	}
+
 	for _, last := range slices.Collect(tree.Values(r.restores)) {
 		if _, exists := r.volumes.Get(last.VolumeID); !exists {
 			r.restores.Delete(last.VolumeID)

@@ -137,6 +137,7 @@ func (r *restoration) keepVolume(v *Volume) {
 	savedFacts := v.facts()
 	present, exists := r.now.stored(v.ID)
 	r.forgetFailure(v.ID, "")
+
 	switch {
 	case exists:
 		r.keepStorageFacts(v, &present)
@@ -149,9 +150,11 @@ func (r *restoration) keepVolume(v *Volume) {
 			v.abandonOperationStatus()
 		}
 	}
+
 	if v.facts() != savedFacts {
 		r.putVolume(v, r.m)
 	}
+
 	if !exists {
 		if !r.continues { // the log may lack a transfer or an attachment of it
 			r.doubtVolume(v, true)
@@ -242,6 +245,7 @@ func (r *restoration) keepType(name string) string {
 func (r *restoration) keepSnapshot(sn *Snapshot) {
 	was := sn.Status
 	r.forgetFailure(sn.VolumeID, sn.ID)
+
 	present, exists := r.now.snapshots.Get(sn.ID)
 	switch {
 	case exists:
@@ -267,6 +271,7 @@ func (r *restoration) keepSnapshot(sn *Snapshot) {
 		sn.Status = StatusError
 		sn.Nominal = false
 	}
+
 	if sn.Status != was {
 		r.putSnapshot(sn, r.m)
 	}
@@ -294,6 +299,7 @@ func (r *restoration) keepOperations() {
 		case theStorage:
 			_, owed = r.volumes.Get(op.VolumeID)
 		}
+
 		if owed {
 			r.keepRevertSnapshot(&op)
 			op.VolumeType = r.keepType(op.VolumeType)

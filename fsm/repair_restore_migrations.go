@@ -61,6 +61,7 @@ func (r *restoration) keepHome(v, present *Volume) {
 	if !r.has(migratesVolumes) || unaffected {
 		return
 	}
+
 	v.setHome(present.home()) //mutant:restore-undoes-a-migration
 	v.CreatedZone = present.CreatedZone
 	v.MigrationStatus = present.MigrationStatus
@@ -70,10 +71,13 @@ func (r *restoration) keepHome(v, present *Volume) {
 		v.Status = present.Status
 		v.Nominal = present.Nominal
 	}
+
+	// A group has only volumes of its own cluster, so a volume that has migrated away leaves it.
 	if g, ok := r.groups.Get(v.GroupID); ok && g.Cluster != v.clusterName() {
 		r.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, v.ID))
 		v.GroupID = ""
 	}
+
 	r.dropAttachments(v.ID) // the present ones come back
 	r.replaceVolume(v, r.m)
 }

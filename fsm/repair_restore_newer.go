@@ -13,18 +13,21 @@ import (
 // restore treat them like any record that both states have.
 func (r *restoration) keepNewerRecords() {
 	r.keepNewerTypes()
+
 	for g := range tree.Values(r.now.groups) {
 		if _, saved := r.groups.Get(g.ID); !saved {
 			g.Index = r.freePlace(r.groupOrder, g.Index)
 			r.addGroup(&g)
 		}
 	}
+
 	r.now.volumes.Scan(func(id string, present *record) bool {
 		if _, saved := r.volumes.Get(id); !saved {
 			r.keepNewerVolume(new(present.unpack()))
 		}
 		return true
 	})
+
 	for sn := range tree.Values(r.now.snapshots) {
 		_, saved := r.snapshots.Get(sn.ID)
 		if _, hasVolume := r.volumes.Get(sn.VolumeID); hasVolume && !saved {
@@ -32,6 +35,7 @@ func (r *restoration) keepNewerRecords() {
 			r.addSnapshot(&sn)
 		}
 	}
+
 	for gs := range tree.Values(r.now.groupSnapshots) {
 		if _, saved := r.groupSnapshots.Get(gs.ID); !saved {
 			gs.Index = r.freePlace(r.groupSnapshotOrder, gs.Index)
@@ -67,6 +71,7 @@ func (r *restoration) keepNewerTypes() {
 			r.dropVolumeType(namesake.ID)
 		}
 	}
+
 	for present := range r.now.VolumeTypes() {
 		saved, isSaved := deref(r.volumeTypes.Get(present.ID))
 		_, nameIsTaken := r.VolumeType(present.Name)
@@ -79,6 +84,7 @@ func (r *restoration) keepNewerTypes() {
 			r.keepTypeSettings(present.ID)
 		}
 	}
+
 	for present := range r.now.GroupTypes() {
 		if _, saved := r.groupTypes.Get(present.ID); !saved {
 			r.groupTypes.Set(present.ID, &present)

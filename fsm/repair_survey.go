@@ -69,27 +69,33 @@ func (c ReportFound) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
+	// The groups come first, because a volume is judged by the site of its group.
 	for _, found := range c.Groups {
 		if g, changed := c.correctedGroup(s, cl, found, m); changed {
 			s.putGroup(g, m)
 		}
 	}
+
 	for _, found := range c.Owners {
 		if cluster, _ := s.clusterOfVolume(found.ID); cluster == cl.Name && s.ownerIsNews(found) {
 			s.learnOwner(found)
 			s.enforceOwner(found, m) //mutant:owner-at-the-storage-ignored
 		}
 	}
+
 	for _, found := range c.Volumes {
 		if v, changed := c.correctedVolume(s, cl, found); changed {
 			s.putCorrectedVolume(v, m)
 		}
 	}
+
 	for _, found := range c.Snapshots {
 		if sn, changed := s.correctedSnapshot(cl, found); changed {
 			s.putSnapshot(sn, m)
 		}
 	}
+
 	c.advanceSurvey(s, new(*cl), m)
 	return nil
 }

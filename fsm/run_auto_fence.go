@@ -149,6 +149,7 @@ func (c JudgeAuto) openFenceRun(s *State, p *AutoPolicy, m Meta) error {
 	if _, opposed := s.OpposingFence(p); opposed && s.has(fencesOneSite) { //mutant:both-sites-fenced
 		return overtaken()
 	}
+
 	r, err := c.newClusterRun(s, p, p.Terms.Clusters[0])
 	if err != nil {
 		return err
@@ -163,6 +164,7 @@ func (c JudgeAuto) openFenceRun(s *State, p *AutoPolicy, m Meta) error {
 	}
 	r.Steps = slices.Concat(fences, r.Steps)
 	s.addRun(r, m)
+
 	p.Run = r.ID
 	p.Pending = p.Terms.Clusters
 	p.Disarmed = true //mutant:policy-acts-twice
@@ -225,6 +227,7 @@ func (c JudgeAuto) releaseCluster(s *State, p *AutoPolicy, m Meta) error {
 	if !slices.Contains(p.Pending, c.Release) {
 		return nil
 	}
+
 	fenceRun, _ := s.Run(p.Run)
 	cl, _ := s.Cluster(c.Release)
 	switch {
@@ -246,6 +249,7 @@ func (c JudgeAuto) releaseCluster(s *State, p *AutoPolicy, m Meta) error {
 		s.markReleased(r, *fenceRun.Auto, m)
 		s.addRun(r, m)
 	}
+
 	p.Pending = allBut(p.Pending, c.Release)
 	return nil
 }

@@ -112,11 +112,13 @@ func (c JudgeAuto) reopenFenceRun(s *State, p *AutoPolicy, old *Run, m Meta) {
 			fences = append(fences, Step{Name: st.Name, Kind: st.Kind, State: StepWaiting})
 		}
 	}
+
 	for _, name := range p.Pending {
 		cl, _ := s.clusters.Get(name)
 		if cl.ActiveBackendID != old.From || cmp.Or(c.refuseRun(s, cl), s.admitRun(name, RunOptions{})) != nil {
 			continue
 		}
+
 		r := c.clusterRequest(p, name).unfencedRun(s, cl)
 		r.Auto = &RunAuto{Policy: p.Name, Clusters: old.Auto.Clusters, Checks: old.Auto.Checks}
 		r.Steps = slices.Concat(fences, r.Steps)
@@ -125,6 +127,7 @@ func (c JudgeAuto) reopenFenceRun(s *State, p *AutoPolicy, old *Run, m Meta) {
 		p.Run = r.ID
 		return
 	}
+
 	s.abandonLapsedFence(p, m)
 }
 

@@ -190,6 +190,7 @@ func (s *State) CheckAuto(c SetAuto) error {
 		return refuseField(ErrInvalid, RuleInvalid, "mode", c.Terms.Mode).
 			allowing(string(AutoOff), string(AutoAdvise), string(AutoOn))
 	}
+
 	for i, name := range c.Terms.Clusters {
 		_, known := s.clusters.Get(name)
 		other, taken := s.AutoPolicyOf(name)
@@ -205,6 +206,7 @@ func (s *State) CheckAuto(c SetAuto) error {
 			return refuseField(ErrInvalid, AutoWithoutTarget, "target", c.Terms.Target, name).allowing(s.BackendIDs(name)...)
 		}
 	}
+
 	timeout := cmp.Or(c.Terms.After, 1) // checkSpan accepts zero, but a policy needs a timeout
 	return cmp.Or(
 		checkName("name", c.Name),

@@ -28,6 +28,7 @@ func (s *State) inferPrimarySite(cluster string) string {
 	if len(targets) > 0 && !slices.ContainsFunc(targets, s.hasNodeAt) { //mutant:site-guessed-from-unrelated-names
 		return "" // nodes and storage use different names, so any member may be at a target
 	}
+
 	var candidates []string
 	for svc := range s.Members(cluster) {
 		node, _ := s.Node(svc.Node)
@@ -35,6 +36,8 @@ func (s *State) inferPrimarySite(cluster string) string {
 			candidates = append(candidates, node.Site)
 		}
 	}
+
+	// The site "default" wins if a member runs there. If only other nodes do, it is one more candidate.
 	if slices.Contains(candidates, DefaultBackendID) {
 		return DefaultBackendID
 	}

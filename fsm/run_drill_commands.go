@@ -42,6 +42,7 @@ func (c RequestDrill) openRun(s *State, d Drill, m Meta) error {
 	if c.Backups > 0 {
 		d.Backups = c.Backups
 	}
+
 	s.putRun(&Run{
 		ID:          c.ID,
 		Cluster:     cl.Name,
@@ -248,6 +249,7 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	if r.Drill == nil {
 		return c.Task.staleError()
 	}
+
 	d := new(*r.Drill)
 	switch {
 	case !r.needsStep(st):
@@ -266,9 +268,11 @@ func (c ReportDrill) apply(s *State, m Meta) error {
 	default:
 		return c.Task.staleError()
 	}
+
 	if len(d.Volumes) > MaxDrilled {
 		return refuse(ErrTooLarge, DrillTooLarge, len(d.Volumes), MaxDrilled)
 	}
+
 	r.Drill = d
 	s.putRun(r, m)
 	if st.Kind == StepCopy && s.has(drillsEachVolume) && d.Asked.Before == 0 {

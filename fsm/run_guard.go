@@ -93,6 +93,7 @@ func (c AddGuard) apply(s *State, m Meta) error {
 	if err := checkName("host", c.Host); err != nil {
 		return err
 	}
+
 	neighbours := 0
 	for other := range s.Guards() {
 		if other.Host == c.Host {
@@ -106,6 +107,7 @@ func (c AddGuard) apply(s *State, m Meta) error {
 			neighbours++
 		}
 	}
+
 	old, known := s.Guard(c.Host)
 	switch {
 	case known && old.Site == c.Site && old.TokenHash == c.TokenHash:
@@ -117,6 +119,7 @@ func (c AddGuard) apply(s *State, m Meta) error {
 	case neighbours >= maxGuardsOfSite:
 		return refuseField(ErrOverQuota, TooManyGuards, "site", c.Site, maxGuardsOfSite)
 	}
+
 	// The host may have been removed while it was fenced.
 	s.putGuardOrder(&Guard{Host: c.Host, Site: c.Site, TokenHash: c.TokenHash, Mode: GuardObserve, Hold: true}, m)
 	return nil

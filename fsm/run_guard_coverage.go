@@ -94,8 +94,9 @@ func (s *State) diskWriters(clusters []string, backendID string) (hosts []string
 	return union(hosts, nil), hasDisks
 }
 
-// guardGap asks every writer to stop Nova's disks if there are any. An instance may just have migrated to
-// its host, and a run evacuates all instances of a fenced host.
+// guardGap returns why a host's guard would not stop its writes, or "". If the clusters have any of Nova's disks,
+// every writer must stop those too: an instance may just have migrated to its host, and a run evacuates all
+// instances of a fenced host.
 func (s *State) guardGap(host, site string, failsOver func(volumeID string) bool, hasDisks bool) GuardGap {
 	g, known := s.Guard(host)
 	switch {
@@ -145,6 +146,7 @@ func (s *State) ExemptVolumes() map[string][]string {
 	type placement struct{ cluster, backendID, hostSite string }
 	staysWithHost := map[placement]bool{}
 	exempt := map[string][]string{}
+
 	for _, a := range s.attachments.Scan {
 		v, exists := s.volumes.Get(a.VolumeID)
 		if !exists || v.replicated {
@@ -154,6 +156,9 @@ func (s *State) ExemptVolumes() map[string][]string {
 		if !guarded || len(exempt[g.Host]) >= maxExemptVolumes {
 			continue
 		}
+
+		// The volume is exempt if its cluster cannot fail over, or if it is at the host's own site. Many
+		// attachments share that answer, so it is cached.
 		at := placement{v.clusterName(), a.Site, g.Site}
 		if _, decided := staysWithHost[at]; !decided {
 			staysWithHost[at] = len(s.Targets(at.cluster)) == 0 || s.PhysicalSite(at.cluster, at.backendID) == g.Site
@@ -162,6 +167,7 @@ func (s *State) ExemptVolumes() map[string][]string {
 			exempt[g.Host] = append(exempt[g.Host], v.id)
 		}
 	}
+
 	for g := range s.Guards() {
 		exempt[g.Host] = s.appendExemptDisks(exempt[g.Host], &g)
 		slices.Sort(exempt[g.Host])

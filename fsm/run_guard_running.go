@@ -36,10 +36,12 @@ func (c RecordRunningServers) apply(s *State, _ Meta) error {
 	if !st.isGuardFence() {
 		return c.Task.staleError()
 	}
+
 	for _, server := range c.Servers {
 		if s.HasDisksElsewhere(server) {
 			s.setDiskHost(server.ID, server.Host, "") //mutant:fence-misses-a-migrated-disk
 		}
+
 		g, _ := s.Guard(server.Host)
 		at, recorded := slices.BinarySearch(g.Running, server.ID)
 		if g.Mode != GuardFenced || recorded || len(g.Running) >= maxRunningOfHost {

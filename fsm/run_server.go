@@ -253,6 +253,8 @@ func (r *Run) incompleteStepError(kind StepKind) *Refusal {
 	if kind == StepBoot {
 		return r.Drill.Boot.failedTwinsError()
 	}
+
+	// Collect the servers that the step should have handled, and has not.
 	var behind []string
 	for _, v := range r.Servers {
 		failed := v.State == ServerFailed
@@ -264,6 +266,7 @@ func (r *Run) incompleteStepError(kind StepKind) *Refusal {
 			behind = append(behind, v.ID)
 		}
 	}
+
 	if len(behind) == 0 {
 		return nil
 	}

@@ -233,10 +233,12 @@ func (p *plannedStep) bestLiveCandidate() (host string) {
 		costOfNonVoter    = 2 // it may not delete leftover attachments
 		costOfOtherSite   = 1
 	)
+
 	attempts := map[string]int{}
 	for _, a := range p.Attempts {
 		attempts[a.Host]++
 	}
+
 	lowestCost := 0
 	for _, svc := range p.candidates() {
 		cost := costOfEachAttempt * attempts[svc.Host]
@@ -247,6 +249,7 @@ func (p *plannedStep) bestLiveCandidate() (host string) {
 		if node.Site != p.run.Target {
 			cost += costOfOtherSite
 		}
+
 		if p.observed.Live[svc.Host] && (host == "" || cost < lowestCost) {
 			host = svc.Host
 			lowestCost = cost

@@ -28,6 +28,7 @@ func (s *State) change(m Meta, cmd Command) error {
 		}
 		return err
 	}
+
 	if err := s.refuseMoving(cmd); err != nil {
 		return err
 	}
@@ -41,9 +42,11 @@ func (s *State) change(m Meta, cmd Command) error {
 			return err
 		}
 	}
+
 	if err := s.applyTelling(m, cmd); err != nil {
 		return err
 	}
+
 	s.advanceRunClock(m)
 	s.advanceRuns(m)
 	return nil

@@ -58,6 +58,7 @@ func ReadBackup(r io.Reader) (Backup, *State, error) {
 	if err != nil {
 		return about, nil, err
 	}
+
 	s, err := ReadState(io.MultiReader(head.Buffered(), body))
 	if _, newer := errors.AsType[*FormatError](err); newer {
 		return about, nil, err
@@ -65,6 +66,8 @@ func ReadBackup(r io.Reader) (Backup, *State, error) {
 	if err != nil {
 		return about, nil, fmt.Errorf("the backup is damaged: %w", err)
 	}
+
+	// The checksum covers the whole stream, so it can only be verified at the end.
 	_, err = io.Copy(io.Discard, body) // ReadState reads ahead, but not always to the end
 	if err == nil {
 		err = body.verify()

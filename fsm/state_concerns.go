@@ -8,6 +8,7 @@ func (s *State) Concerns(cmd Command) (cluster string, only bool) {
 	if s.runAwaitsAnother() { // any entry may let it continue //mutant:members-sleep-through-their-turn
 		return "", false
 	}
+
 	switch c := cmd.(type) {
 	case ReportSites: // a storage belongs to one cluster, so others may turn out to be foreign //mutant:sites-concern-one-cluster
 		return "", false

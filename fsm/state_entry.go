@@ -21,6 +21,7 @@ func Encode(m Meta, cmd Command) ([]byte, error) {
 	if err := Check(m, cmd); err != nil {
 		return nil, err
 	}
+
 	kind := kindOf(cmd)
 	if kind == 0 {
 		return nil, fmt.Errorf("%T is not declared: %w", cmd, ErrInternal)
@@ -29,6 +30,7 @@ func Encode(m Meta, cmd Command) ([]byte, error) {
 	if format > Format {
 		return nil, &FormatError{Found: format, Reads: Format}
 	}
+
 	head, err := cbor.Marshal(header{Request: m.Request, At: m.At})
 	if err != nil {
 		return nil, fmt.Errorf("encode header: %w", err)
@@ -37,6 +39,7 @@ func Encode(m Meta, cmd Command) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode %T: %w", cmd, err)
 	}
+
 	entry := make([]byte, 0, 2+len(head)+len(body))
 	entry = append(entry, format, byte(kind))
 	entry = append(append(entry, head...), body...)
@@ -56,6 +59,7 @@ func decode(entry []byte, reads uint8) (Meta, Command, error) {
 	if len(entry) < 2 || len(entry) > MaxEntry {
 		return Meta{}, nil, fmt.Errorf("entry of %d bytes: %w", len(entry), ErrInvalid)
 	}
+
 	format, d := entry[0], declared(Kind(entry[1]))
 	if format > reads {
 		return Meta{}, nil, &FormatError{Found: format, Reads: reads}
@@ -63,6 +67,7 @@ func decode(entry []byte, reads uint8) (Meta, Command, error) {
 	if d.decode == nil || d.format > format {
 		return Meta{}, nil, fmt.Errorf("entry of format %d, kind %d: %w", format, entry[1], ErrInvalid)
 	}
+
 	var head header
 	body, err := cbor.UnmarshalFirst(entry[2:], &head)
 	if err != nil {
@@ -72,6 +77,8 @@ func decode(entry []byte, reads uint8) (Meta, Command, error) {
 	if err != nil {
 		return Meta{}, nil, fmt.Errorf("body of an entry of kind %d: %w: %w", entry[1], ErrInvalid, err)
 	}
+
+	// A field of the command may need a newer format than its kind does.
 	if needed, _ := needs(cmd); needed > format {
 		return Meta{}, nil, fmt.Errorf("entry of format %d with %T, which needs format %d: %w", format, cmd, needed, ErrInvalid)
 	}

@@ -26,15 +26,19 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 	if from, ok := s.services.Get(c.From); ok && (from.Stuck || c.Unable && !from.givesUp(cl)) { //mutant:moved-although-healed
 		return overtaken() // From may still be at work
 	}
+
 	for _, op := range s.Owed(c.From, maxMoved) {
 		if op.Cluster != to.ClusterName() {
 			continue
 		}
+
 		s.dropOperation(&op)
 		moved := op
 		moved.Host, moved.Moved = to.Host, s.has(recordsSites)
 		s.putOperation(&moved)
 	}
+
+	// The member's other duties move too: a freeze or thaw, the check of an import, and the work at old sites.
 	if s.owesFreeze(cl, c.From) {
 		next := new(*cl)
 		next.FreezeOwner = to.Host

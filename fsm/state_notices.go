@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// Notices have two sources. Operations and dropped records tell their own, whichever command causes
-// them: see volume_notice.go. This file has the changes that need no operation.
+// Notices have two sources. Operations and dropped records post their own notices, whichever command causes them:
+// see volume_notice.go. This file posts the notices of changes that need no operation.
 
 // applyTelling applies a command, and posts its notices if the state accepts it.
 func (s *State) applyTelling(m Meta, cmd Command) error {
@@ -13,26 +13,34 @@ func (s *State) applyTelling(m Meta, cmd Command) error {
 	if s.move.Phase != "" {
 		return s.applyMoving(m, cmd)
 	}
+
+	// Remember the record as it is before the command.
 	about := s.storyOf(cmd)
 	before := s.notice(about.kind, about.id)
+
+	// Collect the notices that the command causes. A refusal discards them.
 	var news []Notice
 	s.news = &news
 	defer func() { s.news = nil }()
 	if err := cmd.apply(s, m); err != nil {
 		return err
 	}
+
+	// Put those notices between the command's own start and end events.
 	after, caused := s.notice(about.kind, about.id), news
 	news = nil
 	about.tellStart(s, before, after)
 	news = append(news, caused...)
 	about.tellEnd(s, before, after)
+
 	for i := range news {
 		s.enqueueNotice(&news[i], m)
 	}
 	return nil
 }
 
-// applyMoving applies a command during a move. Cinder tells of the records that it brings or takes.
+// applyMoving applies a command during a migration from or to Cinder. It posts no notices, because Cinder sends
+// those of the imported and exported records.
 func (s *State) applyMoving(m Meta, cmd Command) error {
 	phase := s.move.Phase
 	err := cmd.apply(s, m)

@@ -39,6 +39,7 @@ func (s *State) planInternal(o Observation) []Command {
 // The log must get these before the decisions. All other decisions ignore the reports.
 // PlanAfter changes s, which must be a copy.
 func (s *State) PlanAfter(reports []Command, o Observation) []Command {
+	// Decide first without the reports, and note the clusters that may be waiting for them.
 	var cmds []Command
 	var waiting []*Cluster
 	s.clusters.Scan(func(_ string, cl *Cluster) bool {
@@ -49,9 +50,12 @@ func (s *State) PlanAfter(reports []Command, o Observation) []Command {
 		}
 		return true
 	})
+
 	for _, report := range reports {
 		_ = report.apply(s, Meta{Index: s.index, Term: o.Term}) // the log will reject the same ones
 	}
+
+	// Of the decisions that the reports make possible, keep only those that end a phase.
 	for _, cl := range waiting {
 		switch cmd := s.planCluster(cl, o); cmd.(type) {
 		case Assign, FinishFailover: //mutant:any-decision-before-its-reports
@@ -62,6 +66,7 @@ func (s *State) PlanAfter(reports []Command, o Observation) []Command {
 }
 
 func (s *State) planCluster(cl *Cluster, o Observation) Command {
+	// The steps are in order of priority: the first decision that is due wins.
 	if cmd := s.planExpiry(cl, o); cmd != nil {
 		return cmd
 	}
@@ -73,9 +78,12 @@ func (s *State) planCluster(cl *Cluster, o Observation) Command {
 			return cmd
 		}
 	}
+
+	// Committed results move into the volume records in chunks.
 	if st, ok := s.staged.Get(cl.Name); ok && st.Epoch != 0 {
 		return SettleResults{Cluster: cl.Name, Epoch: st.Epoch, Term: o.Term}
 	}
+
 	if cmd := s.planFree(cl, o); cmd != nil {
 		return cmd
 	}

@@ -94,6 +94,7 @@ func ReadState(r io.Reader) (*State, error) {
 		return nil, fmt.Errorf("set up the decoder: %w", err)
 	}
 	dec := mode.NewDecoder(bufio.NewReaderSize(r, bufferSize))
+
 	var pre preamble
 	if err := dec.Decode(&pre); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", noEOF(err))
@@ -104,9 +105,11 @@ func ReadState(r io.Reader) (*State, error) {
 	if pre.Format > Format {
 		return nil, fmt.Errorf("read snapshot: %w", &FormatError{Found: pre.Format, Reads: Format})
 	}
+
 	s := NewState()
 	s.index, s.origin, s.format, s.autopilot, s.move = pre.Index, pre.Origin, pre.Format, pre.Autopilot, pre.Move
 	sections := s.allSections()
+
 	for {
 		var head sectionHead
 		if err := dec.Decode(&head); err != nil {

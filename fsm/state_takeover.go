@@ -35,6 +35,7 @@ func (s *State) bestStandby(cl *Cluster, o Observation) (best Service, found boo
 		if !svc.hasTarget(s.neededSite(cl)) {
 			continue
 		}
+
 		score := 1
 		if svc.Error == "" {
 			score += 2
@@ -42,6 +43,7 @@ func (s *State) bestStandby(cl *Cluster, o Observation) (best Service, found boo
 		if s.isAtNeededSite(cl, &svc) {
 			score++
 		}
+
 		if score > bestScore {
 			best = svc
 			bestScore = score

@@ -36,6 +36,7 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	default:
 		return refuseField(ErrInvalid, AttachStepUnknown, "step", c.Step)
 	}
+
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
 		status := c.judged(s, v, seen)
 		switch {
@@ -58,8 +59,8 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	})
 }
 
-// judged returns the status that decides about the step. A volume that a failover has put out of
-// reach gets no new server, but its servers can leave it.
+// judged returns the status that decides whether the step is allowed. A volume that a failover has left behind
+// cannot be attached to a new server, but its servers can detach it.
 func (c MoveAttaching) judged(s *State, v, seen *Volume) VolumeStatus {
 	status := seen.Status
 	if (c.Step == StepUnreserve || c.Step == StepRollDetaching) && s.has(stepsBackOutOfReach) || c.Step == StepBeginDetaching && s.has(detachesOutOfReach) {
@@ -85,6 +86,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 	if _, taken := s.attachments.Get(a.ID); taken {
 		return refuseField(ErrExists, AttachmentExists, "id", a.ID)
 	}
+
 	return s.editVolumeWith(a.VolumeID, m, func(v, seen *Volume) error {
 		to, err := s.reservation(&a, v, seen)
 		if err != nil {
@@ -93,10 +95,13 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		if len(s.Attachments(v.ID)) >= maxAttachments { //mutant:attachments-without-bound
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
+
 		a.ProjectID, a.VolumeID = s.projectOf(&a, v), v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
 		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt, a.Export = m.At, m.At, s.place(m), 0, Export{}
 		v.Status = to
 		s.noteWriteAccess(v.ID)
+
+		// A client may create the attachment as already complete. Otherwise it only reserves the volume.
 		if a.Status == AttachAttached {
 			a.AttachedAt = m.At
 			s.connect(&a, v)
@@ -108,6 +113,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 		} else {
 			a.Status = AttachReserved
 		}
+
 		s.putAttachment(&a)
 		return nil
 	})
@@ -189,6 +195,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 	if !ok {
 		return noAttachment(c.ID)
 	}
+
 	a := new(*old)
 	a.UpdatedAt = m.At
 	if c.Complete {
@@ -196,6 +203,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 	} else {
 		c.giveConnector(a, m)
 	}
+
 	return s.editVolumeWith(a.VolumeID, m, func(v, _ *Volume) error {
 		if v.busy() {
 			return busyRefusal(v.Status)
@@ -209,6 +217,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 		if c.forbiddenBy(v) {
 			return refuseField(ErrConflict, VolumeInError, "status", v.Status, v.ID)
 		}
+
 		v.Status = StatusInUse
 		if !c.Complete {
 			if err := s.connectedTwice(v, a.ID, a.HostName); err != nil {
@@ -217,6 +226,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 			v.Status = StatusAttaching
 			c.connect(s, a, v)
 		}
+
 		s.putAttachment(a)
 		s.followAttachments(v) // another attachment may keep the volume in use
 		return nil
@@ -229,8 +239,8 @@ func (c UpdateAttachment) connect(s *State, a *Attachment, v *Volume) {
 	}
 }
 
-// forbiddenBy reports whether an error of the volume forbids the update. Completion ends an error,
-// as in Cinder, but cannot make a volume whole.
+// forbiddenBy reports whether an error of the volume forbids the update. Completing an attachment clears an error
+// status, as in Cinder, but is refused for a partially written volume.
 func (c UpdateAttachment) forbiddenBy(v *Volume) bool {
 	return v.Partial || !c.Complete && strings.Contains(string(v.Status), "error")
 }
@@ -271,7 +281,7 @@ func (c DeleteAttachments) apply(s *State, m Meta) error {
 	})
 }
 
-// end drops an attachment if the command means it.
+// end drops an attachment if the command selects it.
 func (c DeleteAttachments) end(s *State, a *Attachment, v *Volume) {
 	if c.ID != "" && a.ID != c.ID {
 		return

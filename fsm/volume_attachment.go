@@ -176,12 +176,15 @@ func (s *State) followAttachments(v *Volume) {
 	if !s.has(followsAttachments) {
 		return
 	}
+
+	// A status that does not depend on the attachments, such as an error, stays.
 	if !slices.Contains([]VolumeStatus{StatusInUse, StatusReserved, StatusAttaching, StatusDetaching}, v.Status) {
 		if !s.attached(v.ID) {
 			v.forgetMode()
 		}
 		return
 	}
+
 	left := s.Attachments(v.ID)
 	has := func(status AttachStatus) bool {
 		return slices.ContainsFunc(left, func(a Attachment) bool { return a.Status == status })

@@ -77,6 +77,7 @@ func (b *VolumeBackup) newRecord(s *State, m Meta) *VolumeBackup {
 func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) error {
 	b.Size = v.Size
 	b.Zone = cmp.Or(b.Zone, s.ZoneOf(v))
+
 	if b.SnapshotID == "" {
 		// The volume of a shelved instance stays reserved for months.
 		isScheduledWhileReserved := v.Status == StatusReserved && b.Schedule != "" && s.has(protectsBackups)
@@ -87,6 +88,7 @@ func (c CreateVolumeBackup) setSource(s *State, b *VolumeBackup, v *Volume) erro
 		s.recordOrigin(b, b.Index, v.ProjectID)
 		return cmp.Or(v.refuseUnadopted(), s.refuseConcurrentBackup(v.ID))
 	}
+
 	sn, ok := s.Snapshot(b.SnapshotID)
 	if !ok || sn.VolumeID != v.ID {
 		return noSnapshot(b.SnapshotID)
@@ -163,6 +165,7 @@ func (s *State) parentFor(b *VolumeBackup) (parent VolumeBackup, err error) {
 	if !s.has(ordersBackupsByLog) {
 		sortByTimestamp(backups)
 	}
+
 	for _, earlier := range backups {
 		newerThanSnapshot := b.SnapshotID != "" && s.hasOlderData(b, &parent)
 		switch {
@@ -175,6 +178,7 @@ func (s *State) parentFor(b *VolumeBackup) (parent VolumeBackup, err error) {
 			parent = earlier
 		}
 	}
+
 	if parent.ID == "" {
 		parent = scheduled
 	}

@@ -46,8 +46,11 @@ func (c ResetVolumeBackup) apply(s *State, m Meta) error {
 	default:
 		b.Problem = nil
 	}
+
 	b.Status = c.Status
 	s.putBackup(&b, m)
+
+	// Only restores can still be running, because a busy backup was refused above.
 	for _, op := range s.JobsOf(b.ID) {
 		op.Job.Cancelled = true
 		s.replaceOperation(&op)

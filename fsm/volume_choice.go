@@ -8,8 +8,8 @@ import (
 // MaxChoices is how many pools a request may offer for a new volume.
 const MaxChoices = 64
 
-// Room says how far a pool may be filled. The node that takes a request works it out, and the log
-// holds to it, because only the log knows what other nodes have placed meanwhile.
+// Room says how far a pool may be filled. The node that takes a request computes the limit, and Apply enforces
+// it, because only the log knows what other nodes have placed meanwhile.
 type Room struct {
 	Pool  string `cbor:"1,keyasint,omitempty"` // empty: the whole cluster
 	Limit int64  `cbor:"2,keyasint,omitempty"` // GiB that may be allocated; 0: any number
@@ -41,13 +41,17 @@ func (s *State) choose(v *Volume, choices []Choice) *Refusal {
 			full = append(full, cluster)
 			continue
 		}
+
 		now := s.Allocation(cluster, c.Room.Pool).GiB
 		// The outer conversion forbids a fused operation, which would round differently on some processors.
 		weight := float64(c.Weight) - float64(float64(c.Cost)*float64(now-c.Seen))
+
+		// If all earlier choices were full, this is the first candidate.
 		if len(full) == i || weight > best || weight == best && now < least {
 			v.Host, v.Pool, best, least = c.Host, c.Room.Pool, weight, now
 		}
 	}
+
 	if len(choices) > 0 && len(full) == len(choices) {
 		return poolsFilled(slices.Compact(slices.Sorted(slices.Values(full)))...)
 	}

@@ -31,10 +31,12 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 		}
 		return s.recordUnplaced(&c.Volume, full, m)
 	}
+
 	v, err := c.admit(s, m)
 	if err != nil {
 		return err
 	}
+
 	op := &Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}
 	if cmp.Or(v.SnapshotID, v.SourceVolumeID, c.BackupID) == "" {
 		op.Untyped = c.Untyped
@@ -42,6 +44,7 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+
 	s.addVolume(&v)
 	c.useCache(s, &v, op, m)
 	s.owe(op, m)
@@ -113,6 +116,7 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	if err := s.newRule(s.refuseAdopting(v.ID)); err != nil {
 		return err
 	}
+
 	svc, ok := s.services.Get(v.Host)
 	if !ok {
 		return serviceNotFound(v.Host)
@@ -121,6 +125,8 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	if err := s.serves(cl); err != nil {
 		return err
 	}
+
+	// Set or clear the fields that a request may not choose.
 	v.Host, v.Cluster, v.Status = svc.Host, svc.Cluster, StatusCreating
 	v.ProjectID, v.UserID, v.VolumeType = intern(v.ProjectID), intern(v.UserID), intern(v.VolumeType)
 	v.BackendID, v.FailedEpoch, v.PreviousStatus, v.Nominal = "", 0, "", false
@@ -132,6 +138,7 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	v.Disk = nil
 	v.Retention = VolumeRetention{}
 	v.MessagesAfter = 0
+
 	s.recordZones(v, cl)
 	return s.checkKey(v)
 }
@@ -181,6 +188,7 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	if seen.busy() || !c.Force && (!seen.Status.deletable() || s.attached(c.ID)) {
 		return statusRefusal(seen.Status, StatusAvailable, StatusError, StatusErrorDeleting, StatusErrorExtending)
 	}
@@ -190,10 +198,13 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if v.GroupID != "" {
 		return inGroup(v)
 	}
+
+	// A volume that was never placed has no data, so no driver call is needed.
 	if v.unplaced() {
 		s.dropWith(&Operation{}, v)
 		return nil
 	}
+
 	snapshots, err := s.cascade(c)
 	if err != nil {
 		return err
@@ -202,6 +213,7 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if err := s.admitOperation(v, op); err != nil {
 		return err
 	}
+
 	if s.shouldRetain(v.ID) { //mutant:retention-skipped
 		s.retainVolume(v.ID, m)
 		s.limitRetained([]string{v.ID}, m)
@@ -268,6 +280,7 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	if seen.Status != StatusAvailable && (seen.Status != StatusInUse || !c.InUse) {
 		return statusRefusal(seen.Status, StatusAvailable)
 	}
@@ -277,6 +290,8 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 	if c.Size <= v.Size {
 		return refuseField(ErrInvalid, VolumeSizeNotGreater, "new_size", c.Size, v.Size)
 	}
+
+	// The project's quota, the cluster and the pool must all allow the additional size.
 	if err := s.checkQuota(v, Usage{Gigabytes: c.Size - v.Size}); err != nil {
 		return err
 	}
@@ -288,6 +303,7 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 	if !c.Room.takes(s, v.clusterName(), c.Size-v.Size) {
 		return poolsFilled(v.clusterName())
 	}
+
 	return s.begin(v, &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: c.Size - v.Size}, Host: s.ownerFor(v, c.Host)}, m)
 }
 

@@ -211,7 +211,8 @@ func (c RecordDisks) put(s *State, cl *Cluster, found FoundDisk, m Meta) {
 	s.addVolume(v)
 }
 
-// dropDisk forgets a disk, but not its findings. Unlike [State.dropVolume], it sends no notice, because no user has known the record.
+// dropDisk forgets a disk, but not its findings. Unlike [State.dropVolume], it sends no notice, because the
+// record was never visible to users.
 func (s *State) dropDisk(id string) {
 	v, _ := s.stored(id)
 	s.dropResult(&v)
@@ -246,11 +247,14 @@ func (c LocateDisks) apply(s *State, m Meta) error {
 	if c.LeftAt != "" && !slices.Contains(others, c.LeftAt) {
 		return refuseField(ErrInvalid, TargetUnknown, "backend_id", c.LeftAt, cl.Name).allowing(others...)
 	}
+
 	for _, seen := range s.DisksOf(c.Instance) {
 		v, _, _ := s.editVolume(seen.ID)
 		v.Disk = new(*v.Disk)
 		v.Disk.setHost(c.ComputeHost, cmp.Or(c.HostSite, c.LeftAt))
 		v.Disk.SiteEpoch = cl.SiteEpoch
+
+		// The record counts as changed only if the disk is left at another site.
 		changedAt := Meta{}
 		if c.LeftAt != "" {
 			v.leaveDiskAt(c.LeftAt, c.Problem)

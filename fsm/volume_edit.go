@@ -123,10 +123,12 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 	if mg, ok := s.Migration(c.ID); ok && !mg.Switched && c.endsMigration() {
 		return mg.cancelByReset(s)
 	}
+
 	return s.editVolumeWith(c.ID, m, func(v, _ *Volume) error {
 		if err := c.check(s, v); err != nil {
 			return err
 		}
+
 		if c.Status != "" {
 			s.resetStatus(v, c.Status)
 		}
@@ -137,6 +139,7 @@ func (c ResetVolume) apply(s *State, m Meta) error {
 		default:
 			v.MigrationStatus = c.MigrationStatus
 		}
+
 		if c.Detached {
 			s.dropAttachments(v.ID)
 			s.followAttachments(v)

@@ -6,8 +6,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
-// The state keeps the connection info of each attachment, so that reading it needs no driver. Some storage
-// also makes up credentials when it connects a server, and cannot tell them again. Members encrypt both
+// The state keeps the connection info of each attachment, so that reading it needs no driver. Some storage also
+// generates credentials when it connects a server, and cannot return them again. Members encrypt (seal) both
 // first, so the log holds only sealed texts.
 
 // MaxSealed is the greatest length of sealed connection info in bytes.
@@ -31,7 +31,7 @@ func (s *State) Exported(a *Attachment) (info string, ok bool) {
 	return a.Export.Info, site == a.Export.Site && epoch == a.Export.SiteEpoch //mutant:export-outlives-a-switch
 }
 
-// Sealed yields the sealed texts that no driver can tell again.
+// Sealed yields the sealed texts that no driver can return again.
 func (s *State) Sealed() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		more := true
@@ -82,12 +82,14 @@ func (c KeepExport) apply(s *State, m Meta) error {
 	if v.clusterName() != cluster {
 		return overtaken()
 	}
+
 	if c.InitiatorData != "" {
 		if s.InitiatorData(cluster, c.Initiator) == "" && s.initiators.Len() >= maxInitiators {
 			return refuseField(ErrTooLarge, TooManyItems, "initiators", maxInitiators+1, maxInitiators)
 		}
 		s.putInitiator(&Initiator{Cluster: cluster, Name: c.Initiator, Data: c.InitiatorData})
 	}
+
 	if c.HasReplica != nil && v.Status == StatusCreating && v.busy() {
 		s.applyReplicaAnswer(v, c.HasReplica)
 		s.putVolume(v, m)
@@ -96,6 +98,7 @@ func (c KeepExport) apply(s *State, m Meta) error {
 		v.update(c.Update)
 		s.putVolume(v, m)
 	}
+
 	c.keepInfo(s, v)
 	return nil
 }

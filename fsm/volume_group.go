@@ -205,6 +205,7 @@ func (s *State) admitGroup(g *Group, m Meta) error {
 	if s.groups.Len() >= maxGroups {
 		return refuseField(ErrTooLarge, TooManyGroups, "id", g.ID, maxGroups)
 	}
+
 	t, ok := s.groupTypes.Get(g.GroupType)
 	if !ok {
 		return noGroupType(g.GroupType)
@@ -219,6 +220,7 @@ func (s *State) admitGroup(g *Group, m Meta) error {
 	if err := s.checkGroupQuota(g.ProjectID); err != nil {
 		return err
 	}
+
 	g.ProjectID, g.UserID, g.Cluster = intern(g.ProjectID), intern(g.UserID), intern(g.Cluster)
 	g.Status, g.Replicated, g.ReplicationStatus, g.Switch = GroupAvailable, t.Replicated(), "", GroupSwitch{}
 	g.CreatedAt, g.UpdatedAt, g.Index = m.At, 0, s.place(m)
@@ -262,6 +264,7 @@ func (c EditGroup) apply(s *State, m Meta) error {
 	if g.Status == GroupDeleting || len(c.Add)+len(c.Remove) > 0 && g.Status != GroupAvailable {
 		return groupRefusal(g, GroupNotAvailable)
 	}
+
 	if c.Name != nil {
 		g.Name = *c.Name
 	}
@@ -271,6 +274,7 @@ func (c EditGroup) apply(s *State, m Meta) error {
 	if c.DismissWarning {
 		g.WarningDismissed = true
 	}
+
 	if err := c.checkMoves(s, g); err != nil {
 		return err
 	}
@@ -279,12 +283,14 @@ func (c EditGroup) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+
 	for _, id := range c.Add {
 		s.moveVolume(id, g.ID, m)
 	}
 	for _, id := range c.Remove {
 		s.moveVolume(id, "", m)
 	}
+
 	s.putGroup(g, m)
 	return nil
 }
@@ -296,6 +302,7 @@ func (c EditGroup) checkMoves(s *State, g *Group) error {
 	if len(s.GroupVolumes(g.ID))+len(c.Add) > maxGroupVolumes {
 		return refuseField(ErrTooLarge, GroupFull, "add_volumes", len(c.Add), maxGroupVolumes)
 	}
+
 	for _, id := range slices.Concat(c.Add, c.Remove) {
 		v, ok := s.stored(id)
 		switch adds := slices.Contains(c.Add, id); {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Copy gives the id for the copy of one volume or snapshot, because the state draws no ids.
+// Copy gives the id for the copy of one volume or snapshot, because the state cannot generate random ids.
 type Copy struct {
 	ID     string `cbor:"1,keyasint"`
 	Source string `cbor:"2,keyasint"`
@@ -50,20 +50,26 @@ func (c CopyGroup) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	g := c.Group
 	g.GroupType, g.VolumeTypes, g.Cluster = source.GroupType, source.VolumeTypes, source.Cluster
 	if err := s.admitGroup(&g, m); err != nil {
 		return err
 	}
+
+	// Add the records one by one, so that the quota check of each volume counts the earlier ones. A refusal
+	// removes them again.
 	s.addGroup(&g)
 	for _, each := range c.Copies {
 		v, err := CreateVolume{Volume: c.volume(s, each)}.admit(s, m)
 		if err != nil {
-			s.dropCopy(&g) // it was added so that the quota counts its volumes together
+			s.dropCopy(&g)
 			return err
 		}
 		s.addVolume(&v)
 	}
+
+	// If the storage keeps groups, the volumes wait until it has created the group.
 	if s.storeGroup(&g); !g.Stored {
 		s.fillGroup(&g, m)
 	}
@@ -112,7 +118,8 @@ func (s *State) dropCopy(g *Group) {
 	s.dropGroup(g)
 }
 
-// fillGroup owes the volumes of a new group that the storage is ready for. The caller stores the group.
+// fillGroup adds the operations that create the volumes of a new group, once the storage is ready for them. The
+// caller stores the group.
 func (s *State) fillGroup(g *Group, m Meta) {
 	for i, id := range s.GroupVolumes(g.ID) {
 		v, _ := s.stored(id)

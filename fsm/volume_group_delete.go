@@ -25,6 +25,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 	if err := cmp.Or(s.refuseSource(g), c.check(s, g, volumes), s.refuseHeld("volume_id", volumes...)); err != nil {
 		return err
 	}
+
 	if len(volumes) == 0 {
 		s.deleteEmpty(g)
 		return nil
@@ -33,6 +34,8 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		s.retainGroup(g, m)
 		return nil
 	}
+
+	// Each volume is deleted by an operation of its own. The group goes with the last one, see volumeGone.
 	for i, id := range volumes {
 		v, _, err := s.editVolume(id)
 		if err != nil || v.busy() { // its deletion is under way
@@ -42,6 +45,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		s.putVolume(v, m)
 		s.oweNth(&Operation{Kind: v.deletion(), VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m) //mutant:group-deletes-what-is-not-ours
 	}
+
 	g.Status = GroupDeleting
 	s.putGroup(g, m)
 	return nil
@@ -55,6 +59,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 	if err := s.serves(cl); err != nil {
 		return err
 	}
+
 	switch {
 	case g.Status == GroupDeleting:
 		return groupRefusal(g, GroupBeingDeleted)
@@ -63,6 +68,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 	case !c.Volumes && len(volumes) > 0:
 		return groupRefusal(g, GroupHasVolumes)
 	}
+
 	for _, id := range volumes {
 		v, _ := s.Volume(id)
 		if err := cmp.Or(s.refuseLost(&v), s.RefuseUnconfirmed(id)); err != nil { //mutant:lost-group-deleted

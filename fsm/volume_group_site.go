@@ -114,6 +114,7 @@ func (c SetGroupReplication) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	verb, next := "enable", ReplicationEnabled
 	statuses, replication := []string{"available"}, []string{"disabled", "enabled"}
 	if !c.Enabled {
@@ -123,11 +124,15 @@ func (c SetGroupReplication) apply(s *State, m Meta) error {
 	if err := s.checkReplicated(g, verb, statuses, replication); err != nil {
 		return err
 	}
+
+	// If the storage keeps the group, it must enable the replication first. The status then changes at the end of
+	// that operation.
 	if !g.Stored || !c.Enabled {
 		g.ReplicationStatus, g.Switch.FailedEpoch = next, 0
 	} else if err := s.changeStored(g, &Operation{Kind: OpReplicateGroup}); err != nil {
 		return err
 	}
+
 	s.putGroup(g, m)
 	return nil
 }

@@ -117,19 +117,24 @@ func (c CreateGroupSnapshot) apply(s *State, m Meta) error {
 	if err := cmp.Or(checkName("id", gs.ID), err); err != nil {
 		return err
 	}
+
 	gs.GroupType, gs.Status, gs.Nominal, gs.Snapshots = g.GroupType, StatusCreating, false, nil
 	gs.CreatedAt, gs.UpdatedAt, gs.Index = m.At, 0, s.place(m)
+
+	// Add the snapshots one by one, so that the quota check of each counts the earlier ones. A refusal removes
+	// them again.
 	host := c.Host
 	for _, each := range c.Copies {
 		asked := Snapshot{ID: each.ID, VolumeID: each.Source, ProjectID: gs.ProjectID, UserID: gs.UserID, Name: gs.Name, Description: gs.Description}
 		sn, op, err := CreateSnapshot{Snapshot: asked, Force: true, Host: host}.admit(s, m)
 		if err != nil {
-			s.dropSnapshots(gs.Snapshots) // they were added so that the quota counts them together
+			s.dropSnapshots(gs.Snapshots)
 			return err
 		}
 		sn.GroupSnapshotID, gs.Snapshots, host = gs.ID, append(gs.Snapshots, sn.ID), op.Host
 		s.addSnapshot(sn)
 	}
+
 	s.addGroupSnapshot(&gs)
 	s.owe(&Operation{Kind: OpCreateGroupSnapshot, GroupSnapshotID: gs.ID, Snapshots: gs.Snapshots, Host: host, Cluster: g.Cluster}, m)
 	return nil
@@ -162,12 +167,15 @@ func (c DeleteGroupSnapshot) apply(s *State, m Meta) (err error) {
 		s.dropGroupSnapshot(&gs)
 		return nil
 	}
+
+	// Check all snapshots before changing any. They are in one cluster, so the last check's member can delete them all.
 	var op *Operation
 	for _, id := range gs.Snapshots {
 		if op, err = s.snapshotRemoval(id, c.Host); err != nil {
 			return err
 		}
 	}
+
 	for _, id := range gs.Snapshots {
 		s.announce(id, StatusDeleting, m)
 	}
@@ -209,6 +217,7 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 	if !ok {
 		return
 	}
+
 	kind := OpCreateSnapshot
 	switch {
 	case op.hasFlag(removesRecord) && c.Error == "":
@@ -221,8 +230,11 @@ func (c EndOperation) endGroupSnapshot(s *State, op *Operation, m Meta) {
 	case op.hasFlag(removesRecord):
 		kind = OpDeleteSnapshot
 	}
+
 	gs.Status = op.statusAfter(c.why(), StatusAvailable)
 	s.putGroupSnapshot(&gs, m)
+
+	// End each snapshot as if it had an operation of its own.
 	updates := map[string]VolumeUpdate{}
 	reported, _ := deref(c.Snapshots, true)
 	for _, u := range reported {

@@ -1,7 +1,7 @@
 package fsm
 
-// A stored group is one that the storage has a record of, because its driver keeps groups. Each
-// change of it is an operation. Its status lets one run at a time.
+// A stored group is one that the storage has a record of, because its driver keeps groups. Each change to such a
+// group is an operation, and the group's status allows only one at a time.
 
 // changing reports whether this status announces an operation.
 func (st GroupStatus) changing() bool { return st == GroupCreating || st == GroupUpdating }
@@ -34,7 +34,8 @@ func (s *State) changeStored(g *Group, op *Operation) error {
 	return nil
 }
 
-// deleteEmpty deletes a copy of a group without volumes, first on the storage if that keeps it.
+// deleteEmpty deletes a group without volumes, first on the storage if the group is stored there. The group must
+// be a copy of the record.
 func (s *State) deleteEmpty(g *Group) {
 	if g.Stored && s.oweGroup(g, GroupDeleting, &Operation{Kind: OpDeleteGroup}) {
 		s.groups.Set(g.ID, g)
@@ -66,6 +67,7 @@ func (c EndOperation) endGroup(s *State, op *Operation, cl *Cluster, m Meta) {
 			g.ReplicationStatus, g.Switch.FailedEpoch = ReplicationEnabled, 0
 		}
 	}
+
 	s.putGroup(g, m)
 }
 

@@ -128,6 +128,7 @@ func (c EditGroupType) apply(s *State, m Meta) error {
 	if !ok {
 		return noGroupType(c.ID)
 	}
+
 	t := new(*old)
 	if c.Name != nil && *c.Name != t.Name {
 		if err := s.checkGroupTypeName(*c.Name); err != nil {
@@ -141,6 +142,7 @@ func (c EditGroupType) apply(s *State, m Meta) error {
 	if c.Private != nil {
 		t.Private = *c.Private
 	}
+
 	t.Specs = setPairs(t.Specs, c.Set)
 	if c.Drop != "" {
 		at, ok := findPair(t.Specs, c.Drop)
@@ -152,6 +154,7 @@ func (c EditGroupType) apply(s *State, m Meta) error {
 	if err := checkGroupSpecs(t.Specs); err != nil {
 		return err
 	}
+
 	t.UpdatedAt = m.At
 	s.groupTypes.Set(t.ID, t)
 	return nil

@@ -44,6 +44,7 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	allowed := []VolumeStatus{StatusAvailable, StatusError}
 	if c.Reserved {
 		allowed = append(allowed, StatusReserved)
@@ -51,11 +52,14 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 	if !slices.Contains(allowed, seen.Status) {
 		return statusRefusal(seen.Status, allowed...)
 	}
+
+	// The only attachment allowed is a single reservation, and only if the request allows that.
 	for i, a := range s.Attachments(v.ID) {
 		if i > 0 || !c.Reserved || a.Status != AttachReserved { //mutant:reimaged-under-a-server
 			return refuseField(ErrConflict, VolumeAttached, "volume_id", v.ID)
 		}
 	}
+
 	metadata, err := setProperties(nil, c.Metadata)
 	if err := cmp.Or(err, checkName("image_id", c.Image.ID)); err != nil {
 		return err
@@ -64,6 +68,7 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 	if op.Formats, err = s.formats(v, &c.Image); err != nil {
 		return err
 	}
+
 	if err := s.beginOverwrite(v, op, m); err != nil {
 		return err
 	}
@@ -79,7 +84,7 @@ type UploadVolume struct {
 	Force bool   `cbor:"4,keyasint,omitempty"` // allow it while the volume is in use
 }
 
-// Check returns why the volume cannot be uploaded now, so that no image is created in vain.
+// Check returns why the volume cannot be uploaded now, so that no useless image is created.
 func (c UploadVolume) Check(s *State) error {
 	v, ok := s.Volume(c.ID)
 	if !ok {

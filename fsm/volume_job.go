@@ -165,15 +165,19 @@ func (c SteerJob) apply(s *State, _ Meta) error {
 	if mib, _ := deref(c.Bandwidth, true); mib < 0 || mib > maxBandwidth {
 		return refuseField(ErrInvalid, BandwidthInvalid, "bandwidth_mib", mib, maxBandwidth)
 	}
+
+	// A migration is shown as one job, but has its own record in place of an operation.
 	for mg := range s.Migrations() {
 		if mg.ID == c.Operation {
 			return c.steerMigration(s, mg)
 		}
 	}
+
 	op, _ := s.Operation(c.Operation)
 	if !op.IsListedJob() {
 		return refuseField(ErrNotFound, JobNotFound, "job", c.Operation)
 	}
+
 	if c.Cancel {
 		op.Job.Cancelled = true
 	}

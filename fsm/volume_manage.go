@@ -107,6 +107,7 @@ func (c UnmanageVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	if seen.busy() || !seen.Status.deletable() || s.attached(c.ID) {
 		return statusRefusal(seen.Status, StatusAvailable, StatusError, StatusErrorExtending, StatusErrorManaging)
 	}
@@ -119,9 +120,12 @@ func (c UnmanageVolume) apply(s *State, m Meta) error {
 	if v.KeyID != "" {
 		return refuseField(ErrConflict, VolumeEncrypted, "volume_id", v.ID)
 	}
+
+	// Without Cascade, this only refuses a volume that has snapshots.
 	if _, err := s.cascade(DeleteVolume{ID: c.ID}); err != nil {
 		return err
 	}
+
 	return s.begin(v, &Operation{Kind: OpUnmanageVolume, Host: s.ownerFor(v, c.Host)}, m) //mutant:release-deletes
 }
 

@@ -72,6 +72,7 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 	_, alreadyMigrating := s.migrations.Get(v.ID)
 	snapshots, _ := s.snapshotsIn(v.ID)
 	cl, _ := s.Cluster(v.clusterName())
+
 	switch {
 	case !known:
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "new_type", volumeType)
@@ -88,6 +89,7 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 	case s.migrations.Len() >= maxMigrations:
 		return refuse(ErrConflict, TooManyMigrations, maxMigrations)
 	}
+
 	return cmp.Or(
 		v.refuseUnadopted(),
 		s.RefuseUnconfirmed(v.ID),

@@ -189,6 +189,7 @@ func (c CompleteMigration) apply(s *State, m Meta) error {
 	default:
 		return refuseField(ErrConflict, MigrationNotCopied, "new_volume", c.CopyID, c.ID)
 	}
+
 	s.putMigration(&mg)
 	s.advanceMigration(c.ID, m)
 	return nil

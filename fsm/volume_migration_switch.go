@@ -147,12 +147,14 @@ func (s *State) giveUnusedSideToOwner(mg *Migration, v *Volume, m Meta) {
 	if err != nil {
 		return
 	}
+
 	kept.Role = ""
 	kept.MigrationStatus = ""
 	kept.ProjectID = v.ProjectID
 	kept.UserID = v.UserID
 	kept.Bootable = v.Bootable
 	kept.ImageMetadata = v.ImageMetadata
+
 	if mg.Switched {
 		kept.Name = "migration-source-" + v.ID
 	} else { // the copy may be incomplete
@@ -161,6 +163,7 @@ func (s *State) giveUnusedSideToOwner(mg *Migration, v *Volume, m Meta) {
 		kept.Partial = true
 		kept.Uncreated = false
 	}
+
 	s.moveAttachments(s.Attachments(kept.ID), kept) // updates their project
 	s.replaceVolume(kept, m)
 	if s.news != nil {

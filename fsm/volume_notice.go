@@ -77,6 +77,7 @@ func (s *State) notice(kind, id string) (n Notice) {
 		n.Backup.Remains = ""
 		n.Increments = s.VisibleIncrements(id)
 	}
+
 	if !ok {
 		return Notice{}
 	}
@@ -86,7 +87,7 @@ func (s *State) notice(kind, id string) (n Notice) {
 
 func pointTo[V any](v V, ok bool) (*V, bool) { return &v, ok }
 
-// describeVolume keeps only what Cinder tells of a volume.
+// describeVolume keeps only the fields that Cinder's notifications have for a volume.
 func (s *State) describeVolume(n *Notice) {
 	v := n.Volume
 	t, _ := s.TypeNamed(cmp.Or(v.VolumeType, DefaultTypeName))
@@ -116,8 +117,8 @@ func (n *Notice) billed() (key string, status VolumeStatus, created Time) {
 	return "", "", 0
 }
 
-// noticeVerb returns the part of an event type that names an operation. It is empty if Cinder tells
-// nothing, or if the notices follow from the group's status.
+// noticeVerb returns the part of an event type that names an operation. It is empty if Cinder sends no
+// notification, or if the notices follow from the group's status.
 func (k OperationKind) noticeVerb() string {
 	switch k { //nolint:exhaustive // see above
 	case OpCreateVolume, OpCreateSnapshot, OpCreateGroupSnapshot, OpBackUpVolume, OpBackUpCopy:
@@ -140,7 +141,7 @@ func (k OperationKind) noticeVerb() string {
 	return ""
 }
 
-// tell adds an event about a record to the news of this entry, unless the record does not exist.
+// tell adds a notice about a record to those of the current log entry, unless the record does not exist.
 func (s *State) tell(n Notice, suffix string) {
 	if n.Event != "" {
 		n.Event += "." + suffix
@@ -148,7 +149,7 @@ func (s *State) tell(n Notice, suffix string) {
 	}
 }
 
-// tellOperation tells an event about each record that an operation changes.
+// tellOperation posts a notice about each record that an operation changes.
 func (s *State) tellOperation(op *Operation, suffix string) {
 	if op.UsesBackupStore() {
 		s.tell(s.notice(ofBackup, op.Job.BackupID), suffix)
@@ -170,15 +171,15 @@ func (s *State) tellOperation(op *Operation, suffix string) {
 	}
 }
 
-// tellBegun tells that a member owes a new operation.
+// tellBegun posts the start notices of a new operation.
 func (s *State) tellBegun(op *Operation) {
 	if verb := op.Kind.noticeVerb(); s.news != nil && verb != "" {
 		s.tellOperation(op, verb+".start")
 	}
 }
 
-// tellEnded tells that an operation has ended. As in Cinder, only a revert tells of its failure. A
-// removal is told by [State.tellGone].
+// tellEnded posts the end notices of an operation. As in Cinder, only a revert posts them after a failure too.
+// [State.tellGone] posts those of a removal.
 func (s *State) tellEnded(op *Operation, problem string) {
 	if s.news == nil {
 		return
@@ -193,7 +194,7 @@ func (s *State) tellEnded(op *Operation, problem string) {
 	}
 }
 
-// tellGone tells that a record is about to be dropped, whatever the cause.
+// tellGone posts the notices for a record that is about to be dropped, whatever the cause.
 func (s *State) tellGone(kind, id string) {
 	if s.news == nil {
 		return
@@ -209,7 +210,7 @@ func (s *State) tellGone(kind, id string) {
 	s.tell(n, verb+".end")
 }
 
-// announcesRemoval reports whether the start of a record's removal was told.
+// announcesRemoval reports whether the start notice of a record's removal has been posted already.
 func (s *State) announcesRemoval(kind, id string) bool {
 	switch kind {
 	case ofVolume:

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
-// Audit says how far the usage audit has got. The leader reads its notices from the records, so they
-// take no room in the outbox, and an entry only moves a position.
+// Audit is the progress of the usage audit. The leader derives the audit's notices from the records, so they take
+// no space in the outbox, and a log entry only moves a position.
 type Audit struct {
 	Since    Time   `cbor:"1,keyasint,omitempty"` // no period that ended before is owed
 	Reported Time   `cbor:"2,keyasint,omitempty"` // end of the last period that was reported
@@ -31,7 +31,7 @@ func (a Audit) position(end Time) string {
 	return a.After
 }
 
-// skipTo leaves the periods that have ended to whoever served then.
+// skipTo skips the periods that have ended, because the service that ran then, such as Cinder, audits them.
 func (a *Audit) skipTo(now Time) {
 	if a.On() {
 		*a = Audit{Since: max(a.Since, now), Reported: a.Reported}
@@ -108,10 +108,13 @@ func (s *State) Existed(begin, end Time, limit int) (notices []Notice, next Adva
 	if len(keys) == limit {
 		next.To = keys[limit-1]
 	}
+
 	for _, key := range keys {
 		kind, id, _ := strings.Cut(key, "/")
 		n := s.notice(kind, id)
 		_, status, _ := n.billed()
+
+		// A deleted record is reported as it last was, unless it was deleted before the period began.
 		if _, revived := s.revived.Get(key); n.Event == "" || revived && !status.healthy() {
 			last, ok := s.deleted.Get(key)
 			if !ok || last.At <= begin {
@@ -119,6 +122,7 @@ func (s *State) Existed(begin, end Time, limit int) (notices []Notice, next Adva
 			}
 			n = last.unpack()
 		}
+
 		if _, _, created := n.billed(); created < end {
 			n.Event, n.At = kind+".exists", end
 			notices = append(notices, n)
@@ -141,6 +145,8 @@ func (s *State) auditKeys(after string, limit int) (keys []string) {
 			}
 		}
 	}
+
+	// Take up to limit keys from each table, then merge them and keep the first.
 	take("", keysFrom(s.deleted, after)) //mutant:deleted-volumes-not-audited
 	for _, kind := range auditedKinds() {
 		prefix := tree.ChildKey(kind, "")
@@ -150,6 +156,7 @@ func (s *State) auditKeys(after string, limit int) (keys []string) {
 			take(prefix, s.billedIDs(kind, ""))
 		}
 	}
+
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
 	return keys[:min(len(keys), limit)]
@@ -168,6 +175,8 @@ func (c AdvanceAudit) apply(s *State, _ Meta) error { //nolint:unparam // as all
 	if !a.On() || c.End <= a.Owed() || c.From != a.position(c.End) {
 		return nil
 	}
+
+	// Drop the deleted records whose last period has now been reported.
 	var reported []*packedNotice
 	s.deleted.Ascend(c.From, func(key string, p *packedNotice) bool {
 		within := c.To == "" || key <= c.To
@@ -180,6 +189,7 @@ func (c AdvanceAudit) apply(s *State, _ Meta) error { //nolint:unparam // as all
 		s.deleted.Delete(p.Key)
 		s.outbox.DeletedBytes -= p.size()
 	}
+
 	if a.Ending, a.After = c.End, c.To; c.To == "" {
 		a.Reported, a.Ending = c.End, 0
 	}

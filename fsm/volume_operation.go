@@ -204,7 +204,7 @@ func (s *State) begin(v *Volume, op *Operation, m Meta) error {
 	return nil
 }
 
-// admitOperation completes an operation on a volume, or returns why it cannot begin now.
+// admitOperation fills in the volume and the cluster of an operation, or returns why it cannot begin now.
 func (s *State) admitOperation(v *Volume, op *Operation) error {
 	cl, ok := s.clusters.Get(v.clusterName())
 	if !ok || op.Host == "" {
@@ -231,7 +231,7 @@ func (op *Operation) deletesPoints() bool {
 // oweAs records an admitted operation, and the status of its volume.
 func (s *State) oweAs(v *Volume, status VolumeStatus, op *Operation, m Meta) {
 	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
-	v.Copying = !v.busy() || v.Copying // not every status tells
+	v.Copying = !v.busy() || v.Copying // not every status shows that an operation is owed
 	s.putVolume(v, m)
 	s.owe(op, m)
 }
@@ -247,6 +247,8 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 	if !ok {
 		return ""
 	}
+
+	// Keep the first member of each rank: one that was told the active site, one that can work, and any.
 	told, able, any := "", "", ""
 	consider := func(svc *Service) {
 		any = cmp.Or(any, svc.Host)
@@ -257,6 +259,7 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 			}
 		}
 	}
+
 	for _, host := range [...]string{asked, v.Host} {
 		if svc, ok := s.services.Get(host); ok && svc.ClusterName() == cl.Name {
 			consider(svc)

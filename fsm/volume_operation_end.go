@@ -64,6 +64,7 @@ func (s *State) reportedOn(operation uint64, host string, epoch uint64) (*Operat
 // end commits the end of an operation that the member no longer owes.
 func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 	c = c.endLost(s, op) //mutant:deleted-where-it-is-not
+
 	switch op.Kind.rules().on {
 	case aVolume:
 		c.endVolume(s, op, cl, m)
@@ -80,6 +81,8 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 		}
 	case aBackup:
 	}
+
+	// The operation may be part of a transfer, a backup job or a migration, which now continues.
 	if op.Kind == OpTransferVolume {
 		c.endStorageTransfer(s, op, m)
 	}
@@ -89,6 +92,7 @@ func (c EndOperation) end(s *State, op *Operation, cl *Cluster, m Meta) {
 	if op.Job.Migration != "" {
 		s.endMigrationOperation(op, c.why())
 	}
+
 	s.tellEnded(op, c.Error)
 	if op.CopyID != "" && c.Cause == DriverCannot {
 		s.retypeByMigration(op, m)
@@ -112,6 +116,7 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 	if err != nil {
 		return
 	}
+
 	e := &ending{State: s, report: c, op: op, v: v, why: c.why(), site: cl.ActiveBackendID, m: m}
 	if e.why == nil && op.hasFlag(removesRecord) {
 		keys := s.keysToPurge(op, v)
@@ -119,12 +124,14 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		s.recordPurgedKeys(v.ProjectID, keys)
 		return
 	}
+
 	v.Status, v.PreviousStatus, v.Copying = op.statusAfter(e.why, v.PreviousStatus), "", false
 	if end := op.Kind.rules().end; end != nil {
 		end(e)
 	} else {
 		s.followAttachments(v)
 	}
+
 	v.update(c.Update)
 	s.putVolume(v, m)
 	s.noteEnd(op, e.why, m)
@@ -154,7 +161,7 @@ func (c EndOperation) why() *Refusal {
 	return driverError(c.Error)
 }
 
-// Causes returns the reasons for a failed operation that users may learn, unlike the words of a driver.
+// Causes returns the reasons for a failed operation that users may see. A driver's own message is hidden from them.
 func Causes() []Reason {
 	return []Reason{
 		KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot, SourceBusy,
@@ -179,12 +186,14 @@ func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
 	if !ok {
 		return
 	}
+
 	sn := new(*old)
 	sn.Nominal = false
 	why := c.why()
 	if op.Kind == OpManageSnapshot && why == nil {
 		why = c.adoptSnapshot(s, sn)
 	}
+
 	if why == nil && op.hasFlag(removesRecord) {
 		if op.Kind == OpDeleteSnapshot { //mutant:unmanaged-snapshot-deleted-again
 			s.rememberDeletion(sn.ID)
@@ -192,6 +201,7 @@ func (c EndOperation) endSnapshot(s *State, op *Operation, m Meta) {
 		s.dropSnapshot(sn)
 		return
 	}
+
 	sn.Status = op.statusAfter(why, StatusAvailable)
 	c.Update.set(&sn.ProviderID, c.Update.ProviderID, FieldProviderID)
 	c.Update.set(&sn.ProviderLocation, c.Update.ProviderLocation, FieldProviderLocation)

@@ -41,9 +41,9 @@ const (
 
 // operationRules declares a kind of operation. Except for reads, the zero value of each field is the safe default.
 //
-// Four rules hold for every kind. After a crash or a switch, a member repeats the call. A restore
-// keeps an operation while its record announces it. An export waits for all operations. And it holds
-// what it reads, see [State.refuseHeld].
+// Four rules hold for every kind. After a crash or a switch, a member repeats the call. A state restore keeps an
+// operation if its record's status still shows it. An export waits for all operations. And what an operation
+// reads is protected until it ends, see [State.refuseHeld].
 type operationRules struct {
 	on        subject
 	reads     input
@@ -171,6 +171,7 @@ func (k OperationKind) rules() operationRules {
 		OpReceiveVolume: {status: StatusDownloading, end: endOverwrite},
 		OpAwaitReplica:  {on: theStorage},
 	}
+
 	if int(k) >= len(all) {
 		return operationRules{}
 	}

@@ -63,6 +63,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 			return err
 		}
 	}
+
 	site, lost := s.lostAt(v)
 	snapshots, busy := s.snapshotsIn(v.ID)
 	isMigrating := v.Role != RoleRemains && !v.Retained() && s.refuseMigrating(v) != nil
@@ -78,6 +79,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 	case len(snapshots) > maxCascade:
 		return refuseField(ErrTooLarge, TooManySnapshots, "volume_id", v.ID, maxCascade)
 	}
+
 	s.dropWith(&Operation{Snapshots: snapshots}, v)
 	return nil
 }
@@ -150,12 +152,12 @@ func (s *State) countMissed(cluster string) (n uint64) {
 	return n
 }
 
-// bound returns the key of a volume among those that only one site stores.
+// bound returns the key of a volume in boundVolumes, the index of the volumes that only one site stores.
 func (r *record) bound(id string) string {
 	return tree.ChildKey(tree.ChildKey(r.clusterName(), r.backend), id)
 }
 
-// noteBound notes that only one site stores a volume, if that is so.
+// noteBound adds a volume to boundVolumes if only one site stores it.
 func (s *State) noteBound(id string, r *record) {
 	if !r.replicated && r.backend != "" && r.coldest().role == "" {
 		s.boundVolumes.Set(r.bound(id), struct{}{})

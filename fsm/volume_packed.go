@@ -126,12 +126,15 @@ func (r *record) unpack() Volume {
 		Status: r.status, Size: r.size, Replicated: r.replicated,
 		CreatedAt: r.created, UpdatedAt: r.updated, Index: r.index,
 	}
+
 	if r.cold == nil {
 		return v
 	}
+
 	v.Description, v.PreviousStatus, v.ReplicationExtendedStatus = r.cold.description, r.cold.previousStatus, r.cold.extendedStatus
 	v.ReplicationDriverData, v.ProviderID = r.cold.driverData, r.cold.providerID
 	v.Metadata, v.FailedEpoch = r.cold.metadata, r.cold.failedEpoch
+
 	if more := r.cold.coldest; more != nil {
 		v.SnapshotID, v.SourceVolumeID, v.MigrationStatus = more.snapshotID, more.sourceVolumeID, more.migrationStatus
 		v.GroupID = more.group

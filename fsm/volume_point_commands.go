@@ -164,8 +164,8 @@ type PointReport struct {
 	Ended bool `cbor:"5,keyasint,omitempty"`
 }
 
-// ReportPoints records what has become of points, and drops those that are no longer needed. The member then
-// removes them from the storage. Repeating it is harmless. It is [ErrStale] once a failover has begun.
+// ReportPoints records the outcome of points, and drops those that are no longer needed. The member then removes
+// them from the storage. Repeating it is harmless. It is [ErrStale] once a failover has begun.
 type ReportPoints struct {
 	Host    string        `cbor:"1,keyasint"`
 	Epoch   uint64        `cbor:"2,keyasint"`
@@ -179,17 +179,20 @@ func (c ReportPoints) apply(s *State, _ Meta) error {
 	if err != nil {
 		return err
 	}
+
 	for _, report := range c.Reports {
 		h, ok := s.pointHistories.Get(tree.ChildKey(cl.Name, report.Set))
 		if !ok {
 			continue
 		}
+
 		next := h.edit()
 		if report.Ended {
 			next = h.outdated(everyVolume)
 			next.Problem = ""
 			next.Ended = true
 		}
+
 		s.recordPointReport(next, report)
 		next.Points = s.neededPoints(next)
 		s.putPointHistory(next)

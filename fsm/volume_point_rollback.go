@@ -6,9 +6,10 @@ import (
 	"strings"
 )
 
-// A rollback changes one volume after another, so an interrupted one leaves a mixture. The log therefore has the
-// rollback before the storage changes, and blocks each volume with [CauseRollback] until it has returned. Whoever
-// finds the record repeats the driver's call for the same point (G27).
+// A rollback changes one volume after another, so an interrupted one leaves volumes from different moments. The
+// log therefore records the rollback before the storage changes, and blocks each volume with [CauseRollback]
+// until it has returned to the point. Any member that finds the record repeats the driver's call for the same
+// point (G27).
 
 // KeptPrefix begins the ID of each point with [Point].Kept. Drivers never remove those by themselves.
 const KeptPrefix = "kept-"
@@ -301,6 +302,7 @@ func (s *State) checkPointSource(v *Volume, from PointSource) error {
 		if !exists {
 			continue
 		}
+
 		d, covered := p.Disk(from.VolumeID)
 		source, isStored := s.pointVolume(d)
 		fits := v.Size >= d.Size && (v.KeyID == "") == (d.KeyID == "") && v.clusterName() == h.Cluster

@@ -167,12 +167,14 @@ func (s *State) diskUses(attachments iter.Seq[Attachment], disks iter.Seq[Volume
 			add(diskUse{user: strings.ToLower(a.Instance)}, &v)
 		}
 	}
+
 	for v := range disks {
 		// A reboot discards the swap space, and a guest never writes to its config drive.
 		if !strings.HasSuffix(v.Name, ".swap") && !strings.HasSuffix(v.Name, ".config") {
 			add(diskUse{user: strings.ToLower(v.Disk.Owner.ID)}, &v)
 		}
 	}
+
 	for g := range groups {
 		if !s.demandsConsistency(&g) {
 			continue
@@ -352,8 +354,8 @@ func (s *State) HistoriesOfSet(set *PointSet) []PointHistory {
 	return all
 }
 
-// newestWith returns the newest wanted point that has at least some disks of a set which pass a test, and
-// those disks. Kept writes are no state to which anything returns unasked.
+// newestWith returns the newest wanted point in which at least the given number of a set's disks pass a test, and
+// those disks. It skips kept writes, because only an operator may return disks to those.
 func (h *PointHistory) newestWith(set *PointSet, least int, wanted func(*Point) bool, passes func(PointDisk) bool) (*Point, []string) {
 	for _, p := range slices.Backward(h.Points) {
 		if p.Kept || !wanted(&p) {

@@ -79,10 +79,12 @@ func (c SetQuota) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+
 	if len(c.Limits) == 0 {
 		s.quotas.Delete(c.ProjectID)
 		return nil
 	}
+
 	q := &Quota{ProjectID: c.ProjectID, UpdatedAt: m.At}
 	if old, ok := s.quotas.Get(c.ProjectID); ok {
 		q.Limits = append(q.Limits, old.Limits...)
@@ -93,6 +95,7 @@ func (c SetQuota) apply(s *State, m Meta) error {
 	if len(q.Limits) > maxLimits {
 		return refuseField(ErrTooLarge, TooManyItems, "quota_set", len(q.Limits), maxLimits)
 	}
+
 	s.quotas.Set(q.ProjectID, q)
 	return nil
 }

@@ -44,8 +44,8 @@ func (st VolumeStatus) busy() bool {
 	return slices.Contains([]VolumeStatus{StatusCreating, StatusExtending, StatusDeleting, StatusRetyping, StatusUnmanaging}, st)
 }
 
-// removes reports whether the operation of this status ends with the loss of the record. A
-// restore calls it off unless the backup owes it too.
+// removes reports whether the operation of this status ends by dropping the record. A state restore cancels such
+// an operation, unless the state backup has it too.
 func (st VolumeStatus) removes() bool { return st == StatusDeleting || st == StatusUnmanaging }
 
 // Volume is one volume, with the names and meanings of Cinder's fields. A failover does
@@ -141,8 +141,8 @@ type VolumeOrigin struct {
 	SharedTargets string `cbor:"4,keyasint,omitempty"` // true, false or null
 }
 
-// busy reports whether a member owes an operation on the volume. The statuses of copies do not
-// tell, because older formats let administrators set them without [Volume.Nominal].
+// busy reports whether a member owes an operation on the volume. The status of a copy, such as downloading, does
+// not prove that, because older log formats let administrators set it without [Volume.Nominal].
 func (v *Volume) busy() bool { return v.Status.busy() && !v.Nominal || v.Copying }
 
 // unmade reports whether the volume is not on the storage yet, or never was.
@@ -196,6 +196,7 @@ func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
 	if g != nil {
 		out.ReplicaGroup = g.ID
 	}
+
 	switch {
 	case v.unmade():
 		return out, false
@@ -211,9 +212,12 @@ func (s *State) deriveIn(cl *Cluster, v *Volume) (out Volume, lost bool) {
 	default:
 		out.ReplicationStatus = cl.settledStatus()
 	}
+
 	if d, diverges := s.Divergence(v.ID, out.Site); diverges && !lost { //mutant:unconfirmed-replica-is-available
 		out.Blocked = d.Causes
 	}
+
+	// A volume that is out of reach or blocked appears in error, unless a member owes an operation on it.
 	if (lost || out.Blocked != 0) && !out.busy() {
 		out.PreviousStatus, out.Status, out.Nominal = out.Status, StatusError, false
 	}
@@ -333,13 +337,14 @@ func (s *State) dropVolume(v *Volume) {
 	s.retireKeysOfDropped(v)
 }
 
-// removeVolume drops a volume, and leaves the records of users that refer to it.
+// removeVolume drops a volume from its table and indexes. It leaves the records that refer to the volume.
 func (s *State) removeVolume(v *Volume) {
 	s.forgetAdoption(v)
 	s.forgetFailure(v.ID, "")
 	if v.NameID != "" {
 		s.renamed.Delete(tree.ChildKey(v.NameID, v.ID))
 	}
+
 	s.use(v.chargedProject(), v.VolumeType, Usage{Volumes: -1, Gigabytes: -v.Size})
 	if old, ok := s.volumes.Delete(v.ID); ok {
 		s.byCluster.Delete(old)
@@ -348,6 +353,7 @@ func (s *State) removeVolume(v *Volume) {
 		s.missed.Delete(tree.ChildKey(v.clusterName(), v.ID))
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
+
 	s.volumeOrder.Delete(v.Index)
 	s.doubts.Delete(v.ID)
 	s.internal.Delete(v.ID)

@@ -134,7 +134,7 @@ func (s *State) putRetention(v *Volume, role VolumeRole, times VolumeRetention, 
 	chargeSnapshots(1)
 }
 
-// retainVolume ends a volume for its users and for billing, without touching the storage.
+// retainVolume makes a volume count as deleted for its users and for billing, without touching the storage.
 func (s *State) retainVolume(id string, m Meta) {
 	for _, snapshot := range s.VolumeSnapshots(id) {
 		s.tellGone(ofSnapshot, snapshot)
@@ -190,6 +190,7 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
+
 	volumes := []string{v.ID}
 	if v.GroupID != "" {
 		volumes = s.GroupVolumes(v.GroupID)
@@ -200,6 +201,7 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	if err := s.refuseStranding(v.clusterName(), v.VolumeType); err != nil && !v.Replicated {
 		return err
 	}
+
 	if g, err := s.editGroup(v.GroupID); err == nil {
 		s.undeleteGroup(g)
 	}

@@ -43,7 +43,7 @@ func (s *State) retypeRetained(from, to string, m Meta) {
 	}
 }
 
-// retainVolumeType gives the retained volumes and groups of a type a copy, before the type changes or goes.
+// retainVolumeType gives the retained volumes and groups of a type a copy, before the type is changed or deleted.
 func (s *State) retainVolumeType(t VolumeType, m Meta) {
 	groups := slices.DeleteFunc(slices.Collect(tree.Values(s.groups)), func(g Group) bool {
 		return s.holdsTypes(&g) || !slices.Contains(g.VolumeTypes, t.ID)
@@ -65,7 +65,7 @@ func (s *State) retainVolumeType(t VolumeType, m Meta) {
 	}
 }
 
-// retainGroupType gives the groups of a type a copy, before the type goes. All of them must be retained.
+// retainGroupType gives the groups of a type a copy, before the type is deleted. All of them must be retained.
 func (s *State) retainGroupType(t GroupType, m Meta) {
 	kept := t
 	kept.ID, kept.Name = retainedTypeName(t.Name, m)
@@ -85,7 +85,8 @@ func (s *State) hasRetainedTypes() bool {
 		slices.ContainsFunc(slices.Collect(s.GroupTypes()), func(t GroupType) bool { return t.Retained })
 }
 
-// reconcileRetainedTypes shows the copies that are in use again, and drops those that nothing has any more.
+// reconcileRetainedTypes makes the copies of types visible if they are in use again, and drops those that no
+// volume or group has any more.
 func (s *State) reconcileRetainedTypes() {
 	for _, t := range slices.Collect(s.VolumeTypes()) {
 		switch {
@@ -98,6 +99,7 @@ func (s *State) reconcileRetainedTypes() {
 			s.dropVolumeType(t.ID)
 		}
 	}
+
 	for _, t := range slices.Collect(s.GroupTypes()) {
 		switch {
 		case !t.Retained:

@@ -21,6 +21,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "new_type", c.Type)
 	}
+
 	if t.Multiattach() != v.Multiattach && seen.Status != StatusAvailable && s.has(retypesMultiattach) { //mutant:multiattach-changed-in-use
 		return refuseField(ErrConflict, MultiattachFixed, "multiattach", seen.Status).allowing(string(StatusAvailable))
 	}
@@ -36,6 +37,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if err := s.refuseStranding(v.clusterName(), t.Name); err != nil && !t.Replicated() {
 		return err
 	}
+
 	snapshots, busy := s.snapshotsIn(v.ID)
 	switch {
 	case s.newRule(v.refuseUnadopted()) != nil:
@@ -49,6 +51,8 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	case len(snapshots) > maxCascade:
 		return refuseField(ErrTooLarge, TooManySnapshots, "volume_id", v.ID, maxCascade)
 	}
+
+	// The operation reserves quota of the new type until it ends.
 	reserved, err := s.checkTypeQuota(v, t.Name)
 	if err != nil {
 		return err
@@ -58,6 +62,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 			return err
 		}
 	}
+
 	return s.begin(v, &Operation{
 		Kind: OpRetypeVolume, Host: s.ownerFor(v, c.Host), Snapshots: snapshots, Reserved: reserved, VolumeType: t.Name, Replicated: t.Replicated(), Multiattach: t.Multiattach(),
 		CopyID: c.CopyID,
@@ -84,27 +89,31 @@ func endRetype(e *ending) {
 		wasReplicated := e.v.Replicated
 		oldSite, oldEpoch := e.reach(e.v)
 		before := *e.v
+
 		e.retype(e.v, e.op.VolumeType)
 		e.passSchedules(&before, e.v)
 		if !e.v.Replicated {
 			e.skipFailoverMessages(e.v, e.m.At)
 			e.restartVerification(e.v.ID, e.m)
 		}
+
 		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
 		e.storedHere()
 		if e.has(keepsConnections) {
 			e.keepConnections(e.v, oldSite, oldEpoch)
 		}
+
 		if !wasReplicated {
 			e.noteFirstCopy(e.v, e.m)
 		} else if !e.v.Replicated {
 			e.noteFormerReplica(e.v, e.m)
 		}
 	}
+
 	e.followAttachments(e.v)
 }
 
-// retypeByMigration follows a retype that the driver cannot do.
+// retypeByMigration begins a migration for a retype that the driver cannot do in place.
 func (s *State) retypeByMigration(op *Operation, m Meta) {
 	v, _ := s.stored(op.VolumeID)
 	why, _ := errors.AsType[*Refusal](MigrateVolume{ID: v.ID, CopyID: op.CopyID, Type: op.VolumeType, Host: op.Host, Pool: v.PoolName()}.apply(s, m))

@@ -70,12 +70,15 @@ func (s *State) Snapshot(id string) (Snapshot, bool) {
 	if !ok {
 		return Snapshot{}, false
 	}
+
 	out := *sn
 	out.Whole = sn.Status != StatusCreating && sn.Status != StatusError && sn.Reference == ""
 	v, ok := s.stored(sn.VolumeID)
 	if !ok || sn.busy() {
 		return out, true
 	}
+
+	// The state of the volume overrides the stored status. Each of these cases takes precedence over the earlier ones.
 	if v.reverting() && s.LatestSnapshot(v.ID) == id {
 		out.Status = StatusRestoring
 	}
@@ -139,6 +142,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if _, ok := s.snapshots.Get(sn.ID); ok {
 		return nil, nil, refuseField(ErrExists, SnapshotExists, "id", sn.ID)
 	}
+
 	v, ok := s.stored(sn.VolumeID)
 	if !ok {
 		return nil, nil, noVolume(sn.VolumeID)
@@ -147,6 +151,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if seen.Status != StatusAvailable && (seen.Status != StatusInUse || !c.Force) {
 		return nil, nil, statusRefusal(seen.Status, StatusAvailable)
 	}
+
 	cl, ok := s.clusters.Get(v.clusterName())
 	host := s.ownerFor(&v, c.Host)
 	if !ok || host == "" {
@@ -155,11 +160,13 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.RefuseUnconfirmedOwner(v.ID), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
 		return nil, nil, err
 	}
+
 	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(s.snapshotOrder, m), m.At, 0
 	sn.ProjectID, sn.UserID, sn.VolumeID, sn.Nominal, sn.AbsentAt = intern(sn.ProjectID), intern(sn.UserID), v.ID, false, nil
 	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, Usage{Snapshots: 1, Gigabytes: sn.Size}); err != nil {
 		return nil, nil, err
 	}
+
 	sn.ImageMetadata, sn.GroupSnapshotID, sn.Progress, sn.Reference, sn.KeyID = v.ImageMetadata, "", "", "", v.KeyID
 	return &sn, &Operation{Kind: OpCreateSnapshot, VolumeID: v.ID, SnapshotID: sn.ID, Host: host, Cluster: cl.Name}, nil
 }
@@ -174,7 +181,7 @@ type DeleteSnapshot struct {
 
 func (c DeleteSnapshot) apply(s *State, m Meta) error { return c.begin(s, OpDeleteSnapshot, m) }
 
-// begin owes the deletion or the release of the snapshot.
+// begin adds the operation that deletes or unmanages the snapshot.
 func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	seen, ok := s.VisibleSnapshot(c.ID)
 	if !ok {
@@ -183,6 +190,7 @@ func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	if seen.busy() || !c.Force && seen.Status != StatusAvailable && seen.Status != StatusError && seen.Status != StatusErrorDeleting {
 		return statusRefusal(seen.Status, StatusAvailable, StatusError)
 	}
+
 	op, err := s.snapshotRemoval(c.ID, c.Host)
 	if err := cmp.Or(seen.refuseGrouped(), err); err != nil {
 		return err
@@ -190,9 +198,12 @@ func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	if err := s.RefuseBlocked(seen.VolumeID); err != nil && kind == OpUnmanageSnapshot {
 		return err
 	}
+
+	// The data of a snapshot whose adoption never finished are not Lockstep's to delete, so it is only unmanaged.
 	if op.Kind = kind; seen.Reference != "" { //mutant:unadopted-snapshot-deleted
 		op.Kind = OpUnmanageSnapshot
 	}
+
 	s.announce(c.ID, kind.rules().status, m)
 	s.owe(op, m)
 	return nil

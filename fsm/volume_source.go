@@ -25,12 +25,13 @@ func (s *State) checkSource(v *Volume) error {
 	return s.checkOriginal(v, from)
 }
 
-// checkOriginal looks at the volume that a new one copies, or whose snapshot it does.
+// checkOriginal checks the source of a new volume: the volume that it clones, or whose snapshot it copies.
 func (s *State) checkOriginal(v *Volume, from string) error {
 	source, ok := s.Volume(from)
 	if !ok {
 		return noVolume(from)
 	}
+
 	if err := s.RefuseUnconfirmedOwner(from); err != nil {
 		return err
 	}
@@ -40,11 +41,14 @@ func (s *State) checkOriginal(v *Volume, from string) error {
 	if v.KeyID+source.KeyID != "" && !s.EncryptionOf(v.VolumeType).Like(s.EncryptionOf(source.VolumeType)) {
 		return refuseField(ErrConflict, EncryptionDiffers, "source_volid", from)
 	}
+
 	if v.SnapshotID == "" {
 		if err := cmp.Or(s.checkClone(source), s.refuseMigrating(&source), v.checkSourceSize(&source)); err != nil {
 			return err
 		}
 	}
+
+	// The new volume must be created at the site that has its source.
 	if made, _ := s.derive(v); made.Site != source.Site {
 		return refuseField(ErrConflict, CopyAtAnotherSite, "source_volid", from, source.Site, made.Site)
 	}

@@ -82,6 +82,8 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 	var clusters buckets[string, []*record]
 	var usage buckets[[2]string, Usage]         // by project and type
 	var portions buckets[[2]string, Allocation] // by cluster and pool
+
+	// Read the records, and collect what the other trees need.
 	share := newSharer()
 	var v Volume
 	for range count {
@@ -100,6 +102,8 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		sum := portions.of([2]string{p.cluster, p.pool})
 		*sum = sum.plus(1, p.Allocation)
 	}
+
+	// Fill the indexes, first by age and then by cluster.
 	slices.SortFunc(order, func(a, b aged) int { return cmp.Compare(a.index, b.index) })
 	oldestFirst := make([]*record, len(order))
 	for i, v := range order {
@@ -112,6 +116,8 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 			s.byCluster.Load(r)
 		}
 	}
+
+	// Store the sums for quotas and pools.
 	for _, key := range usage.keys {
 		s.use(key[0], key[1], *usage.of(key))
 	}

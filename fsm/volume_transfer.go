@@ -89,6 +89,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 	if _, taken := s.transfers.Get(t.ID); taken {
 		return refuseField(ErrExists, TransferExists, "id", t.ID)
 	}
+
 	return s.editVolumeWith(t.VolumeID, m, func(v, seen *Volume) error {
 		if v.ProjectID != t.ProjectID { // it was given away since the request was checked
 			return noVolume(v.ID)
@@ -96,6 +97,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 		if _, err := s.transferred(&t, seen, StatusAvailable); err != nil {
 			return err
 		}
+
 		v.Status, v.Nominal = StatusAwaitingTransfer, false
 		t.CreatedAt, t.Index = m.At, s.place(m)
 		s.putTransfer(&t)
@@ -105,11 +107,12 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 	})
 }
 
-// transferred returns the snapshots that go with a volume, or why it cannot change hands now.
+// transferred returns the snapshots that go with a volume, or why the volume cannot be transferred now.
 func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (snapshots []Snapshot, err error) {
 	if err := s.RefuseUnconfirmed(seen.ID); err != nil {
 		return nil, err
 	}
+
 	ids, _ := s.snapshotsIn(seen.ID)
 	_, migrates := s.migrations.Get(seen.ID)
 	switch {
@@ -128,6 +131,7 @@ func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (sna
 	case len(ids) > maxCascade:
 		return nil, refuseField(ErrTooLarge, TooManySnapshots, "volume_id", seen.ID, maxCascade)
 	}
+
 	for _, id := range ids {
 		sn, _ := s.Snapshot(id)
 		if sn.ProjectID != seen.ProjectID || sn.GroupSnapshotID != "" {
@@ -176,16 +180,19 @@ func (c AcceptTransfer) apply(s *State, m Meta) error {
 	if !ok {
 		return noTransfer(c.ID)
 	}
+
 	return s.editVolumeWith(t.VolumeID, m, func(v, seen *Volume) error {
 		snapshots, err := s.transferred(t, seen, StatusAwaitingTransfer)
 		if err := cmp.Or(err, c.checkQuota(s, v, snapshots), s.refuseHeld("volume_id", v.ID)); err != nil {
 			return err
 		}
+
 		to := owner{c.ProjectID, c.UserID}
 		for _, sn := range snapshots {
 			s.giveSnapshot(sn.ID, to, m)
 			s.changeHands(sn.ID, to, m)
 		}
+
 		s.giveVolume(v, to)
 		s.changeHands(v.ID, to, m)
 		s.tellOwner(v, m)

@@ -153,6 +153,7 @@ func (c SetExtraSpecs) apply(s *State, m Meta) error {
 	if !ok {
 		return refuseField(ErrNotFound, VolumeTypeNotFound, "id", c.ID)
 	}
+
 	t := new(*old)
 	t.ExtraSpecs = setPairs(t.ExtraSpecs, c.Set)
 	if c.Drop != "" {
@@ -165,6 +166,7 @@ func (c SetExtraSpecs) apply(s *State, m Meta) error {
 	if len(t.ExtraSpecs) > maxMetadata {
 		return refuseField(ErrTooLarge, TooManyItems, "extra_specs", len(t.ExtraSpecs), maxMetadata)
 	}
+
 	s.retainVolumeType(*old, m)
 	t.UpdatedAt = m.At
 	s.volumeTypes.Set(t.ID, t)

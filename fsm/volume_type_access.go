@@ -51,6 +51,7 @@ func (c SetTypeAccess) apply(s *State, _ Meta) error {
 	if err := checkName("project", c.ProjectID); err != nil {
 		return err
 	}
+
 	switch has := s.TypeOpenTo(&t, c.ProjectID); {
 	case !t.Private:
 		return refuseField(ErrConflict, VolumeTypePublic, "volume_type", t.ID)

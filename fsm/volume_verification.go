@@ -128,17 +128,23 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 		if !placed || !v.Follows() || !isUsers {
 			return
 		}
+
 		source := cl.siteOf(s.replicaGroup(v))
 		cluster := s.ClusterVerification(cl.Name)
 		stored, _ := deref(s.verifications.Get(v.ID))
+
+		// The volume itself may be the faulty copy: if there is a finding about it, or if it is blocked and no
+		// operator has trusted it since.
 		_, sourceFaulty := s.suspects.Get(tree.ChildKey(v.ID, v.Site))
 		if block, isBlocked := s.Divergence(v.ID, v.Site); isBlocked && stored.TrustedIn < block.Index {
 			sourceFaulty = true
 		}
+
 		for _, site := range sites {
 			if site == v.Site {
 				continue
 			}
+
 			status := VerificationStatus{
 				ReplicaVerification: stored.replica(site, source.epoch),
 				Since:               max(v.CreatedAt, stored.Since, source.at, cluster.Since),
@@ -150,6 +156,7 @@ func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[Verification
 			_, status.Faulty = s.suspects.Get(tree.ChildKey(v.ID, site))
 			status.MayRepair = !sourceFaulty || status.VerifiedAt != 0 //mutant:repair-from-a-faulty-volume
 			status.Trusted = stored.TrustedIn > status.EndedPass
+
 			if !yield(status) {
 				return
 			}
@@ -239,9 +246,12 @@ func (s *State) recordVerification(cluster string, status VerificationStatus, re
 		r.Error = ""
 	}
 	r.Error = cmp.Or(report.Error, r.Error)
+
 	if report.Problem != "" {
 		s.noteDifference(report.VolumeID, report.Site, report.Problem, m)
 	}
+
+	// A pass that ends without a flaw clears the findings from before it began.
 	repaired := report.Repaired > 0
 	if report.Ended {
 		r.EndedPass = report.Pass.BeganIn
@@ -253,6 +263,7 @@ func (s *State) recordVerification(cluster string, status VerificationStatus, re
 		repaired = repaired || cleared // the storage has repaired it by other means
 		s.clearChangedSnapshotsBefore(report.VolumeID, report.Site, report.Pass.BeganIn)
 	}
+
 	if repaired {
 		if !status.RepairedSinceRequest() {
 			r.Repaired = 0
@@ -294,12 +305,14 @@ func (c RequestVerification) apply(s *State, m Meta) error {
 	if err := c.check(s); err != nil {
 		return err
 	}
+
 	s.editClusterVerification(c.Cluster, func(v *ClusterVerification) {
 		v.LastRequestIn = m.Index
 		if len(c.Volumes) == 0 {
 			v.RequestedIn = m.Index
 		}
 	})
+
 	for _, id := range c.Volumes {
 		stored, _ := deref(s.verifications.Get(id))
 		stored.VolumeID = id
