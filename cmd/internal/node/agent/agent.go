@@ -234,7 +234,7 @@ func newHosts(cfg config.Config, process *raftnode.Process, serviceLeases leases
 	})
 }
 
-// records is what the node keeps and tells about itself beside its log.
+// records holds the parts that record or report what the node does, apart from the Raft log.
 type records struct {
 	decisions *audit.Log
 	snapshots *snapshots

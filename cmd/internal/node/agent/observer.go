@@ -22,9 +22,9 @@ import (
 // counts once two looks in a row agree, so that a short disturbance causes no events.
 const observeEvery = 5 * time.Second
 
-// observer reports to the log whether clusters could fail over and keep their promises, and
-// whether the quorum has changed. It also starts the drills that are due.
-// The log makes events of these reports, and the webhooks tell them.
+// observer reports to the Raft log whether clusters could fail over, whether they meet their RPO targets and drill
+// schedules, and whether the quorum has changed. It also starts the drills that are due. The state machine turns
+// these reports into events, which the webhooks send.
 type observer struct {
 	process  *raftnode.Process
 	targets  func(cluster string) []api.Replication
@@ -54,13 +54,15 @@ func (o *observer) Run(ctx context.Context) error {
 	return nil
 }
 
-// look reports every change that the last look has found, too.
+// look reports every change that the previous check has also found.
 func (o *observer) look(ctx context.Context) {
 	if o.process.Applied().Format() < 2 {
 		return // the log cannot have reports yet
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, observeEvery)
 	defer cancel()
+
 	found := map[string]string{}
 	for _, cmd := range append(o.lookAtTargets(ctx), o.lookAtQuorum()...) {
 		about, what := describeReport(cmd)
@@ -88,24 +90,28 @@ func describeReport(cmd fsm.Command) (about, what string) {
 	return "quorum", fmt.Sprint(cmd)
 }
 
-// lookAtTargets returns a report for each target whose readiness differs from the state, and what
-// is due for promises. Of each cluster, only the first live member reports, because members may disagree.
+// lookAtTargets returns a report for each target whose readiness differs from the state, and the commands that are
+// due for RPO targets and drill schedules. Only the first live member of each cluster reports, because members may
+// disagree.
 func (o *observer) lookAtTargets(ctx context.Context) (reports []fsm.Command) {
 	state := o.process.Applied()
 	seen, err := o.process.Presence(ctx)
 	if err != nil {
 		return nil // without a leader, nothing can be reported
 	}
+
 	live := make(map[string]bool, len(seen))
 	for host, p := range seen {
 		live[host] = p.Up
 	}
+
 	nodes := o.nodes()
 	for cl := range state.Clusters() {
 		svc := reporter(state, cl.Name, live)
 		if _, busy := state.Unfinished(cl.Name); busy || svc.Node != o.node {
 			continue
 		}
+
 		evidence := preflight.Evidence{Now: time.Now(), Nodes: nodes, Live: live, Measured: api.Measurements(o.targets(cl.Name))}
 		for _, change := range api.ReadinessChanges(o.process.Clone(), &svc, evidence) {
 			reports = append(reports, change)

@@ -45,6 +45,7 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 	if !cfg.TLS.On() {
 		return s, nil
 	}
+
 	var errCertificates, errKeys, errFirst error
 	s.certificates, errCertificates = OpenCertificates(cfg)
 	s.gossipKeys, errKeys = tlsfiles.ReadGossipKeys(s.gossipFile)
@@ -55,9 +56,9 @@ func openSecurity(cfg config.Config, logger hclog.Logger) (*security, error) {
 	return s, errors.Join(errCertificates, errKeys, errFirst)
 }
 
-// OpenCertificates reads the certificates that the agent of cfg uses. The agent cannot change the
-// configured files, so it keeps a renewed certificate with its data. Several runbooks empty that
-// directory, so a spare lies with the backups.
+// OpenCertificates reads the certificates that the agent of cfg uses. The agent cannot change the configured files,
+// so it keeps a renewed certificate in its data directory. Several runbooks empty that directory, so a spare copy
+// is kept with the state backups.
 func OpenCertificates(cfg config.Config) (*tlsfiles.Certificates, error) {
 	paths := tlsfiles.Paths{
 		CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, APICert: cfg.API.Cert, APIKey: cfg.API.Key,
@@ -91,7 +92,8 @@ func (s *security) renewer() func([]byte) error {
 	}
 }
 
-// keepSpare also follows each round of backups, since their directory may be set up or return later.
+// keepSpare copies a renewed certificate to the state backups. It also runs in each round of state backups, because
+// their directory may become available later.
 func (s *security) keepSpare() {
 	if s.certificates == nil {
 		return
@@ -116,6 +118,7 @@ func CheckFiles(cfg config.Config) error {
 			errs = append(errs, fmt.Errorf("traces.ca: %w", err))
 		}
 	}
+
 	for _, backend := range cfg.Backends {
 		options, err := Options(backend)
 		if err == nil {
@@ -124,12 +127,14 @@ func CheckFiles(cfg config.Config) error {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("backend %s: %w", backend.Name, err))
 		}
+
 		if backend.Driver == config.DriverFile {
 			continue
 		}
 		if err := program.Startable(backend.Driver); err != nil {
 			errs = append(errs, fmt.Errorf("backend %s: driver: %w", backend.Name, err))
 		}
+
 		if backend.ReplicationProbe == "" {
 			continue
 		}
@@ -202,6 +207,7 @@ func (s *security) watchFiles(logger hclog.Logger, sources []reload.Source) func
 			return err
 		}
 	}
+
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	return func(ctx context.Context) error {

@@ -27,8 +27,8 @@ const (
 	earlyCheckPause = 20
 )
 
-// serverCheck finds out on ordinary days which servers could not follow a forced failover.
-// It keeps the result, so that no scrape waits for Nova.
+// serverCheck regularly finds out which instances could not be recovered after a forced failover. It keeps the
+// result, so that no scrape of the metrics waits for Nova.
 type serverCheck struct {
 	node   string
 	nova   instances.Compute // nil without Nova
@@ -99,6 +99,8 @@ func (c *serverCheck) Run(ctx context.Context) error {
 		if c.nova == nil {
 			continue
 		}
+
+		// Changed inputs shorten the pause, but a slow check still leaves Nova idle most of the time.
 		inputs := serverCheckInputs(c.state())
 		distrusts := instances.Distrusts(c.nova)
 		pause := checkServersEvery
@@ -108,6 +110,7 @@ func (c *serverCheck) Run(ctx context.Context) error {
 		if time.Since(ended) < pause {
 			continue
 		}
+
 		began = time.Now()
 		c.found.Store(c.check(ctx))
 		ended = time.Now()
@@ -138,11 +141,14 @@ func serverCheckInputs(state *fsm.State) string {
 	return string(digest.Sum(nil))
 }
 
-// check judges the clusters of this node. It leaves Nova to a run that is at work.
+// check makes a dry run of instance recovery for each target of this node's clusters. It skips a cluster whose run
+// is in progress, so as not to compete with the run for Nova.
 func (c *serverCheck) check(ctx context.Context) *serverFindings {
 	found := &serverFindings{plans: map[plannedFailover]instances.Plan{}, distrusts: instances.Distrusts(c.nova)}
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
+
+	// All clusters and targets share one survey of Nova, which is made when the first of them needs it.
 	state := c.state()
 	ask := sync.OnceValues(func() (*instances.Survey, error) {
 		survey, err := instances.AskAndRenew(ctx, c.nova)
@@ -152,6 +158,7 @@ func (c *serverCheck) check(ctx context.Context) *serverFindings {
 		}
 		return survey, err
 	})
+
 	for cl := range state.Clusters() {
 		member := slices.ContainsFunc(slices.Collect(state.Members(cl.Name)), func(s fsm.Service) bool { return s.Node == c.node })
 		if run, _ := state.OpenRun(cl.Name); !member || run.State == fsm.RunRunning {
@@ -183,6 +190,7 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, 
 	checkFailed := func(value float64) prometheus.Metric {
 		return metric.Sample("lockstep_servers_check_failed", "1 if the last check got no answer from Nova.", value, labels...)
 	}
+
 	var plan instances.Plan
 	survey, err := ask()
 	if err == nil {
@@ -192,6 +200,7 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, 
 		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
 		return instances.Plan{}, []prometheus.Metric{checkFailed(1)}
 	}
+
 	return plan, []prometheus.Metric{
 		checkFailed(0),
 		metric.Sample("lockstep_servers_checked", "Servers of Nova that use volumes of the cluster.",

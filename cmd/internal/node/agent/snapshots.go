@@ -25,7 +25,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// snapshots regularly saves the state that this node has, for lockstep state restore.
+// snapshots regularly saves this node's state as a state backup, from which a deployment can be restored.
 type snapshots struct {
 	config.Snapshots
 
@@ -43,7 +43,7 @@ type snapshots struct {
 	working sync.Mutex
 }
 
-// round is the outcome of one look at the directory.
+// round is the outcome of one check of the directory.
 type round struct {
 	ended time.Time
 	err   error
@@ -95,8 +95,8 @@ const (
 	milestonePause = 10
 )
 
-// Run saves a snapshot when the newest one is too old or lacks a milestone, until ctx ends. In each
-// round it also calls beside, for what else belongs into the directory.
+// Run saves a snapshot when the newest one is too old or lacks a milestone, until ctx ends. In each round it also
+// calls beside, which saves the other files that belong in the directory.
 func (s *snapshots) Run(ctx context.Context, beside func()) error {
 	if s.Directory == "" {
 		<-ctx.Done()
@@ -167,7 +167,7 @@ func (s *snapshots) keep(now time.Time) error {
 	return s.keepState(state, now, s.lacksMilestone(state))
 }
 
-// keepState is like keep. A state that is urgent is due at once.
+// keepState is like keep. An urgent state is saved without waiting for the interval.
 func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error { //nolint:revive // the flag describes the state
 	if err := writable.Check(s.Directory); err != nil {
 		return err
@@ -175,15 +175,18 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 	if err := os.MkdirAll(s.Directory, 0o700); err != nil {
 		return err
 	}
+
 	ahead := storageAhead(state)
 	if ahead && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
 		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a backup, or adopt the storage")
 	}
+
 	suffix := fmt.Sprintf("@%08x.snapshot", state.Origin()) //mutant:earlier-deployment-pruned
 	all, err := s.files(suffix)
 	if err != nil {
 		return err
 	}
+
 	isEarly := false
 	if len(all) > 0 {
 		// The agent may have restarted since that save.
@@ -195,6 +198,7 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 	} else {
 		s.index = 0 // somebody has removed what was saved
 	}
+
 	// An agent that ends while it saves a snapshot leaves a part of it, under a new name each
 	// time.
 	if err := atomicfile.RemoveLeft(s.Directory, s.prefix()); err != nil {
@@ -210,8 +214,11 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 		s.index = state.Index()
 		all = slices.Compact(append(all, path)) // two saves in one second have one name
 	}
+
 	s.milestones = milestonesOf(state)
 	s.saved.Set(float64(now.Unix()))
+
+	// Keep all older snapshots while the storage is ahead, because a restore may need one of them.
 	if ahead {
 		return nil
 	}
@@ -223,7 +230,8 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 	return s.remove(all, now)
 }
 
-// relyOn notes that a snapshot is new enough. One that a wrong clock has dated would always seem so.
+// relyOn accepts an existing snapshot as recent enough. It refuses one that is dated in the future, which would
+// always seem recent.
 func (s *snapshots) relyOn(path string, now time.Time) error {
 	at := s.savedAt(path)
 	if at.Sub(now) > s.Every {
@@ -233,8 +241,8 @@ func (s *snapshots) relyOn(path string, now time.Time) error {
 	return nil
 }
 
-// storageAhead reports whether the state is older than a storage. Its data directories were lost
-// or put back then, and the snapshots from before may be the way out.
+// storageAhead reports whether any storage has seen newer failovers than the state. The data directories were then
+// lost or restored, and an earlier snapshot may be needed to recover.
 func storageAhead(state *fsm.State) bool {
 	for cl := range state.Clusters() {
 		if _, ahead := state.Ahead(cl.Name); ahead {

@@ -16,7 +16,7 @@ import (
 // more.
 const reportEvery = 5 * time.Second
 
-// systemd tells the service manager how the node is, as sd_notify(3) describes.
+// systemd reports the node's status to the service manager, as sd_notify(3) describes.
 type systemd struct {
 	socket string // empty if another program started this one
 	every  time.Duration
@@ -43,6 +43,7 @@ func (s *systemd) run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
+
 	tick := time.NewTicker(s.every)
 	defer tick.Stop()
 	for failed := false; ; {
@@ -50,11 +51,13 @@ func (s *systemd) run(ctx context.Context) error {
 		if err := s.ready(); err != nil {
 			status = "not ready: " + strings.ReplaceAll(err.Error(), "\n", " ") // a line is a variable
 		}
+
 		err := s.send(ctx, "READY=1\nWATCHDOG=1\nSTATUS="+status)
 		if err != nil && !failed {
 			s.logger.Warn("report failed", "error", err)
 		}
 		failed = err != nil
+
 		select {
 		case <-tick.C:
 		case <-ctx.Done():

@@ -33,6 +33,7 @@ type users struct {
 // openUsers reads the files that a configuration names. It does not contact Keystone yet.
 func openUsers(node config.Config, logger hclog.Logger) (*users, error) {
 	u, cfg := &users{}, node.Auth
+
 	u.policies.Store(auth.DefaultPolicies())
 	var errPolicies, errCloud error
 	files := cfg.PolicyFiles()
@@ -43,12 +44,15 @@ func openUsers(node config.Config, logger hclog.Logger) (*users, error) {
 	if files.File != "" || len(files.Dirs) > 0 {
 		u.sources = append(u.sources, reload.Source{Name: "policies", Files: append([]string{files.File}, files.Dirs...), Load: load})
 	}
+
 	if len(cfg.Admins) > 0 {
 		u.admin = func(user string) bool { return slices.Contains(cfg.Admins, user) }
 	}
+
 	for _, warning := range ignoredTokenWarnings(cfg) {
 		logger.Warn("no emergency access", "reason", warning)
 	}
+
 	errAuthenticator := u.openAuthenticator(cfg)
 	u.cloud, errCloud = openCloud(node, u.authenticator)
 	return u, errors.Join(errPolicies, errAuthenticator, errCloud)
@@ -71,6 +75,7 @@ func (u *users) openAuthenticator(cfg config.Auth) error {
 				return fmt.Errorf("auth.emergency_tokens: %w", err)
 			}
 		}
+
 		keystone, err := openKeystone(cfg.Keystone, emergency)
 		if err != nil {
 			return fmt.Errorf("auth.keystone.%w", err)
@@ -132,14 +137,18 @@ func openKeystone(cfg config.Keystone, emergency *auth.Tokens) (*auth.Keystone, 
 	if cfg.CredentialSecretFile != "" {
 		key, path = "application_credential_secret_file", cfg.CredentialSecretFile
 	}
+
+	// Read the secret once now, so that a wrong file shows at the start.
 	password := func() (string, error) { return secretfile.ReadText(path) }
 	if _, err := password(); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
+
 	transport, err := outbound.NewTransport(outbound.Options{CAFile: cfg.CA})
 	if err != nil {
 		return nil, err
 	}
+
 	var roles map[string][]string
 	if len(cfg.Roles) > 0 {
 		roles = cfg.Roles

@@ -76,14 +76,17 @@ func (c *chain) open() error {
 	if err != nil {
 		return err
 	}
+
 	if len(files) == 0 || found.Number < c.last.Number || found.Number == c.last.Number && found.Hash != c.last.Hash {
 		return c.create()
 	}
+
 	c.last = found
 	newest := files[len(files)-1]
 	if err := c.use(newest); err != nil {
 		return err
 	}
+
 	if first := firstOf(newest); c.size == 0 && first > found.Number+1 {
 		c.last = Record{Number: first - 1} // an earlier process began this file after such a loss
 	}
@@ -155,16 +158,20 @@ func (c *chain) add(records []Record) (added int, err error) {
 			err = errors.Join(err, c.close())
 		}
 	}()
+
 	if c.file == nil {
 		if err := c.open(); err != nil {
 			return 0, err
 		}
 	}
+
 	if c.size >= c.limit {
 		if err := errors.Join(c.close(), c.create()); err != nil {
 			return 0, err
 		}
 	}
+
+	// Link each record to the one before it, and stop after the record that fills the file.
 	c.lines.Reset()
 	last, size := &c.last, c.size
 	for i := range records {
@@ -178,6 +185,8 @@ func (c *chain) add(records []Record) (added int, err error) {
 			break
 		}
 	}
+
+	// The chain advances only after the write has succeeded.
 	if _, err := c.file.Write(c.lines.Bytes()); err != nil {
 		return 0, errors.Join(err, c.file.Truncate(c.size)) // a full disk may have taken a part
 	}
@@ -234,14 +243,16 @@ func (c *chain) close() (err error) {
 	return err
 }
 
-// repair removes a line without an end from a file, and returns the last record that is as
-// it was written. The record is zero if the end of the file holds no such record.
+// repair removes an incomplete last line from a file, and returns the last intact record. The record is zero if the
+// end of the file holds no such record.
 func repair(path string) (last Record, err error) {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return last, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
+
+	// Read only the end of the file: enough for an incomplete line and the whole one before it.
 	info, err := file.Stat()
 	if err != nil {
 		return last, err
@@ -251,6 +262,7 @@ func repair(path string) (last Record, err error) {
 	if _, err := file.ReadAt(tail, start); err != nil && len(tail) > 0 {
 		return last, err
 	}
+
 	whole := tail[:bytes.LastIndexByte(tail, '\n')+1]
 	for line := range bytes.Lines(whole) {
 		if err := checkVersion(line); err != nil {
@@ -260,6 +272,7 @@ func repair(path string) (last Record, err error) {
 			last = r
 		}
 	}
+
 	if len(whole) < len(tail) {
 		err = file.Truncate(start + int64(len(whole)))
 	}

@@ -18,12 +18,13 @@ type ended struct {
 	abridged      bool
 }
 
-// freeze records each failover that has ended and is not in the files yet. A failover that
-// the disk does not take now has its turn again with the next call.
+// freeze records each failover that has ended and is not in the files yet. If a write fails, the next call tries
+// that failover again.
 func (w *writer) freeze() error {
 	if w.cfg.State == nil {
 		return nil
 	}
+
 	w.findFrozen()
 	var fresh []fsm.Failover
 	for f := range w.cfg.State().Failovers(0) {
@@ -31,6 +32,7 @@ func (w *writer) freeze() error {
 			fresh = append(fresh, f)
 		}
 	}
+
 	for _, f := range slices.Backward(fresh) { // the oldest first
 		text, err := api.FailoverRecord(&f)
 		if err != nil {
@@ -40,9 +42,11 @@ func (w *writer) freeze() error {
 		if err := w.put(Record{Decision: api.Decision{At: f.FinishedAt.Time()}, Ended: end}); err != nil {
 			return err
 		}
+
 		w.frozen[ended{failover: f.ID, at: f.FinishedAt}] = true
 		w.cfg.Logger.Info("recorded end of failover", "failover", f.ID, "phase", f.Phase, "sha256", end.SHA256)
 	}
+
 	return w.freezeRuns()
 }
 

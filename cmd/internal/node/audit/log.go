@@ -56,7 +56,7 @@ type waiting struct {
 	done chan struct{} // closed once it is written or dropped
 }
 
-// hangs reports whether w is still in the queue, or in a write. It is false for nil.
+// hangs reports whether w is still in the queue, or being written. It is false for nil.
 func (w *waiting) hangs() bool {
 	if w == nil {
 		return false
@@ -90,6 +90,7 @@ func (l *Log) Record(d api.Decision) {
 	if l.cfg.Files == 0 {
 		return
 	}
+
 	w := &waiting{Decision: d, done: make(chan struct{})}
 	select {
 	case l.queue <- w:
@@ -97,6 +98,8 @@ func (l *Log) Record(d api.Decision) {
 		l.drop(1)
 		return
 	}
+
+	// While an earlier write hangs, waiting would only delay this request too.
 	if l.overdue.Load().hangs() {
 		return
 	}
@@ -168,7 +171,7 @@ func (l *Log) with(first *waiting) []*waiting {
 	return all
 }
 
-// writer is the side of a log that may hang.
+// writer is the part of a [Log] that accesses the disk, and so may hang.
 type writer struct {
 	*Log
 	chain
@@ -238,8 +241,8 @@ func (w *writer) letGo() {
 	}
 }
 
-// room returns why the disk has no space for records, or nil. What it says may be a second
-// old, because to look takes longer than to write a record.
+// room returns why the disk has no space for records, or nil. The answer may be a second old, because the check
+// takes longer than writing a record.
 func (w *writer) room() error {
 	if w.cfg.Room != nil && time.Since(w.looked) >= syncEvery {
 		w.looked, w.full = time.Now(), w.cfg.Room()
@@ -247,7 +250,7 @@ func (w *writer) room() error {
 	return w.full
 }
 
-// tend begins to put the last records on disk, or looks whether the disk works again.
+// tend starts a sync of the last records, or checks whether the disk works again.
 func (w *writer) tend() error {
 	w.letGo()
 	if w.file == nil {

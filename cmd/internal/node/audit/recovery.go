@@ -7,9 +7,9 @@ import (
 	"github.com/lockstep-storage/lockstep/api"
 )
 
-// recovered records the last recovery, unless the files have it. An operator has made it while the
-// node was stopped, so the command stands in place of a request's method. A restore through the
-// log has the record of its request.
+// recovered records the last recovery, unless the files have it. An operator made it while the node was stopped, so
+// the record has the command in place of a request's method. A restore through the Raft log is skipped, because its
+// request already has a record.
 func (w *writer) recovered() error {
 	if w.cfg.State == nil {
 		return nil
@@ -18,6 +18,7 @@ func (w *writer) recovered() error {
 	if !ok || last.Committed || last.Incarnation == w.incarnation {
 		return nil
 	}
+
 	d := api.Decision{
 		At: last.At.Time(), User: last.By, Reason: last.Reason, Method: "recover", Path: last.Node, Status: http.StatusOK,
 		Asked: map[string]string{"incarnation": strconv.FormatUint(last.Incarnation, 10)},
@@ -25,6 +26,8 @@ func (w *writer) recovered() error {
 	if last.Backup {
 		d.Method = "snapshot restore"
 	}
+
+	// An earlier process may have recorded this recovery already.
 	known, err := containing(w.dir, `"incarnation":`, func(r *Record) bool { return r.Method == d.Method && r.Asked.String() == d.Asked.String() })
 	if err != nil { // then it may record the recovery twice
 		w.cfg.Logger.Warn("audit files not read completely", "dir", w.dir, "error", err)

@@ -106,12 +106,14 @@ func outcomes(r *fsm.Run, hash string) (all []Record) {
 		o.Run = r.ID
 		all = append(all, Record{Decision: api.Decision{At: cmp.Or(at, r.FinishedAt).Time()}, Outcome: &o})
 	}
+
 	if r.Auto != nil {
 		for _, c := range r.Auto.Checks {
 			add(r.Auto.JudgedAt, Outcome{Step: "check " + c.Name, State: string(fsm.StepDone), Name: c.Message})
 			all[len(all)-1].User = r.RequestedBy
 		}
 	}
+
 	for _, s := range r.Steps {
 		last := ""
 		for _, a := range s.Attempts {
@@ -123,9 +125,12 @@ func outcomes(r *fsm.Run, hash string) (all []Record) {
 			all[len(all)-1].User = s.SkippedBy
 		}
 	}
+
 	for _, s := range r.Servers {
 		add(s.EndedAt, Outcome{Server: s.ID, Name: s.Name, Way: s.Way, State: string(s.State), Problem: s.Problem})
 	}
+
+	// The record of the run itself comes last, see freezeRun.
 	slices.SortStableFunc(all, func(a, b Record) int { return a.At.Compare(b.At) })
 	add(r.FinishedAt, Outcome{State: string(r.State), Problem: explain.Refusal(r.Error), Failover: r.Failover, SHA256: hash})
 	return all

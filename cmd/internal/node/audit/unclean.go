@@ -20,11 +20,13 @@ const methodUnclean = "unclean stop"
 // Unclean reports whether the record says that the node had stopped before it closed its files.
 func (r *Record) Unclean() bool { return r.Method == methodUnclean }
 
-// mark creates and locks the mark, once. If an earlier process has left it, mark records that first.
+// mark creates and locks the file markName, once. If an earlier process has left that file, mark first records the
+// unclean stop.
 func (w *writer) mark() error {
 	if w.marked != nil {
 		return nil
 	}
+
 	path := filepath.Join(w.dir, markName)
 	if _, err := os.Stat(path); err == nil {
 		record := []Record{{Node: w.cfg.Node, Decision: api.Decision{At: time.Now().UTC(), Method: methodUnclean}}}
@@ -33,6 +35,7 @@ func (w *writer) mark() error {
 		}
 		w.cfg.Logger.Warn("audit files were not closed, their last records may be missing", "dir", w.dir, "before", w.last.Number)
 	}
+
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return err
 	}
@@ -41,6 +44,7 @@ func (w *writer) mark() error {
 		return err
 	}
 	_ = lock(file, syscall.LOCK_EX) // without the lock, Verify only warns too early
+
 	w.marked, w.newNames = file, true
 	return w.beginSync()
 }

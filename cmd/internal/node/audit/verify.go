@@ -97,6 +97,7 @@ func (v *verifier) begin(path string) {
 func (v *verifier) line(text []byte) {
 	v.at++
 	v.Records++
+
 	r, err := parse(text)
 	if err != nil {
 		number := uint64(1)
@@ -107,9 +108,11 @@ func (v *verifier) line(text []byte) {
 		v.after = append(v.after, link{number: number, hash: r.Hash})
 		return
 	}
+
 	if !slices.ContainsFunc(v.after, r.follows) {
 		v.problem("%s", misplaced(r, v.after))
 	}
+
 	if v.First == 0 {
 		v.First = r.Number
 	}
@@ -194,12 +197,14 @@ func Tail(path string, most int) (last []Record, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("audit log: %w", err)
 	}
+
 	files := []string{path}
 	if info.IsDir() {
 		if files, err = recorded(path); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, path := range slices.Backward(files) {
 		records, err := tailOf(path, most-len(last))
 		if err != nil {
@@ -210,6 +215,7 @@ func Tail(path string, most int) (last []Record, err error) {
 			break
 		}
 	}
+
 	if len(last) == 0 && !info.IsDir() && info.Size() > 0 {
 		return nil, fmt.Errorf("%s has no audit records: name audit.directory of the node, or the directory audit in its data_dir", path)
 	}

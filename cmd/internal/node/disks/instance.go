@@ -29,6 +29,7 @@ func (r *round) track(ctx context.Context, id string) (finished bool, err error)
 	if run, _ := r.Log.Applied().OpenRun(r.Cluster); run.State == fsm.RunRunning {
 		return false, nil
 	}
+
 	in, err := r.readInstance(ctx, id)
 	if err != nil {
 		return false, err
@@ -132,7 +133,7 @@ func (in *instance) trackDeleted(ctx context.Context) error {
 	return in.record(ctx, owner)
 }
 
-// trackShelved sets aside the disks that a failover has brought back after Nova had deleted them. An unshelve
+// trackShelved quarantines the disks that a failover has brought back after Nova had deleted them. An unshelve
 // would use them in place of the instance's image.
 func (in *instance) trackShelved(ctx context.Context) error {
 	if err := in.storage.QuarantineDisks(ctx, in.request()); err != nil { //mutant:shelved-instance-keeps-old-disks
@@ -153,8 +154,8 @@ func (in *instance) release(ctx context.Context) error {
 	return in.record(ctx, fsm.DiskOwner{ID: in.server.ID})
 }
 
-// trackAtFormerPrimary decides whether a failover has brought the disks of an instance that has not followed
-// it. If not, the site of its host must keep them.
+// trackAtFormerPrimary handles an instance that has not been recovered. It decides whether the failover has brought
+// the instance's disks to the active site. If not, the site of its host must keep them.
 func (in *instance) trackAtFormerPrimary(ctx context.Context, site string) error {
 	hasMissed := slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return v.Missed() })
 	isPending := slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return v.PendingAt != "" })

@@ -39,6 +39,7 @@ func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *
 	if len(disks) == 0 {
 		return &instances.DiskError{Cause: site + " has no disk of the instance"}
 	}
+
 	present := namesOf(disks)
 	isOutdated := false
 	for _, d := range disks {
@@ -49,6 +50,8 @@ func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *
 		case !d.Replicated || len(expected) == 0: // a clone inherits the label of its image
 			return &instances.DiskError{Cause: "image " + d.Name + " at " + site + " is no replica of the instance's disk"}
 		}
+
+		// Each label names all disks of the instance, so a disk without a replica is noticed.
 		var missing []string
 		for _, name := range expected {
 			if !slices.Contains(present, name) { //mutant:missing-disk-unnoticed
@@ -58,8 +61,10 @@ func checkSet(site string, disks []driverhost.InstanceDisk, generation string) *
 		if len(missing) > 0 {
 			return &instances.DiskError{Cause: site + " has no replica of " + instances.ListDisks(d.Instance, missing)}
 		}
+
 		isOutdated = isOutdated || labelled != generation //mutant:outdated-disk-unnoticed
 	}
+
 	if isOutdated {
 		return &instances.DiskError{Cause: site + " has only the disks from before the instance's last rebuild, unshelve or resize", Outdated: true}
 	}

@@ -92,7 +92,7 @@ func (t *Tracker) runRound(ctx context.Context) error {
 	state := t.Log.Applied()
 	cl, _ := state.Cluster(t.Cluster)
 
-	// A run needs all of Nova's attention, and must not see its instances change their stage.
+	// A run needs Nova to itself, and must not see its instances change their stage.
 	run, _ := state.OpenRun(t.Cluster)
 	isAdmitted := state.Admit(t.Service, cl.Epoch, fsm.CallLook) == nil
 	if run.State == fsm.RunRunning || !isAdmitted {
@@ -112,14 +112,17 @@ func (t *Tracker) runRound(ctx context.Context) error {
 func (r *round) read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
+
 	hosts, err := instances.AskHosts(ctx, r.Nova)
 	if err != nil {
 		return err
 	}
 	r.siteOf = hosts.SitesOfHosts(r.state, r.Cluster)
+
 	if err := r.listInstances(ctx); err != nil {
 		return fmt.Errorf("list instances: %w", err)
 	}
+
 	found, err := r.storage.ListDisks(ctx, driverhost.DisksRequest{})
 	if err != nil {
 		return fmt.Errorf("list disks: %w", err)

@@ -24,7 +24,7 @@ const (
 
 var errNoNova = errors.New("this node cannot ask Nova: set openstack.nova on all nodes")
 
-// Nova is the part of Nova that twins need. Each call has a deadline of its own.
+// Nova is the part of Nova that test instances (twins) need. Each call has a deadline of its own.
 type Nova interface {
 	// Boot asks for a server in the node's own project. After an error other than
 	// [instances.ErrRefused], the server may still come.
@@ -39,7 +39,8 @@ type Nova interface {
 	Delete(ctx context.Context, id string) error
 }
 
-// bootAll boots the twins at once, and reports how far each gets. The log judges them.
+// bootAll boots the test instances in parallel, and reports how far each gets. The state machine decides whether
+// they pass.
 func (a *attempt) bootAll(ctx context.Context) error {
 	if a.Nova == nil {
 		return errNoNova
@@ -62,7 +63,7 @@ func (a *attempt) bootAll(ctx context.Context) error {
 	return cmp.Or(errs...)
 }
 
-// booting is one twin on its way.
+// booting is one test instance that is being booted.
 type booting struct {
 	*attempt
 
@@ -73,7 +74,7 @@ type booting struct {
 	answer    error // to the last order
 }
 
-// watch returns once the twin has passed or failed.
+// watch returns once the test instance has passed or failed.
 func (b *booting) watch(ctx context.Context) error {
 	boot := b.run.Drill.Boot
 	until := time.Now().Add(left(b.run.Steps[b.task.Step].StartedAt, boot.Within))
@@ -105,8 +106,9 @@ func (b *booting) tell(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) er
 	return b.report(ctx, fsm.ReportDrill{Twin: news})
 }
 
-// look returns news of the twin, or else what it waits for.
+// look returns news of the test instance, or else an error that says what it is waiting for.
 func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
+	// A test instance without an ID is treated like one that Nova does not know.
 	s := instances.Server{State: instances.Deleted}
 	if twin.ID != "" {
 		s, waiting = b.Nova.Server(ctx, twin.ID)
@@ -114,6 +116,7 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 			return news, waiting
 		}
 	}
+
 	switch {
 	case s.State == instances.Deleted && twin.StartedAt == 0:
 		return b.ask(ctx, twin)
@@ -126,6 +129,8 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 	case twin.StartedAt == 0:
 		return fsm.TwinNews{Host: s.Host, Started: true}, nil
 	}
+
+	// The instance runs. It is ready once its console shows the expected text.
 	printed, err := b.Nova.Console(ctx, twin.ID)
 	if err != nil {
 		return news, fmt.Errorf("its console cannot be read: %w", err)
@@ -136,8 +141,8 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 	return fsm.TwinNews{Ready: true}, nil
 }
 
-// ask orders a twin that Nova does not show. A repeat is safe, see [fsm.ReserveTwin]. A refusal counts
-// only after a pause, because its cause may be an earlier order that has just won.
+// ask requests a test instance that Nova does not show. A repeated request is safe, see [fsm.ReserveTwin]. A
+// refusal counts only after a pause, because its cause may be an earlier request that has just succeeded.
 func (b *booting) ask(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
 	switch {
 	case time.Since(b.orderedAt) < orderEvery:

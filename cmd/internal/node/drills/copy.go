@@ -24,6 +24,7 @@ func (a *attempt) copyAll(ctx context.Context) error {
 	if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Drillable: a.drillable()}); err != nil {
 		return err
 	}
+
 	points := a.pointsToCopy()
 	for some := range slices.Chunk(due, fsm.MaxDrillBatch) {
 		before := a.Log.Applied()
@@ -33,12 +34,15 @@ func (a *attempt) copyAll(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("copy volumes: %w", err)
 		}
+
+		// A volume that findings leaves out no longer counts as chosen.
 		found := a.findings(ctx, before, some, copies, points)
 		tested, chosen = tested+len(found), chosen-len(some)+len(found)
 		if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Volumes: found}); err != nil {
 			return err
 		}
 	}
+
 	if tested == 0 {
 		return errors.New("there is no replicated volume to copy")
 	}
@@ -56,7 +60,7 @@ func (a *attempt) drillable() fsm.DrillableCount {
 	return count
 }
 
-// due returns the volumes that are still to be copied. Those of twins come first, whatever the scope.
+// due returns the volumes that are still to be copied. Those of test instances come first, whatever the scope.
 func (a *attempt) due() (ids []string) {
 	for _, t := range a.run.Drill.Twins() {
 		for _, disk := range t.Disks {
@@ -68,8 +72,8 @@ func (a *attempt) due() (ids []string) {
 	return append(ids, a.sample(ids)...)
 }
 
-// sample returns the volumes to copy beside some. Each drill has another sample, and each of its
-// attempts the same. It begins with the volumes that have failed before.
+// sample returns the volumes to copy in addition to those in beside. Each drill has a different sample, which is
+// the same in all its attempts. It begins with the volumes that have failed before.
 func (a *attempt) sample(beside []string) []string {
 	d, state := a.run.Drill, a.Log.Applied()
 	ids, _ := state.DrillScope(a.run.Cluster, a.run.Target, d.Asked)
@@ -114,7 +118,7 @@ func (a *attempt) findings(ctx context.Context, before *fsm.State, ids []string,
 	return found
 }
 
-// problemOf returns why a volume has not passed. A driver's silence is no proof.
+// problemOf returns why a volume has not passed. It passes only if the driver has confirmed every check.
 func problemOf(c driverhost.DrillCopy, maxLoss time.Duration) string {
 	switch {
 	case c.Problem != "":

@@ -21,7 +21,7 @@ const novaPatience = 5 * time.Minute
 // keysWithin bounds one question about keys, like any request to another node.
 const keysWithin = 10 * time.Second
 
-// stragglers holds volumes or servers by id.
+// stragglers holds the volumes or instances that a failover would leave behind, by ID.
 type stragglers map[string]fsm.Straggler
 
 // outlook is what a forced failover would or might leave behind.
@@ -30,9 +30,11 @@ type outlook struct {
 	warnings                  []string // each has its cause before the first colon
 }
 
-// forecast reports the outlook after the loss of the site in use, with its compute hosts.
+// forecast is a dry run of the loss of the active site with its compute hosts. It reports what would stay behind.
 func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	state := a.Log.Applied()
+
+	// Find the volumes that would stay behind, except those that have opted out.
 	replicated, staying := state.DrillScope(a.run.Cluster, a.run.Target, a.run.Drill.Asked)
 	optOuts := preflight.OptOutsOf(state)
 	staying = slices.DeleteFunc(staying, func(id string) bool {
@@ -41,9 +43,13 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	})
 	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}, warnings: missingSteps(state, a.run.Cluster)}
 	a.addKeys(ctx, state, &o, replicated)
+
+	// An instance stays behind with any of its volumes.
 	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
 		o.servers[server] = fsm.Straggler{ID: short(server), Why: short("its " + volume + " stays behind")}
 	}
+
+	// Nova may know of further blockers for the instances that use the cluster.
 	users := usersOf(state, slices.Concat(replicated, staying))
 	owners := a.diskOwners(state)
 	for id := range owners {
@@ -59,6 +65,7 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 			o.addUnreplicated(plan, owners)
 		}
 	}
+
 	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
 		if len(o.unknown) > 0 {
 			o.warnings = append(o.warnings, "the readiness of "+explain.Count(len(o.unknown), "instance")+" is unknown: see lockstep instances list")
@@ -68,7 +75,8 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 	return message, cmp.Or(a.reportOutlook(ctx, o), ctx.Err())
 }
 
-// addKeys counts a volume as staying if no server could open it at the target. Each question continues the last.
+// addKeys counts a volume as staying if its key would be unavailable at the target. It repeats the request for as
+// long as the number of unchecked keys falls.
 func (a *attempt) addKeys(ctx context.Context, state *fsm.State, o *outlook, drilled []string) {
 	if preflight.NeedKeys(state, a.run.Cluster, "") == nil {
 		return

@@ -12,7 +12,7 @@ import (
 // The metadata of a twin.
 const keyCluster, keyDrill, keyOriginal = "lockstep:twin_cluster", "lockstep:twin_drill", "lockstep:twin_of"
 
-// Order describes a twin to Nova.
+// Order describes a test instance to Nova.
 type Order struct {
 	Cluster, Name, Flavor string
 	Zone, Host            string   // empty: any
@@ -21,12 +21,13 @@ type Order struct {
 	Metadata              map[string]string
 }
 
-// orders returns the order for each twin.
+// orders returns the order for each test instance.
 func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 	hosts, err := a.Compute.Hosts(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the compute hosts: %w", err)
 	}
+
 	state := a.Log.Applied()
 	var plan instances.Plan
 	if len(state.ComputeHosts(a.run.Cluster, a.run.Target)) > 0 { // a request to Nova cannot name an aggregate
@@ -34,10 +35,12 @@ func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 			return nil, fmt.Errorf("choose the hosts: %w", err)
 		}
 	}
+
 	zone := state.Zone(a.run.Cluster, a.run.Target)
 	if !slices.ContainsFunc(hosts, func(h instances.Host) bool { return h.Zone == zone }) {
 		zone = "" // only volumes have it
 	}
+
 	for _, t := range a.run.Drill.Twins() {
 		o := Order{
 			Cluster: a.run.Cluster, Name: fmt.Sprintf("drill-%.8s-%.200s", a.run.ID, t.Name), Flavor: t.Flavor, Zone: zone, Network: a.run.Drill.Boot.Network,
@@ -54,7 +57,7 @@ func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 	return all, nil
 }
 
-// direct gives a twin the host that its original would get, if the sites have hosts of their own.
+// direct gives a test instance the host that its original would get, if the sites have hosts of their own.
 func (o *Order) direct(plan instances.Plan, t fsm.Twin) error {
 	if len(plan.AssumedLost) == 0 {
 		return nil

@@ -11,17 +11,19 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// Due returns what a member should commit for the promise of its cluster: each breach that has
-// begun or ended, and the drill that has been due for longest, if it could begin.
+// Due returns what a member should commit for the RPO target and drill schedule of its cluster. That is each breach
+// that has begun or ended, and the drill that has been due for longest, if it could begin.
 func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (cmds []fsm.Command) {
 	if state.Supports(fsm.ReportPromise{}) != nil {
 		return nil
 	}
+
 	var next *preflight.Compliance
 	pledges := preflight.CheckCompliance(state, cl, e)
 	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) { // a failover to a site ends its breaches
 		pledges = append(pledges, preflight.Compliance{Standing: fsm.Standing{Target: cl.ActiveBackendID}})
 	}
+
 	sourceDown := slices.ContainsFunc(e.Measured, func(m preflight.Measurement) bool { return m.Contact.Down })
 	for _, p := range pledges {
 		cmds = append(cmds, changes(host, cl, p)...)
@@ -32,6 +34,7 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 			next = &p
 		}
 	}
+
 	if next != nil {
 		cmds = append(cmds, fsm.ScheduleDrill{Host: host, ID: uuid.NewString(), Target: next.Target})
 	}

@@ -52,10 +52,12 @@ func (k *Keeper) sweepPurgedKeys(ctx context.Context, log Log, refused map[fsm.P
 	if !log.Leads() || state.Moving() != nil {
 		return nil //nolint:nilerr // the log accepts no change during an import or export
 	}
+
 	due := slices.DeleteFunc(slices.Collect(state.PurgedKeys()), func(key fsm.PurgedKey) bool { return refused[key] })
 	if len(due) == 0 {
 		return nil
 	}
+
 	ids := make([]string, len(due))
 	for i, key := range due {
 		ids[i] = key.KeyID
@@ -80,10 +82,12 @@ func (k *Keeper) sweepPurgedKeys(ctx context.Context, log Log, refused map[fsm.P
 		if err != nil && !isRefused {
 			return fmt.Errorf("delete key %s: %w", key.KeyID, err)
 		}
+
 		if err := forgetPurgedKey(ctx, log, key); err != nil {
 			return err
 		}
 	}
+
 	if len(refused) > 0 {
 		k.logger.Info("keys of purged volumes wait for their owners: see docs/deleted-volumes.md", "count", len(refused))
 	}

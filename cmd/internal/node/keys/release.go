@@ -65,6 +65,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 
 // sweep returns the releases that must wait further.
 func (k *Keeper) sweep(ctx context.Context, all []release) (waiting []release) {
+	// A key can be judged only after the work on its record has ended.
 	state, owners := k.state(), map[string]release{}
 	for _, r := range all {
 		switch {
@@ -81,6 +82,8 @@ func (k *Keeper) sweep(ctx context.Context, all []release) (waiting []release) {
 	if len(owners) == 0 {
 		return waiting
 	}
+
+	// Once Barbican fails to answer, the remaining keys wait for the next sweep.
 	away := false
 	for _, id := range state.UnusedKeys(slices.Collect(maps.Keys(owners))) { //mutant:used-key-deleted
 		r := owners[id]

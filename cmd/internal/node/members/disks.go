@@ -31,6 +31,7 @@ func describeDisks(ctx context.Context, storage driverhost.DiskReplicator, q api
 	if err != nil {
 		return api.DiskAnswer{}, err
 	}
+
 	disksOf := map[string][]driverhost.InstanceDisk{}
 	for _, d := range listed.Disks {
 		disksOf[d.Instance] = append(disksOf[d.Instance], d)
@@ -44,6 +45,7 @@ func describeDisks(ctx context.Context, storage driverhost.DiskReplicator, q api
 		if !q.Measure || !slices.ContainsFunc(disksOf[id], func(d driverhost.InstanceDisk) bool { return !d.Replicated }) {
 			continue
 		}
+
 		calls.Go(func() error {
 			found, err := storage.InspectDisks(ctx, driverhost.DisksRequest{Instance: id})
 			for _, d := range found.Disks {

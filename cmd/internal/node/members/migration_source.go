@@ -31,7 +31,7 @@ const (
 	maxExtents = 16 << 10
 )
 
-// SourcePeers implements [worker.SourcePeers]. It is no part of [Members], because the drivers need it first.
+// SourcePeers implements [worker.SourcePeers]. It is separate from [Members], because the drivers need it earlier.
 type SourcePeers struct {
 	Process *raftnode.Process
 	Peers   interface {
@@ -96,9 +96,11 @@ func (m *Members) answerSourceRequest(ctx context.Context, from, method string, 
 	if err := json.Unmarshal(body, &req); err != nil || req.Length < 1 || (method == methodRead && req.Length > maxSourceRead) {
 		return nil, fmt.Errorf("request for blocks: %w", fsm.ErrInvalid)
 	}
+
 	if m.destinationNode(req.Loan) != from {
 		return nil, fmt.Errorf("node %s does not copy this volume: %w", from, fsm.ErrStale)
 	}
+
 	if method == methodRead {
 		data := make([]byte, req.Length)
 		return data, m.hosts.ReadSource(ctx, req, data)
@@ -107,6 +109,7 @@ func (m *Members) answerSourceRequest(ctx context.Context, from, method string, 
 		sum, err := m.hosts.ChecksumSource(ctx, req)
 		return strconv.AppendUint(nil, sum, 10), err
 	}
+
 	used, err := m.hosts.SourceExtents(ctx, req)
 	if err != nil {
 		return nil, err

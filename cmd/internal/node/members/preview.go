@@ -16,20 +16,21 @@ import (
 // catchUpWithin leaves a member that lags the rest of a request's time for its driver.
 const catchUpWithin = 15 * time.Second
 
-// previewQuestion asks what the check of an import would report about the volumes after one.
+// previewQuestion asks what the check of an import would report about the volumes that follow After.
 type previewQuestion struct {
 	Cluster string `json:"cluster"`
 	After   string `json:"after"`
 	Index   uint64 `json:"index"` // of the asker's state, which has the records
 }
 
-// PreviewImport returns what the check of an import would report about the volumes after one.
-// Every live member answers for the first ones, because each has its own driver and configuration.
+// PreviewImport returns what the check of an import would report about the volumes that follow after. For the first
+// page it asks every live member, because each has its own driver and configuration.
 func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm.ReportChecked, error) {
 	q := previewQuestion{cluster, after, m.process.Applied().Index()}
 	if after != "" {
 		return m.preview.askAny(ctx, cluster, q)
 	}
+
 	live, err := m.others(cluster)
 	if err != nil {
 		return fsm.ReportChecked{}, err
@@ -40,6 +41,7 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 	if len(live) == 0 {
 		return fsm.ReportChecked{}, errors.New("no member is up: start its nodes")
 	}
+
 	reports, errs := make([]fsm.ReportChecked, len(live)), make([]error, len(live))
 	var wg sync.WaitGroup
 	for i, p := range live {

@@ -143,6 +143,8 @@ func (m *Members) borrow(ctx context.Context, state *fsm.State) {
 		if m.Measured(cl.Name) != nil || len(state.Targets(cl.Name)) == 0 {
 			continue
 		}
+
+		// Keep the previous measurements unless a member has some.
 		next[cl.Name] = m.Replication(cl.Name)
 		others, _ := m.others(cl.Name) // without them, there is no node to ask
 		for _, p := range others {
@@ -158,6 +160,7 @@ func (m *Members) borrow(ctx context.Context, state *fsm.State) {
 			}
 		}
 	}
+
 	m.borrowed.mu.Lock()
 	defer m.borrowed.mu.Unlock()
 	m.borrowed.byCluster, m.borrowed.recalled = next, recalled

@@ -38,6 +38,8 @@ func (b *brokers) publish(ctx context.Context, messages []message) error {
 	if err := b.connect(ctx); err != nil || len(messages) == 0 {
 		return err
 	}
+
+	// Leave out what a broker has already confirmed in an earlier attempt at this batch.
 	var owed []parcel
 	confirmed := map[string]bool{}
 	for _, topic := range b.cfg.Topics {
@@ -55,6 +57,8 @@ func (b *brokers) publish(ctx context.Context, messages []message) error {
 		}
 	}
 	b.confirmed = confirmed
+
+	// After a failure, the next attempt uses the next broker.
 	if err := b.await(ctx, func(l *link) error { return l.send(b.cfg.Exchange, owed, confirmed) }); err != nil {
 		err = fmt.Errorf("%s: %w", b.cfg.Brokers[b.next], err)
 		b.close()
@@ -139,12 +143,15 @@ func (l *link) send(exchange string, parcels []parcel, confirmed map[string]bool
 		}
 		confirms = append(confirms, confirm)
 	}
+
+	// Wait for the confirms of what was published, even after an error.
 	for i, confirm := range confirms {
 		confirmed[parcels[i].id] = confirm.Wait()
 		if !confirm.Acked() && err == nil {
 			err = fmt.Errorf("no confirm for the queue %s: the connection has ended, or the queue is full", parcels[i].queue)
 		}
 	}
+
 	for len(l.returned) > 0 { // a return precedes its confirm
 		returned := <-l.returned
 		confirmed[returned.MessageId], err = false, fmt.Errorf("the queue %s is gone", returned.RoutingKey)

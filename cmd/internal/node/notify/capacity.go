@@ -13,7 +13,7 @@ import (
 // capacityEvery is how often the leader looks at the figures of the pools, as Cinder's services do.
 const capacityEvery = time.Minute
 
-// capacity is what this node has told about the pools.
+// capacity is what this node last sent about the pools.
 type capacity struct {
 	at   time.Time
 	told map[string]string // by cluster
@@ -26,16 +26,19 @@ func (s *Sender) sendCapacity(ctx context.Context) error {
 		return nil
 	}
 	s.capacity.at = time.Now()
+
 	state, next := s.log.Applied(), capacity{at: s.capacity.at, told: map[string]string{}}
 	if state.Moving() != nil { // Cinder may be sending its own
 		return nil
 	}
+
 	for cl := range state.Clusters() {
 		all := figuresOf(state, cl.Name)
 		next.told[cl.Name] = fmt.Sprint(all)
 		if next.told[cl.Name] == s.capacity.told[cl.Name] {
 			continue
 		}
+
 		messages := make([]message, len(all))
 		for i, f := range all {
 			messages[i] = s.newMessage("capacity."+f.kind, "capacity", f.name, fsm.TimeOf(next.at), fields{
@@ -47,6 +50,7 @@ func (s *Sender) sendCapacity(ctx context.Context) error {
 			return err
 		}
 	}
+
 	s.capacity = next
 	return nil
 }
@@ -62,20 +66,24 @@ func figuresOf(state *fsm.State, cluster string) (all []figures) {
 	able, _ := state.Abilities(cluster)
 	gib := func(a fsm.Amount) float64 { return float64(a) / float64(fsm.OneGiB) }
 	sum := figures{kind: "backend", name: cluster}
+
 	for _, space := range state.Space(cluster).Pools {
 		if space.Total < 0 || space.Free < 0 {
 			continue
 		}
+
 		p := scheduler.Pool{Space: space, GiB: state.Allocation(cluster, space.Pool).GiB}
 		if i := slices.IndexFunc(able.Pools, func(one fsm.Pool) bool { return one.Name == space.Pool }); i >= 0 { // an only pool may have no settings
 			p.Pool = able.Pools[i]
 		}
+
 		now := p.Space.With(p.GiB)
 		f := figures{"pool", inPool(cluster, space.Pool), gib(now.Total), gib(now.Free), float64(p.GiB), gib(now.Provisioned), p.VirtualFree()}
 		sum.total, sum.free, sum.allocated = sum.total+f.total, sum.free+f.free, sum.allocated+f.allocated
 		sum.provisioned, sum.virtualFree = sum.provisioned+f.provisioned, sum.virtualFree+f.virtualFree
 		all = append(all, f)
 	}
+
 	if all == nil {
 		return nil
 	}

@@ -48,6 +48,7 @@ func readCredentials(cfg config.Notifications) (c credentials, err error) {
 	if !cfg.TLS {
 		return c, nil
 	}
+
 	c.tls = &tls.Config{MinVersion: tls.VersionTLS12}
 	if cfg.CA != "" {
 		if c.tls.RootCAs, err = tlsfiles.Pool(cfg.CA); err != nil {
@@ -78,10 +79,13 @@ type link struct {
 func dial(ctx context.Context, address, name string, cfg config.Notifications, with credentials) (*link, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
+
 	socket, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
+
+	// The AMQP library takes no context, so the timeout closes the socket.
 	l := &link{socket: socket}
 	stop := context.AfterFunc(ctx, l.abort)
 	err = l.open(ctx, address, name, cfg, with)
@@ -109,6 +113,7 @@ func (l *link) open(ctx context.Context, address, name string, cfg config.Notifi
 		}
 		stream = secure
 	}
+
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName(name)
 	connection, err := amqp.Open(stream, amqp.Config{
@@ -119,6 +124,8 @@ func (l *link) open(ctx context.Context, address, name string, cfg config.Notifi
 		return fmt.Errorf("log in as %q to the virtual host %q: %w", cfg.Username, cfg.VirtualHost, err)
 	}
 	l.connection = connection
+
+	// Track whether the broker blocks publishers. The channel closes with the connection.
 	blocks := connection.NotifyBlocked(make(chan amqp.Blocking, 1))
 	l.watching.Go(func() {
 		for block := range blocks {
@@ -132,8 +139,8 @@ func (l *link) open(ctx context.Context, address, name string, cfg config.Notifi
 	return nil
 }
 
-// declare makes sure of the exchange, and of a queue for each topic. Without that queue, the broker
-// would drop all messages until the first consumer has come.
+// declare ensures that the exchange exists, and a queue for each topic. Without that queue, the broker would drop
+// all messages until the first consumer connects.
 func (l *link) declare(cfg config.Notifications) error {
 	durable, arguments := cfg.Durable || cfg.Quorum, amqp.Table{}
 	for name, value := range cfg.QueueArguments {
@@ -142,12 +149,14 @@ func (l *link) declare(cfg config.Notifications) error {
 	if cfg.Quorum {
 		arguments["x-queue-type"] = "quorum"
 	}
+
 	err := l.ensure(func(ch *amqp.Channel) error {
 		return ch.ExchangeDeclare(cfg.Exchange, amqp.ExchangeTopic, durable, cfg.AutoDelete, false, false, nil)
 	})
 	if err != nil {
 		return fmt.Errorf("declare the exchange %s: %w", cfg.Exchange, err)
 	}
+
 	for _, topic := range cfg.Topics {
 		queue := queueOf(topic)
 		err := l.ensure(func(ch *amqp.Channel) error {
@@ -161,6 +170,7 @@ func (l *link) declare(cfg config.Notifications) error {
 			return fmt.Errorf("declare the queue %s: %w", queue, err)
 		}
 	}
+
 	l.returned = l.channel.NotifyReturn(make(chan amqp.Return, largeBatch*len(cfg.Topics)))
 	return l.channel.Confirm(false)
 }

@@ -12,6 +12,7 @@ func (s *Sender) Metrics() []prometheus.Collector {
 		s.log.View(func(state *fsm.State) { o = state.Outbox() })
 		return o
 	}
+
 	return []prometheus.Collector{
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "lockstep_notifications_sent_total", Help: "Notifications that a broker has confirmed to this node.",

@@ -61,6 +61,7 @@ func volumePayload(n *fsm.Notice) fields {
 			"created_at": stamp(a.CreatedAt), "updated_at": stamp(a.UpdatedAt), "deleted_at": nil, "deleted": false,
 		})
 	}
+
 	payload := fields{
 		"tenant_id": v.ProjectID, "user_id": v.UserID, "host": orNull(cmp.Or(v.Origin.Host, inPool(v.Host, v.Pool))), "availability_zone": n.Zone,
 		"volume_id": v.ID, "volume_type": orNull(n.Related), "display_name": orNull(v.Name), "size": v.Size, "snapshot_id": orNull(v.SnapshotID),
@@ -68,6 +69,7 @@ func volumePayload(n *fsm.Notice) fields {
 		"replication_status": orNull(string(v.ReplicationStatus)), "replication_extended_status": orNull(v.ReplicationExtendedStatus),
 		"replication_driver_data": orNull(v.ReplicationDriverData), "metadata": metadata, "volume_attachment": attachments,
 	}
+
 	var image []fields
 	for _, property := range v.ImageMetadata {
 		image = append(image, fields{"key": property.Key, "value": property.Value, "volume_id": v.ID, "snapshot_id": nil, "deleted": false})
@@ -110,8 +112,8 @@ func backupPayload(n *fsm.Notice) fields {
 	}
 }
 
-// groupStatus returns the status that Cinder tells. A group that the storage does not keep changes
-// within one entry, and never has it.
+// groupStatus returns the status that Cinder would send. A group that the storage does not keep changes within one
+// log entry, so its record never has the transitional status.
 func groupStatus(g *fsm.Group, verb string) fsm.GroupStatus {
 	passing := map[string]fsm.GroupStatus{
 		"create.start": fsm.GroupCreating, "update.start": fsm.GroupUpdating, "delete.start": fsm.GroupDeleting, "delete.end": fsm.GroupDeleting,

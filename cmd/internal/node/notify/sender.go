@@ -42,7 +42,7 @@ type Log interface {
 	Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error)
 }
 
-// bus is the way to the brokers.
+// bus is the connection to the brokers.
 type bus interface {
 	// publish returns nil once a broker has confirmed all messages. It connects even without any.
 	publish(ctx context.Context, messages []message) error
@@ -82,6 +82,7 @@ func (s *Sender) Run(ctx context.Context) error {
 			s.failure, err = "", nil
 		}
 		s.note(err)
+
 		switch {
 		case err != nil:
 			pause = min(2*max(pause, look), longestPause)
@@ -92,6 +93,7 @@ func (s *Sender) Run(ctx context.Context) error {
 		default:
 			pause = longestPause
 		}
+
 		if outbox.On || !s.cfg.On() || err != nil {
 			changed = nil // otherwise a new deployment starts to record before its first request
 		}
@@ -120,6 +122,8 @@ func (s *Sender) note(err error) {
 // turn sends one batch of each kind. It reports whether more are waiting.
 func (s *Sender) turn(ctx context.Context, outbox fsm.Outbox) (more bool, err error) {
 	period, audits := config.ParsePeriod(s.cfg.AuditPeriod)
+
+	// First make the deployment's recording of notifications match this node's configuration.
 	switch on := s.cfg.On(); {
 	case !s.log.Leads(), !on && !outbox.On:
 		return false, nil
@@ -131,6 +135,7 @@ func (s *Sender) turn(ctx context.Context, outbox fsm.Outbox) (more bool, err er
 	case !outbox.On || audits != outbox.Audit.On():
 		return true, s.commit(ctx, fsm.SetNotifying{On: true, Audit: audits})
 	}
+
 	more, err = s.sendNotices(ctx, outbox.Waiting)
 	if err == nil {
 		err = s.sendCapacity(ctx)
@@ -170,10 +175,12 @@ func (s *Sender) audit(ctx context.Context, period config.Period, at fsm.Audit) 
 	if time.Since(end) < auditDelay {
 		return false, nil
 	}
+
 	state := s.log.Applied()
 	if state.Move().Phase != "" || state.Outbox().Audit != at {
 		return false, nil
 	}
+
 	from := max(fsm.TimeOf(begin), at.Reported) // after a change to a longer period
 	notices, next := state.Existed(from, fsm.TimeOf(end), batchFor(state.VolumeCount()))
 	within := fields{"audit_period_beginning": from.Time().Format(periodLayout), "audit_period_ending": end.Format(periodLayout)}
@@ -181,6 +188,7 @@ func (s *Sender) audit(ctx context.Context, period config.Period, at fsm.Audit) 
 	for i := range notices {
 		messages = append(messages, s.message(&notices[i], within))
 	}
+
 	if err := s.deliver(ctx, messages, next); err != nil {
 		return true, err
 	}

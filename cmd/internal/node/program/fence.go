@@ -26,14 +26,17 @@ func (s Steps) scopeOfFence(ctx context.Context, task fsm.StepTask) fenceScope {
 	if !exists || task.Kind != fsm.StepFence {
 		return fenceScope{}
 	}
+
 	from := run.From
 	if from == run.Target { // the volumes have switched in an earlier run
 		from = state.PreviousSite(run.Cluster)
 	}
+
 	scope := fenceScope{Site: state.PhysicalSite(run.Cluster, from), Clusters: []string{run.Cluster}} //mutant:fence-told-a-backend-id
 	if run.Auto != nil {
 		scope.Clusters = run.Auto.Clusters
 	}
+
 	if s.Compute == nil || !slices.ContainsFunc(scope.Clusters, state.SitesHaveHosts) {
 		return scope
 	}

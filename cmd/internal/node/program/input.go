@@ -75,12 +75,14 @@ func (s Steps) input(task fsm.StepTask, copies []drills.Copy) input {
 		Cluster: run.Cluster, Failover: run.Failover, Forced: run.Mode == fsm.Forced, From: run.From, To: run.Target, Epoch: cluster.Epoch,
 		LostHosts: append([]string{}, run.DeadHosts()...), Volumes: []string{}, Attachments: []attachment{}, Copies: copies, Twins: twinsOf(run.Drill),
 	}
+
 	attached := func(volume string) {
 		for _, a := range state.Attachments(volume) {
 			_, stale := state.Stale(&a)
 			in.Attachments = append(in.Attachments, attachment{ID: a.ID, Volume: volume, Server: a.Instance, Host: a.HostName, Stale: stale})
 		}
 	}
+
 	clusters := []string{run.Cluster}
 	if run.Auto != nil && task.Kind == fsm.StepFence { // it fences for all
 		clusters = run.Auto.Clusters

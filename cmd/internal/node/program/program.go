@@ -47,6 +47,7 @@ func (c Command) Run(ctx context.Context) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // that signal comes when the thread ends
 	defer runtime.UnlockOSThread()
+
 	if err := cmd.Start(); err != nil {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -56,10 +57,12 @@ func (c Command) Run(ctx context.Context) error {
 		}
 		return c.explain(fmt.Errorf("start the program: %w", err))
 	}
+
 	if err := leash.tie(cmd.Process.Pid); err != nil {
 		cancel()
 		return errors.Join(fmt.Errorf("tie the program to the agent: %w", err), cmd.Wait())
 	}
+
 	switch err := c.wait(cmd); {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
 		return nil

@@ -76,14 +76,17 @@ func diagnose(path string) (needs string, err error) {
 	case err != nil:
 		return "", errAbsent
 	}
+
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return "", errIrregular
 	}
+
 	file, err := os.Open(path)
 	if err != nil {
 		return "", nil // a binary need not be readable
 	}
 	defer func() { _ = file.Close() }()
+
 	switch head, err := io.ReadAll(io.LimitReader(file, headSize)); {
 	case err != nil:
 		return "", nil // the next read may succeed

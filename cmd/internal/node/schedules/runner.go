@@ -124,6 +124,7 @@ func planRound(state *fsm.State, now fsm.Time) (cmds []fsm.Command) {
 	if state.Moving() != nil {
 		return nil
 	}
+
 	var due []dueBackup
 	deletions := freeSlots(state, func(op *fsm.Operation) bool { return op.Kind == fsm.OpDeleteBackup })
 	expire := func(cluster, id string) {
@@ -132,6 +133,7 @@ func planRound(state *fsm.State, now fsm.Time) (cmds []fsm.Command) {
 			cmds = append(cmds, fsm.ExpireBackup{ID: id})
 		}
 	}
+
 	for series := range state.ScheduledSeries() {
 		v := series.Volume()
 		cluster := cmp.Or(v.Cluster, v.Host)
@@ -142,11 +144,14 @@ func planRound(state *fsm.State, now fsm.Time) (cmds []fsm.Command) {
 			expire(cluster, id)
 		}
 	}
+
+	// Orphaned backups expire, too, but can be deleted only through a cluster that reaches their store.
 	for _, id := range state.ExpiredOrphans(now) {
 		if cluster, isReachable := state.ClusterReaching(id); isReachable {
 			expire(cluster, id)
 		}
 	}
+
 	return append(cmds, planBackups(state, due)...)
 }
 

@@ -120,8 +120,10 @@ func (r *Ring) sealingKey(ctx context.Context) (key, error) {
 	if current != nil {
 		return *current, nil
 	}
+
 	r.exchanging.Lock()
 	defer r.exchanging.Unlock()
+
 	if len(r.IDs()) == 0 {
 		r.exchange(ctx, everybody) // another node may have one
 	}
@@ -130,10 +132,12 @@ func (r *Ring) sealingKey(ctx context.Context) (key, error) {
 			return key{}, err
 		}
 	}
+
 	k, _ := r.key(r.IDs()[0])
 	if !r.exchange(ctx, everybody) { //mutant:key-of-a-minority
 		return key{}, fmt.Errorf("no majority of the voters has stored key %s", k.id())
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.current = &k
@@ -189,6 +193,7 @@ func everybody(Peer) bool { return true }
 func (r *Ring) exchange(ctx context.Context, want func(Peer) bool) (majority bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
+
 	peers := r.peers()
 	mine, count := r.encode()
 	stored := make([]bool, len(peers))
@@ -200,6 +205,8 @@ func (r *Ring) exchange(ctx context.Context, want func(Peer) bool) (majority boo
 		}
 	}
 	wg.Wait()
+
+	// Remember how many keys each peer has, and count the voters.
 	lead := 0 // of the voters that have the keys over the others
 	shared := map[string]int{}
 	for i, p := range peers {
@@ -218,6 +225,7 @@ func (r *Ring) exchange(ctx context.Context, want func(Peer) bool) (majority boo
 			lead--
 		}
 	}
+
 	r.shared = shared
 	return lead > 0
 }

@@ -29,17 +29,20 @@ func (s *Images) Download(ctx context.Context, image driverhost.Image, size int6
 	if err != nil {
 		return err
 	}
+
 	most := image.Size
 	if format != raw {
 		most += size // how much of it the disk needs is known only after the download
 	} else if image.Size > size {
 		return tooLarge(image.Size, size)
 	}
+
 	r, err := s.folder.reserve(ctx, image.Size, most)
 	if err != nil {
 		return err
 	}
 	defer r.release()
+
 	if err := s.save(ctx, image, r.file(format)); err != nil {
 		return err
 	}
@@ -51,6 +54,7 @@ func (s *Images) Download(ctx context.Context, image driverhost.Image, size int6
 			return err
 		}
 	}
+
 	return use(r.file(raw))
 }
 
@@ -86,14 +90,17 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(dri
 	if err := cmp.Or(err, malformed); err != nil {
 		return err
 	}
+
 	if _, err := s.usable(ctx, image); err != nil {
 		return err
 	}
+
 	data, err := s.glance.Download(ctx, image.ID)
 	if err != nil {
 		return judged(err)
 	}
 	defer data.Close()
+
 	var buffer blocks.Buffer
 	for part := range (driverhost.Extent{Length: image.Size}).Split(driverhost.MaxBlocks) {
 		into := io.MultiWriter(bytes.NewBuffer(buffer.Move(part)[:0]), sum, signed)
@@ -104,6 +111,8 @@ func (s *Images) fetch(ctx context.Context, image driverhost.Image, use func(dri
 			return err
 		}
 	}
+
+	// No data may follow the image's stated size.
 	if err := receive(io.Discard, io.LimitReader(data, 1), 0); err != nil {
 		return err
 	}

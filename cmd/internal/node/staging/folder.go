@@ -38,7 +38,8 @@ func newFolder(cfg Config) *folder {
 	return f
 }
 
-// reserve waits for a room of most bytes, or of the whole folder if that has at least least.
+// reserve waits for a room of most bytes. If the folder is smaller, it takes the whole folder, provided that this
+// holds least bytes.
 func (f *folder) reserve(ctx context.Context, least, most int64) (*room, error) {
 	select {
 	case f.turn <- struct{}{}:
@@ -81,11 +82,14 @@ func (f *folder) take(least, most int64) (*room, <-chan struct{}, error) {
 	return &room{folder: f, dir: dir, size: size}, nil, nil
 }
 
-// capacity returns how many bytes all copies may take now. The disk may be that of the log.
+// capacity returns how many bytes all copies may take now. It leaves spare bytes free, because the Raft log may be
+// on the same disk.
 func (f *folder) capacity() (int64, error) {
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return 0, err
 	}
+
+	// What the copies have written so far is missing from the free space, but belongs to the capacity.
 	files, err := fs.Glob(os.DirFS(f.dir), "*/*")
 	if err != nil {
 		return 0, err
@@ -97,6 +101,7 @@ func (f *folder) capacity() (int64, error) {
 			written += file.Blocks * 512
 		}
 	}
+
 	var disk unix.Statfs_t
 	if err := unix.Statfs(f.dir, &disk); err != nil {
 		return 0, err

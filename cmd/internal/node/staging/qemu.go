@@ -58,6 +58,7 @@ func (q qemuImg) convert(ctx context.Context, r *room, from, to string, size int
 func (q qemuImg) run(ctx context.Context, size int64, args ...string) ([]byte, error) {
 	limited, cancel := context.WithTimeout(ctx, leastTime+time.Duration(size/leastRate)*time.Second)
 	defer cancel()
+
 	var out, complaint beginning
 	cmd := exec.CommandContext(limited, string(q), args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = []string{"LC_ALL=C"}, &out, &complaint, leastTime
@@ -67,10 +68,12 @@ func (q qemuImg) run(ctx context.Context, size int64, args ...string) ([]byte, e
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("an image that is not raw needs qemu-img: %w: install it, or set openstack.staging.qemu_img", err)
 	}
+
 	errLimit := errors.Join(limit(cmd.Process.Pid, unix.RLIMIT_DATA, maxMemory), limit(cmd.Process.Pid, unix.RLIMIT_FSIZE, size+1<<20))
 	if errLimit != nil {
 		cancel()
 	}
+
 	switch err := cmd.Wait(); {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()

@@ -77,6 +77,7 @@ func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, f
 	if err != nil {
 		return err
 	}
+
 	r := &readAhead{size: size, load: func(part driverhost.Extent, into *blocks.Buffer) error {
 		used, err := from.Extents(ctx, part)
 		if err != nil {
@@ -85,6 +86,7 @@ func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, f
 		progress.Reached(part.Offset, size)
 		return into.Load(ctx, from, part, blocks.NewSet(part, part.Length, used...))
 	}}
+
 	err = s.glance.Upload(ctx, image.ID, store, io.NewSectionReader(r, 0, size))
 	if failure := r.close(); failure != nil || err == nil { // Glance is not to blame
 		return failure

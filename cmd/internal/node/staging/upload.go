@@ -29,6 +29,7 @@ func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64,
 	if err != nil {
 		return err
 	}
+
 	need := size
 	if format != raw {
 		need += packedSize(size)
@@ -38,9 +39,11 @@ func (s *Images) Upload(ctx context.Context, image driverhost.Image, size int64,
 		return err
 	}
 	defer r.release()
+
 	if err := s.pack(ctx, r, format, size, fill); err != nil {
 		return err
 	}
+
 	// Hours may have passed. This also renews the node's token before the data depends on it.
 	if done, err := s.uploaded(ctx, image, size); done || err != nil {
 		return err

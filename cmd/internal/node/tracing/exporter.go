@@ -59,6 +59,7 @@ func (e *exporter) connect(ctx context.Context) (sdk.SpanExporter, error) {
 	if err != nil {
 		return nil, errors.New("the URL is not valid")
 	}
+
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(e.URL)}
 	var secure *tls.Config
 	if e.CA != "" {
@@ -69,6 +70,7 @@ func (e *exporter) connect(ctx context.Context) (sdk.SpanExporter, error) {
 		secure = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: pool}
 		options = append(options, otlptracehttp.WithTLSClientConfig(secure))
 	}
+
 	if to.RawQuery != "" || to.RawPath != "" {
 		client, err := exactClient(to, secure)
 		if err != nil {

@@ -90,15 +90,18 @@ func (r *receiver) send(ctx context.Context, body []byte) (err error) {
 	if r.Exec != "" {
 		return runProgram(ctx, r.Exec, body)
 	}
+
 	if r.client == nil {
 		if r.client, err = connect(r.CA); err != nil {
 			return err
 		}
 	}
+
 	key, err := secret(r.SecretFile)
 	if err != nil {
 		return err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(body))
 	if err != nil {
 		return errors.New("the URL is not valid")
@@ -108,6 +111,7 @@ func (r *receiver) send(ctx context.Context, body []byte) (err error) {
 	req.Header.Set("User-Agent", "Lockstep")
 	req.Header.Set(headerTimestamp, at)
 	req.Header.Set(headerSignature, sign(key, at, body))
+
 	resp, err := r.client.Do(req)
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		return wrapped.Err // without the URL
@@ -116,6 +120,7 @@ func (r *receiver) send(ctx context.Context, body []byte) (err error) {
 		return err
 	}
 	defer resp.Body.Close()
+
 	// A connection is used again only if the answer was read to its end.
 	_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxAnswer)) // the status is all that counts
 	if resp.StatusCode/100 == 2 {

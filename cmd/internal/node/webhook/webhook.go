@@ -77,6 +77,7 @@ func New(cfg config.Config, log Log, logger hclog.Logger) *Webhooks {
 			Name: "lockstep_webhook_failing", Help: "1 on the leader while the receiver of a webhook does not accept its next event.",
 		}, label),
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(cfg.Webhooks)) {
 		w.all = append(w.all, &webhook{
 			Webhooks: w, name: name, deployment: cfg.Deployment, to: &receiver{Webhook: cfg.Webhooks[name]}, log: log,
@@ -134,6 +135,7 @@ func (w *webhook) run(ctx context.Context) {
 		if ticks.Sleep(ctx, wait) != nil {
 			return
 		}
+
 		var err error
 		if w.log.Leads() {
 			err = w.deliver(ctx)
@@ -142,12 +144,15 @@ func (w *webhook) run(ctx context.Context) {
 			w.failure, err = "", nil
 			w.failing.WithLabelValues(w.name).Set(0)
 		}
+
 		w.note(err)
 		wait = look
 		if err == nil {
 			pause = firstPause
 			continue
 		}
+
+		// Back off with jitter, and for at least as long as the receiver has asked.
 		wait = pause/2 + rand.N(pause)
 		if refused, ok := errors.AsType[*refusedError](err); ok {
 			wait = max(wait, refused.after)
@@ -178,9 +183,13 @@ func (w *webhook) deliver(ctx context.Context) error {
 	if format < 2 { // there are no events before the upgrade is finalized
 		return nil
 	}
+
+	// A new webhook first records where it begins.
 	if !next.known {
 		return w.record(ctx, next.end)
 	}
+
+	// Send in order, and stop at the first failure. Expired events are skipped.
 	var err error
 	at, expired := next.begin, next.dropped
 	for _, e := range next.events {
@@ -194,10 +203,12 @@ func (w *webhook) deliver(ctx context.Context) error {
 	if err == nil {
 		at = next.end
 	}
+
 	if expired > 0 {
 		w.expired.WithLabelValues(w.name).Add(float64(expired))
 		w.logger.Error("events expired, the receiver never gets them", "events", expired, "before", at+1)
 	}
+
 	if at > next.after {
 		err = errors.Join(err, w.record(ctx, at))
 	}
@@ -220,6 +231,7 @@ func (w *webhook) next(s *fsm.State) (b batch) {
 		b.end = w.first(s)
 		return b
 	}
+
 	b.begin, b.end = b.after, b.after
 	for e := range s.Events(b.after) {
 		if b.end == b.after {
@@ -233,6 +245,7 @@ func (w *webhook) next(s *fsm.State) (b batch) {
 			break
 		}
 	}
+
 	if len(b.events) == 0 && b.dropped == 0 && b.end-b.after < maxSkipped {
 		b.end = b.after // not worth an entry in the log
 	}
