@@ -20,6 +20,7 @@ func resolveAliases(path string, root ast.Node) (used keyAliases, _ error) {
 	if !ok {
 		return nil, nil //nolint:nilnil // the decoder reports that
 	}
+
 	used = keyAliases{}
 	for _, pair := range mapping.Values {
 		name, isText := pair.Key.(*ast.StringNode)
@@ -27,6 +28,7 @@ func resolveAliases(path string, root ast.Node) (used keyAliases, _ error) {
 			if !isText || name.Value != alias {
 				continue
 			}
+
 			if nodeAt(root, key) != nil {
 				return nil, newError(path, alias+" and "+key+" are the same key: merge them into one", name.Token)
 			}

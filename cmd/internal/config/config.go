@@ -220,8 +220,8 @@ func (l Lease) Timing() raftnode.LeaseTiming {
 	return t
 }
 
-// fitTiming lets the defaults give way to shorter times that a file sets. Earlier releases had
-// shorter defaults, and their files must stay valid.
+// fitTiming shortens the defaults to fit shorter times that a file sets. Earlier releases had shorter defaults, and
+// their files must stay valid.
 func (c *Config) fitTiming(set func(key string) bool) {
 	if t := &c.Raft.Timing; !set("raft.timing.heartbeat") {
 		t.Heartbeat = min(t.Heartbeat, max(t.Election, raftnode.QuickTiming().Heartbeat))
@@ -323,6 +323,7 @@ func (b Backend) Host(node string) string { return node + "@" + b.Name }
 func Default() Config {
 	lease := raftnode.DefaultLeaseTiming()
 	limits := fsm.DefaultLimits()
+
 	return Config{
 		LogLevel:     "info",
 		LogFormat:    LogText,

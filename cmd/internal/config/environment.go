@@ -12,13 +12,14 @@ import (
 // variable matches a reference to the environment.
 var variable = regexp.MustCompile(`\$\{(\w+)\}`)
 
-// takeEnvironment replaces ${NAME} in the keys that differ from node to node, so that all nodes can
-// share one file. Other keys keep such a text: it may be a part of a password or of a step's script.
+// takeEnvironment replaces ${NAME} in the keys that differ from node to node, so that all nodes can share one file.
+// Other keys keep such text unchanged: it may be part of a password or of a hook's script.
 func (c *Config) takeEnvironment(path string) []error {
 	e := &expansion{file: path}
 	e.text("node", &c.Node)
 	e.text("deployment", &c.Deployment)
 	e.text("site", &c.Site)
+
 	e.address("api.listen", &c.API.Listen)
 	e.address("api.advertise", &c.API.Advertise)
 	e.address("raft.listen", &c.Raft.Listen)
@@ -28,6 +29,7 @@ func (c *Config) takeEnvironment(path string) []error {
 	for i := range c.Gossip.Join {
 		e.address(fmt.Sprintf("gossip.join[%d]", i), &c.Gossip.Join[i])
 	}
+
 	e.path("data_dir", &c.DataDir)
 	e.path("tls.ca", &c.TLS.CA)
 	e.path("gossip.key_file", &c.Gossip.KeyFile)
@@ -39,6 +41,7 @@ func (c *Config) takeEnvironment(path string) []error {
 	e.path("api.key", &c.API.Key)
 	e.path("audit.directory", &c.Audit.Directory)
 	e.path("state_backups.directory", &c.Snapshots.Directory)
+
 	return e.found
 }
 
@@ -70,7 +73,7 @@ func (e *expansion) address(field string, value *string) {
 	}
 }
 
-// path keeps a path that exists as it is written, because releases up to 0.3.0 took it so.
+// path leaves a path unchanged if it exists as written, because releases up to 0.3.0 did not expand it.
 func (e *expansion) path(field string, value *string) {
 	if !strings.Contains(*value, "${") {
 		return

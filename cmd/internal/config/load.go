@@ -77,6 +77,7 @@ func parseTree(path string, content []byte, root ast.Node) (_ Config, err error)
 	if missing := cfg.takeEnvironment(path); len(missing) > 0 {
 		return Config{}, allLocated(path, root, missing)
 	}
+
 	cfg.LogLevel = LogLevel(cfg.LogLevel)
 	for _, dir := range []*string{&cfg.DataDir, &cfg.Audit.Directory, &cfg.Snapshots.Directory, &cfg.OpenStack.Staging.Directory} {
 		if *dir, err = beside(path, *dir); err != nil {
@@ -86,6 +87,7 @@ func parseTree(path string, content []byte, root ast.Node) (_ Config, err error)
 	if err := cfg.VolumeBackups.complete(path, cfg.storageSites()); err != nil {
 		return Config{}, err
 	}
+
 	cfg.fitTiming(func(key string) bool { return nodeAt(root, key) != nil })
 	cfg.keepIdentity(path, root)
 	cfg.warnOfFunctions(path, root)
@@ -112,8 +114,8 @@ func ofCinder(path string, content []byte) error {
 	return nil
 }
 
-// beside returns a directory that the file at path names, as an absolute path. Relative to
-// the working directory, a node started elsewhere would find an empty directory.
+// beside makes a directory absolute, starting at the directory of the file at path. If it were relative to the
+// working directory, a node started elsewhere would find an empty directory.
 func beside(path, dir string) (string, error) {
 	if dir == "" || filepath.IsAbs(dir) {
 		return dir, nil
@@ -153,6 +155,8 @@ func located(path string, root ast.Node, err error) error {
 	if bad, ok := errors.AsType[*yamlfile.Error](err); ok {
 		return &Error{Path: path, Line: bad.Line, Message: bad.Message}
 	}
+
+	// The YAML library's errors carry their position. Some need a plainer message.
 	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
 		return newError(path, mistyped(wrong), wrong.Token)
 	}
@@ -168,6 +172,8 @@ func located(path string, root ast.Node, err error) error {
 	if known, ok := errors.AsType[yaml.Error](err); ok {
 		return newError(path, yamlfile.Message(known), known.GetToken())
 	}
+
+	// Validation errors name a field, whose position is looked up in the file.
 	if field, ok := errors.AsType[*FieldError](err); ok {
 		return newError(path, field.Error(), at(root, field.Field))
 	}

@@ -107,16 +107,19 @@ func (v *validation) notifications(n Notifications) {
 	if !n.On() {
 		return
 	}
+
 	v.check(!n.Discard, "notifications.discard", "true", "false, or remove notifications.brokers")
 	v.brokers(n)
 	v.amqpName("notifications.username", n.Username)
 	v.amqpName("notifications.virtual_host", n.VirtualHost)
 	v.amqpName("notifications.exchange", n.Exchange)
 	v.checkSecret(filepath.IsAbs(n.PasswordFile), "notifications.password_file", "the absolute path of a file with the password for the brokers")
+
 	for _, file := range [][2]string{{"ca", n.CA}, {"cert", n.Cert}, {"key", n.Key}} {
 		v.check(file[1] == "" || n.TLS && filepath.IsAbs(file[1]), "notifications."+file[0], file[1], "the absolute path of a PEM file, with 'tls: true'")
 	}
 	v.check((n.Cert == "") == (n.Key == ""), "notifications.key", n.Key, "set both cert and key, or neither")
+
 	v.check(len(n.Topics) >= 1 && len(n.Topics) <= maxTopics, "notifications.topics", fmt.Sprint(len(n.Topics), " topics"), fmt.Sprint("1 to ", maxTopics))
 	for i, topic := range n.Topics {
 		field := fmt.Sprintf("notifications.topics[%d]", i)

@@ -87,6 +87,8 @@ func (v *validation) openStack(c Config) {
 	v.service("openstack.neutron", o.Neutron, "https://neutron.example.org:9696", c.Auth)
 	v.checkSecret(o.Neutron == "" || o.Nova != "", "openstack.neutron", "leave it out, or also set openstack.nova")
 	v.choice("openstack.nova_disks", o.NovaDisks)
+
+	// Image stores and priority projects are lists without duplicates.
 	for i, store := range o.ImageStores {
 		isValid := validInNova(store) && !strings.Contains(store, ",") && !slices.Contains(o.ImageStores[:i], store)
 		v.check(isValid, "openstack.image_stores", store, "different names from enabled_backends in glance-api.conf, as in [ceph-a, ceph-b]")
@@ -96,6 +98,7 @@ func (v *validation) openStack(c Config) {
 		isValid := project != "" && !slices.Contains(o.PriorityProjects[:i], project)
 		v.check(isValid, "openstack.priority_projects", project, "different ids from `openstack project list`")
 	}
+
 	v.choice("openstack.interface", o.Interface)
 	if o.DefaultZone != "" {
 		v.zone("openstack.default_availability_zone", o.DefaultZone)
@@ -135,7 +138,8 @@ func (v *validation) zones(field string, b Backend) {
 // maxHostSets is how many zones and aggregates the log takes for one backend.
 const maxHostSets = 128
 
-// computeHosts wants all sites or none: the zone that stands in for a missing one may hold every host.
+// computeHosts requires hosts for all sites or for none. A missing site would default to its zone, which may
+// contain every host.
 func (v *validation) computeHosts(field string, bySite map[string][]string, sites []string) {
 	names := 0
 	for _, site := range slices.Sorted(maps.Keys(bySite)) {

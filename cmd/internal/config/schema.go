@@ -61,6 +61,8 @@ func schemaOf(v reflect.Value, path string, comments yaml.CommentMap) map[string
 	if text := describe(comments["$."+path]); text != "" {
 		s["description"] = text
 	}
+
+	// These types are not written in the file as their Go kind suggests.
 	switch value := v.Interface().(type) {
 	case time.Duration:
 		s["type"], s["pattern"] = "string", `^([0-9.]+(ns|us|µs|ms|s|m|h))+$|^0$`
@@ -70,6 +72,7 @@ func schemaOf(v reflect.Value, path string, comments yaml.CommentMap) map[string
 		s["type"] = "object"
 		return s
 	}
+
 	switch v.Kind() { //nolint:exhaustive // the configuration has no other kinds
 	case reflect.Struct:
 		keys := map[string]any{}

@@ -29,6 +29,8 @@ func (v *validation) security(c Config) {
 	v.check(c.Gossip.KeyFile == "" || c.TLS.On(), "tls.ca", "", "a PEM file, since gossip.key_file is set: half of the ports would be unprotected")
 	v.check(c.Gossip.KeyFile != "" || !c.TLS.On(), "gossip.key_file", "", "a file of 'lockstep security tls gossip-key create', since tls is set: half of the ports would be unprotected")
 	v.auth(c.Auth)
+
+	// Unless insecure is set, a port that other machines can reach needs TLS, and the API also authentication.
 	if c.Insecure {
 		return
 	}
@@ -59,6 +61,7 @@ func (v *validation) auth(a Auth) {
 	if a.Mode != ModeKeystone {
 		return
 	}
+
 	const section = "auth.keystone."
 	k := a.Keystone
 	u, err := url.Parse(k.AuthURL)
@@ -72,6 +75,7 @@ func (v *validation) auth(a Auth) {
 	v.check(len(k.ServiceRoles) > 0, section+"service_token_roles", "", "the Keystone roles that only services have, as in [service]")
 	v.duration(section+"cache_ttl", k.CacheTTL, 0, time.Hour)
 	v.between(section+"cache_size", k.CacheSize, 1, 1_000_000)
+
 	v.roles(section+"roles.", k.Roles, auth.Roles()...)
 	// A member sees the volumes of one project, and a system-scoped token has no project.
 	v.roles(section+"system_roles.", k.SystemRoles, auth.RoleAdmin, auth.RoleOperator, auth.RoleReader)

@@ -35,12 +35,14 @@ const maxSteps = 16
 
 func (v *validation) steps(c Config) {
 	v.check(len(c.Steps) <= maxSteps, "hooks", fmt.Sprint(len(c.Steps), " hooks"), fmt.Sprint("at most ", maxSteps))
+
 	var clusters []string
 	for _, b := range c.Backends {
 		if b.Cluster != "" {
 			clusters = append(clusters, b.Cluster)
 		}
 	}
+
 	seen := map[string]bool{}
 	stages := choices()["hooks[0].when"]
 	for i, s := range c.Steps {
@@ -48,12 +50,13 @@ func (v *validation) steps(c Config) {
 		v.name(field+".name", s.Name, "a name for the hook, the same on all nodes")
 		v.check(!seen[s.Name], field+".name", s.Name, "a name that no other hook has")
 		seen[s.Name] = s.Name != ""
+
 		v.check(slices.Contains(stages, s.When), field+".when", s.When, "one of "+strings.Join(stages, ", "))
 		v.check(filepath.IsAbs(s.Exec), field+".exec", s.Exec, "the absolute path of a program, without arguments")
 		v.check(!s.Repeatable || s.When == "after", field+".repeatable", "true", "false, unless the hook has when: after")
 		v.duration(field+".timeout", s.EndsAfter(), time.Second, time.Hour)
 		for j, name := range s.Clusters {
-			// A witness runs no step, and may share this section with the other nodes.
+			// A witness runs no hook, and may share this section with the other nodes.
 			v.check(len(clusters) == 0 || slices.Contains(clusters, name), fmt.Sprintf("%s.clusters[%d]", field, j), name,
 				"a cluster of this node's backends: "+strings.Join(clusters, ", "))
 		}

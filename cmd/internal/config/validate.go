@@ -63,11 +63,15 @@ func (c Config) problems() []error {
 	}
 	v.check(c.BootstrapExpect <= c.Voters, "bootstrap_expect", strconv.Itoa(c.BootstrapExpect),
 		"at most voters, which is "+strconv.Itoa(c.Voters))
+
+	// Ports and their security.
 	v.endpoint("api", c.API.Endpoint())
 	v.endpoint("raft", c.Raft.Endpoint())
 	v.endpoint("gossip", c.Gossip.Endpoint())
 	v.security(c)
 	v.distinct(c)
+
+	// Raft, gossip and timing.
 	v.choice("raft.log_store", c.Raft.LogStore)
 	for i, address := range c.Gossip.Join {
 		v.address(fmt.Sprintf("gossip.join[%d]", i), address)
@@ -77,13 +81,19 @@ func (c Config) problems() []error {
 	v.timing(c)
 	v.lease(c.Lease)
 	v.limits(c.Failover)
+
+	// Limits, and the files that the node writes.
 	v.between("limits.writes_per_second", c.Limits.WritesPerSecond, 0, 1_000_000)
 	v.between("limits.write_burst", c.Limits.WriteBurst, 1, 1_000_000)
 	v.between("audit.file_size", c.Audit.FileSize, 1, 10_000)
 	v.between("audit.files", c.Audit.Files, 0, 1000)
 	v.snapshots(c)
+
+	// Storage backends.
 	v.backends(c.Backends)
 	v.apart(c)
+
+	// Hooks, outside services and volume placement.
 	v.webhooks(c.Webhooks)
 	v.steps(c)
 	v.traces(c.Traces)
@@ -317,9 +327,11 @@ func (v *validation) driver(field string, b Backend) {
 		v.program(field, b)
 		return
 	}
+
 	v.checkSecret(len(b.Secrets) == 0, field+".secrets", "leave it out, since the file driver has no secrets")
 	v.check(len(b.Targets) == 0, field+".targets", strings.Join(b.Targets, ", "), "empty: the file driver's targets are its sites")
 	v.check(b.ReplicationProbe == "", field+".replication_probe", b.ReplicationProbe, "empty: the file driver measures its own lag")
+
 	cfg, err := b.File()
 	if err == nil {
 		err = cfg.Validate()
@@ -327,6 +339,8 @@ func (v *validation) driver(field string, b Backend) {
 	if err == nil {
 		return
 	}
+
+	// An error of the YAML decoder has a position already. Any other needs the name of its field.
 	if _, placed := errors.AsType[yaml.Error](err); placed {
 		v.found = append(v.found, err)
 		return
@@ -338,8 +352,8 @@ func (v *validation) driver(field string, b Backend) {
 	v.found = append(v.found, &optionError{field: field + ".options", err: err})
 }
 
-// apart rejects a site that is the data directory. The node and the driver lock the same
-// file there, so the driver would wait for the node without an end.
+// apart rejects a site that is the data directory. The node and the driver lock the same file there, so the driver
+// would wait for the node forever.
 func (v *validation) apart(c Config) {
 	for i, b := range c.Backends {
 		if b.Driver != DriverFile {
