@@ -99,8 +99,8 @@ func (f Fence) revoke(ctx context.Context, task fsm.StepTask, run *fsm.Run) ([]s
 	return hosts, nil
 }
 
-// awaitLeases waits until no writer can run a guest, and reports whether it relies on an operator's word for that.
-// A host that has attached a volume meanwhile needs a wait of its own.
+// awaitLeases waits until no writer can run a guest, and reports whether it relies on an operator's confirmation
+// for that. A host that has attached a volume meanwhile needs a wait of its own.
 func (f Fence) awaitLeases(
 	ctx context.Context, task fsm.StepTask, run *fsm.Run, revoked []string, hooksEnded <-chan struct{},
 ) (_ []string, confirmed bool, _ error) {
@@ -111,6 +111,8 @@ func (f Fence) awaitLeases(
 			return nil, false, err
 		}
 		confirmed = confirmed || byWord
+
+		// Revoke again, to find the hosts that have become writers during the wait.
 		writers, err := f.revoke(ctx, task, run)
 		if err != nil {
 			return nil, false, err
@@ -119,6 +121,7 @@ func (f Fence) awaitLeases(
 		if len(all) == len(revoked) { //mutant:late-writer-gets-no-wait
 			break
 		}
+
 		pending = slices.DeleteFunc(writers, func(host string) bool { return slices.Contains(revoked, host) })
 		revoked = all
 	}

@@ -60,10 +60,12 @@ func NewClient(cfg Config, trust Trust, logger hclog.Logger) *Client {
 		TLSHandshakeTimeout: requestTimeout,
 		IdleConnTimeout:     time.Minute,
 	}
+
 	revoked, err := loadRevocations(directory(cfg.StateDir))
 	if err != nil {
 		logger.Warn("revoked keys are unknown until the nodes report them again", "error", err)
 	}
+
 	c := &Client{host: cfg.Host, tokenFile: cfg.TokenFile, trust: trust, revocations: revoked, names: names, http: &http.Client{
 		Transport:     transport,
 		Timeout:       requestTimeout,
@@ -122,12 +124,14 @@ func (c *Client) Ask(ctx context.Context, address string, question lease.Request
 	if err != nil {
 		return answer, err
 	}
+
 	question.Host = c.host
 	question.Token = token
 	body, err := json.Marshal(question)
 	if err != nil {
 		return answer, err
 	}
+
 	scheme := "https://"
 	if c.trust == nil {
 		scheme = "http://"
@@ -136,6 +140,7 @@ func (c *Client) Ask(ctx context.Context, address string, question lease.Request
 	if err != nil {
 		return answer, err
 	}
+
 	response, err := c.http.Do(request)
 	if err != nil {
 		return answer, err
@@ -155,12 +160,14 @@ func (c *Client) Ask(ctx context.Context, address string, question lease.Request
 			return answer, err
 		}
 	}
+
 	if response.StatusCode != http.StatusOK {
 		return answer, fmt.Errorf("%s: %.300s", response.Status, problemDetail(body))
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return answer, err
 	}
+
 	if c.trust == nil {
 		return answer, nil
 	}

@@ -51,6 +51,7 @@ func LoadConfig(path string) (Config, error) {
 		StateDir:  "/var/lib/lockstep-guard",
 		RunDir:    "/run/lockstep-guard",
 	}
+
 	content, err := secretfile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, fmt.Errorf("%w: create the file as docs/guards.md describes, or give --config", err)
@@ -58,6 +59,7 @@ func LoadConfig(path string) (Config, error) {
 	if err != nil {
 		return c, err
 	}
+
 	if err := yamlfile.Unmarshal(path, content, &c); err != nil {
 		return c, err
 	}
@@ -171,9 +173,11 @@ func (c Config) Machine(logger hclog.Logger) (Machine, error) {
 	if err := errors.Join(os.MkdirAll(c.StateDir, 0o700), os.MkdirAll(thisBoot, 0o700)); err != nil {
 		return Machine{}, err
 	}
+
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, new(unix.Timespec)); err != nil {
 		return Machine{}, fmt.Errorf("read CLOCK_BOOTTIME: %w", err)
 	}
+
 	m := Machine{
 		Clock:      bootTime,
 		Processes:  qemu.NewTable("/proc"),

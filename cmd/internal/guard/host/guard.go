@@ -100,9 +100,12 @@ func New(m Machine) (*Guard, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if m.Durable.Load(proofFile, &g.checks.proof) != nil {
 		g.checks.proof = proof{} // the checks replace a damaged record
 	}
+
+	// Continue with the stored order and lease.
 	g.status.proved = g.checks.whyNotCounted() == nil
 	g.status.hookKnowsDisks = g.checks.proof.HookKnowsDisks
 	g.status.fedAt = g.startedAt - restartTime
@@ -145,9 +148,12 @@ func (g *Guard) Uses() []lease.Use {
 // Receive takes the answer to a request with some uses, which was sent after the machine's clock showed askedAt.
 func (g *Guard) Receive(a lease.Answer, askedAt time.Duration, uses []lease.Use) {
 	g.update(func(s *status) {
+		// Ignore a node that a quorum recovery has left behind.
 		if a.State.Lineage < s.order.Version.Lineage { //mutant:guard-trusts-nodes-left-behind
 			return
 		}
+
+		// Take the newest order, and the newest addresses of the voters.
 		if a.Order != nil && a.Order.Version.After(s.order.Version) { //mutant:guard-obeys-an-old-order
 			s.order = *a.Order
 		}
@@ -158,6 +164,8 @@ func (g *Guard) Receive(a lease.Answer, askedAt time.Duration, uses []lease.Use)
 			s.addresses = a.Addresses
 			s.addressesOf = a.State
 		}
+
+		// Grants and approvals count from the request, because the answer may have been delayed.
 		s.leaseEnd = max(s.leaseEnd, g.grants.Add(a, askedAt)) //mutant:guard-lease-counts-from-the-answer
 		for _, use := range uses {
 			if approval := g.approvals[use]; approval != nil {

@@ -56,6 +56,7 @@ func (m Machine) AwaitRehearsal(ctx context.Context, requestedAt time.Duration) 
 		case waited > rehearsalTimeout:
 			return result, errors.New("the guard has not finished the rehearsal: check 'systemctl status lockstep-guard'")
 		}
+
 		if err := ticks.Sleep(ctx, checkInterval); err != nil {
 			return result, fmt.Errorf("%w: the guard finishes the rehearsal by itself, and resumes its guests", err)
 		}
@@ -115,16 +116,21 @@ func (g *Guard) beginRehearsal(ctx context.Context, s status) error {
 		g.checks.expire()
 		return nil
 	}
+
+	// Clear the request, so that it is acted on only once.
 	if err := g.machine.Volatile.Save(rehearsalRequestFile, time.Duration(0)); err != nil {
 		return err
 	}
 	g.rehearsal = rehearsal{phase: approving, since: now, result: Rehearsal{RequestedAt: requestedAt}}
+
+	// Only a healthy guard that is not resuming guests may rehearse.
 	if problem := g.Report().Problem; problem != "" {
 		return g.endRehearsal(errors.New(problem))
 	}
 	if !g.ledger.isEmpty() {
 		return g.endRehearsal(errors.New("the guard is still resuming guests: try again later"))
 	}
+
 	if err := g.scan(); err != nil {
 		return g.endRehearsal(err)
 	}

@@ -72,12 +72,14 @@ func (g *Guard) addresses(configured []string) []string {
 func (g *Guard) followVoters(ctx context.Context, configured []string, client *Client) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
+
 	running := map[string]context.CancelFunc{}
 	start := func(address string) {
 		asking, stop := context.WithCancel(ctx)
 		running[address] = stop
 		loops.Go(func() { g.renewAt(asking, address, client) })
 	}
+
 	for ctx.Err() == nil {
 		wanted := g.addresses(configured)
 		for _, address := range wanted {

@@ -32,9 +32,11 @@ func parseArguments(arguments []string) (guest string, volumes []string) {
 			}
 		}
 	}
+
 	if !uuidPattern.MatchString(uuid) || !strings.HasPrefix(name, "guest=") {
 		return "", nil
 	}
+
 	if slices.ContainsFunc(images, func(image string) bool { return IsNovaDisk(uuid, image) }) { //mutant:command-line-hides-disks
 		volumes = append(volumes, lease.NovaDisks)
 	}

@@ -85,6 +85,8 @@ func (h *handle) readState() error {
 	if err != nil {
 		return err
 	}
+
+	// The process counts as stopped only if none of its threads runs.
 	exists := main != ended
 	for _, id := range ids {
 		state, err := h.readThread("task/" + id + "/stat")
@@ -96,6 +98,7 @@ func (h *handle) readState() error {
 			exists = true
 		}
 	}
+
 	if !exists {
 		return unix.ESRCH
 	}
