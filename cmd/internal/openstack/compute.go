@@ -140,6 +140,7 @@ func (n *Nova) ServersOn(ctx context.Context, host string) ([]instances.Server, 
 func (n *Nova) listServers(ctx context.Context, query url.Values) (all []instances.Server, began time.Time, err error) {
 	query.Set("all_tenants", "1")
 	query.Set("limit", serversPerPage)
+
 	for range maxPages {
 		var page struct {
 			Servers []novaServer
@@ -153,10 +154,13 @@ func (n *Nova) listServers(ctx context.Context, query url.Values) (all []instanc
 		if began.IsZero() {
 			began = at.Add(-time.Since(askedAt)) // Nova has read its database before it has answered
 		}
+
 		for _, s := range page.Servers {
 			all = append(all, s.server())
 			query.Set("marker", s.ID)
 		}
+
+		// So slow an answer means that Nova has waited for a cell that is down, and lacks its servers.
 		if time.Since(askedAt) >= instances.CellWait {
 			return all, began, instances.ErrCellDown
 		}
@@ -217,6 +221,7 @@ func (n *Nova) Hosts(ctx context.Context) ([]instances.Host, error) {
 			Updated: updated, Silent: now.Sub(updated),
 		})
 	}
+
 	if allCellsDown {
 		return nil, fmt.Errorf("%w: the state of all compute hosts is unknown: check Nova's cell database", instances.ErrUnavailable)
 	}

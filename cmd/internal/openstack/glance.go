@@ -50,10 +50,12 @@ func (i *Image) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &values); err != nil {
 		return err
 	}
+
 	var direct string
 	var stored []storedLocation
 	fields := i.fields()
 	fields["direct_url"], fields["locations"] = &direct, &stored
+
 	i.Properties = map[string]string{}
 	for key, value := range values {
 		var text *string
@@ -65,6 +67,7 @@ func (i *Image) UnmarshalJSON(data []byte) error {
 			i.Properties[key] = *text
 		}
 	}
+
 	i.Locations = distinctURLs(append([]storedLocation{{URL: direct}}, stored...))
 	return nil
 }

@@ -66,6 +66,7 @@ func (n *Nova) listImages(ctx context.Context, filter url.Values) (instances.Ima
 		if err := n.glance.ask(ctx, request{method: http.MethodGet, path: "/images?" + filter.Encode()}, &page); err != nil {
 			return instances.ImageInventory{}, fmt.Errorf("list images: %w", err)
 		}
+
 		for _, found := range page.Images {
 			if found.Size > 0 { // the snapshot of a server that boots from a volume has no data
 				inventory.Images = append(inventory.Images, found.image())

@@ -48,11 +48,13 @@ func (n *Nova) Gateways(ctx context.Context, networks []string) ([]instances.Gat
 	for _, router := range listed {
 		routers[router.ID] = router
 	}
+
 	ports, err := listByIDs[neutronPort](ctx, n, "ports", "device_id", ids,
 		url.Values{"device_owner": {"network:router_gateway"}, "fields": portFields()})
 	if err != nil {
 		return nil, err
 	}
+
 	external := map[string]bool{}
 	for i := range ports {
 		external[ports[i].Network] = true

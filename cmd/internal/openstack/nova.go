@@ -84,6 +84,7 @@ func (n *Nova) tell(ctx context.Context, e fsm.ServerEvent) error {
 	if e.Name == "volume-reimaged" {
 		r.microversion = "2.93"
 	}
+
 	var answer struct {
 		Events [1]struct {
 			Code int `json:"code"`

@@ -31,6 +31,7 @@ type provider struct {
 func (n *Nova) Capacity(ctx context.Context) (*room.Capacity, error) {
 	ctx, cancel := context.WithTimeout(ctx, capacityTimeout)
 	defer cancel()
+
 	var found struct {
 		Providers map[string]provider `json:"provider_summaries"`
 	}
@@ -40,22 +41,26 @@ func (n *Nova) Capacity(ctx context.Context) (*room.Capacity, error) {
 	if found.Providers == nil { // it must not pass for a cloud that is full
 		return nil, errors.New("the answer of Placement names no providers: check openstack.placement")
 	}
+
 	nodes, err := n.hypervisors(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list hypervisors: %w", err)
 	}
+
 	c := &room.Capacity{Hosts: map[string]room.Stock{}}
 	for _, node := range nodes {
 		if p, ok := found.Providers[node.ID]; ok {
 			c.Hosts[node.Service.Host] = p.stock(node)
 		}
 	}
+
 	if c.Nested, err = n.usersOfDevices(ctx, found.Providers); err != nil {
 		return nil, err
 	}
 	if c.Evacuated, err = n.evacuated(ctx); err != nil {
 		return nil, fmt.Errorf("list evacuations: %w", err)
 	}
+
 	c.Providers = providersOf(nodes)
 	c.Members, c.MembersErr = n.aggregateMembers(ctx, c.Providers)
 	return c, nil

@@ -39,6 +39,7 @@ func (n *Nova) aggregateMembers(ctx context.Context, providers map[string]string
 		if a.UUID == "" || !a.GuidesScheduler() {
 			continue
 		}
+
 		var found struct {
 			Providers []struct{ UUID string } `json:"resource_providers"`
 		}
@@ -48,6 +49,7 @@ func (n *Nova) aggregateMembers(ctx context.Context, providers map[string]string
 		if found.Providers == nil { // it must not pass for an empty aggregate
 			return members, errors.New("the answer of Placement names no providers")
 		}
+
 		members[a.UUID] = map[string]bool{}
 		for _, p := range found.Providers {
 			if host, isComputeNode := hostOf[p.UUID]; isComputeNode {

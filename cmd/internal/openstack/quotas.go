@@ -24,10 +24,12 @@ func (n *Nova) Quota(ctx context.Context, project string) (instances.Quota, erro
 			}
 		}
 	}
+
 	path := "/limits"
 	if project != "" {
 		path += "?tenant_id=" + url.QueryEscape(project)
 	}
+
 	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: withUnshelveQuota}, &found)
 	limits := found.Limits.Absolute
 	switch {
@@ -38,6 +40,7 @@ func (n *Nova) Quota(ctx context.Context, project string) (instances.Quota, erro
 	case limits == nil:
 		return instances.Quota{}, errors.New("the answer of Nova has no limits: check openstack.nova")
 	}
+
 	return instances.Quota{
 		CPUs:     instances.Allowance{Used: limits.TotalCoresUsed, Limit: limits.MaxTotalCores},
 		MemoryMB: instances.Allowance{Used: limits.TotalRAMUsed, Limit: limits.MaxTotalRAMSize},

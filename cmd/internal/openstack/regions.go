@@ -31,6 +31,7 @@ func (n *Nova) askOtherRegions(ctx context.Context, ask func(nova *service) (str
 	if err != nil {
 		return "", err
 	}
+
 	answers := make([]string, len(regions))
 	errs := make([]error, len(regions))
 	var calls sync.WaitGroup
@@ -47,6 +48,7 @@ func (n *Nova) askOtherRegions(ctx context.Context, ask func(nova *service) (str
 		})
 	}
 	calls.Wait()
+
 	if answer := cmp.Or(answers...); answer != "" {
 		return answer, nil
 	}

@@ -40,6 +40,7 @@ func (n *Nova) LastMove(ctx context.Context, server string) (instances.MoveResul
 	if err != nil {
 		return instances.MoveUnrecorded, err
 	}
+
 	migrations := []string{"migrate", "resize"}
 	otherMoves := []string{"create", "rebuild", "evacuate", "unshelve", "live-migration", "revertResize"}
 	read := 0
@@ -50,6 +51,7 @@ func (n *Nova) LastMove(ctx context.Context, server string) (instances.MoveResul
 		if !slices.Contains(migrations, action.Name) {
 			continue
 		}
+
 		read++
 		if read > maxMovesRead {
 			return instances.FailedAtUnknownStage, nil

@@ -33,14 +33,14 @@ type Log interface {
 	Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error)
 }
 
-// Sender tells Nova the events that the log owes it, each at least once.
+// Sender sends Nova the events that are queued in the Raft log, each at least once.
 type Sender struct {
 	nova   *Nova
 	log    Log
 	logger hclog.Logger
 }
 
-// NewSender returns a sender. If nova is nil, it strikes the events off unsent.
+// NewSender returns a sender. If nova is nil, it removes the events without sending them.
 func NewSender(nova *Nova, log Log, logger hclog.Logger) *Sender {
 	return &Sender{nova: nova, log: log, logger: logger}
 }
@@ -62,13 +62,14 @@ func (s *Sender) Run(ctx context.Context) error {
 	return nil
 }
 
-// deliver sends the oldest events, and strikes off those that are settled.
+// deliver sends the oldest events, and removes from the queue those that need not be sent again.
 func (s *Sender) deliver(ctx context.Context) (failure error) {
 	var settled []uint64
 	for _, e := range s.log.ServerEvents(batchSize) {
 		if !s.log.Leads() {
 			return nil // the leader does it
 		}
+
 		err := s.settle(ctx, e)
 		failure = cmp.Or(failure, err)
 		if err == nil {
@@ -77,6 +78,7 @@ func (s *Sender) deliver(ctx context.Context) (failure error) {
 			break // Nova is away, whereas a refusal may be about one server
 		}
 	}
+
 	if len(settled) == 0 {
 		return failure
 	}
@@ -109,7 +111,8 @@ func (s *Sender) settle(ctx context.Context, e fsm.ServerEvent) error {
 	return nil
 }
 
-// swap ends a migration that Nova refuses. If Nova is away for long, the migration withdraws its event.
+// swap asks Nova to swap a volume, and ends the migration if Nova refuses. If Nova is unreachable for long, the
+// migration withdraws its event.
 func (s *Sender) swap(ctx context.Context, e fsm.ServerEvent) error {
 	err := errors.New("the leader knows no Nova: set openstack.nova in its configuration")
 	if s.nova != nil {

@@ -74,11 +74,13 @@ type request struct {
 func (s *service) ask(ctx context.Context, r request, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(r.timeout, askTimeout))
 	defer cancel()
+
 	body, err := s.open(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
+
 	if into == nil {
 		return nil
 	}
@@ -117,6 +119,7 @@ func (s *service) send(ctx context.Context, root, own string, r request) (io.Rea
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", s.name, err)
 	}
+
 	req.Header.Set("X-Auth-Token", own)
 	if r.user != nil {
 		req.Header.Set("X-Auth-Token", *r.user) //mutant:user-asks-as-the-node
@@ -125,6 +128,7 @@ func (s *service) send(ctx context.Context, root, own string, r request) (io.Rea
 	if r.microversion != "" {
 		req.Header.Set("OpenStack-API-Version", s.kind+" "+r.microversion)
 	}
+
 	resp, err := s.Transport.RoundTrip(req)
 	if err != nil {
 		return nil, fmt.Errorf("no answer from %s: %w: check that it runs, and %s", s.name, err, s.key())
@@ -133,6 +137,7 @@ func (s *service) send(ctx context.Context, root, own string, r request) (io.Rea
 		defer resp.Body.Close()
 		return nil, newRefusal(s.name, resp)
 	}
+
 	if at, err := http.ParseTime(resp.Header.Get("Date")); err == nil && r.date != nil {
 		*r.date = at
 	}

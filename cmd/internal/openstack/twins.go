@@ -36,12 +36,15 @@ func (n *Nova) TwinOf(ctx context.Context, server string) (fsm.Twin, error) {
 		}
 		VolumeAttachments []attached
 	}
+
+	// Both answers are decoded into the same value, and fill different fields.
 	for _, part := range []string{"", "/os-volume_attachments"} {
 		r := request{method: http.MethodGet, path: "/servers/" + url.PathEscape(server) + part, microversion: withFlavorID}
 		if err := n.service.ask(ctx, r, &found); err != nil {
 			return fsm.Twin{}, classify(err)
 		}
 	}
+
 	twin, all := fsm.Twin{Server: server, Name: found.Server.Name, Flavor: found.Server.Flavor.ID}, found.VolumeAttachments
 	slices.SortFunc(all, func(a, b attached) int { // vdz precedes vdaa
 		return cmp.Or(cmp.Compare(len(a.Device), len(b.Device)), cmp.Compare(a.Device, b.Device))
@@ -79,7 +82,7 @@ func (n *Nova) Networks(ctx context.Context, server string) (ids []string, err e
 	return ids, err
 }
 
-// twinTag lets Nova list the twins of a cluster. A tag is too short for the cluster's name.
+// twinTag lets Nova list the test instances of a cluster. A tag is too short for the cluster's name.
 func twinTag(cluster string) string {
 	return fmt.Sprintf("lockstep-twin-%.8x", sha256.Sum256([]byte(cluster)))
 }
@@ -94,6 +97,7 @@ func (n *Nova) Boot(ctx context.Context, o drills.Order) error {
 		}
 		disks = append(disks, disk)
 	}
+
 	server := map[string]any{
 		"name": o.Name, "flavorRef": o.Flavor, "block_device_mapping_v2": disks, "metadata": o.Metadata, "tags": []string{twinTag(o.Cluster)},
 		"networks": "none", //mutant:twin-on-any-network
@@ -108,11 +112,13 @@ func (n *Nova) Boot(ctx context.Context, o drills.Order) error {
 			server["security_groups"] = []any{map[string]string{"name": group}} // Nova takes an id as the name
 		}
 	}
+
 	for key, value := range map[string]string{"availability_zone": o.Zone, "host": o.Host} {
 		if value != "" {
 			server[key] = value
 		}
 	}
+
 	err := n.service.ask(ctx, request{method: http.MethodPost, path: "/servers", microversion: withChosenHost, json: map[string]any{"server": server}}, nil)
 	return classifyBoot(err)
 }

@@ -151,6 +151,7 @@ func (n *Nova) admitNetwork(ctx context.Context, group, network string) error {
 	if err := n.listInNeutron(ctx, "subnets", url.Values{"network_id": {network}}, &found); err != nil {
 		return err
 	}
+
 	var rules []map[string]string
 	for _, subnet := range found.Subnets {
 		rules = append(rules, map[string]string{
@@ -163,6 +164,7 @@ func (n *Nova) admitNetwork(ctx context.Context, group, network string) error {
 	if len(rules) == 0 {
 		return nil
 	}
+
 	create := request{method: http.MethodPost, path: "/security-group-rules", json: map[string]any{"security_group_rules": rules}}
 	return n.askNeutron(ctx, create, nil)
 }

@@ -56,6 +56,7 @@ func (c Cloud) volumeEndpoints(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	urls := map[string]bool{}
 	regions := map[string]bool{}
 	for _, entry := range catalog {
@@ -69,6 +70,7 @@ func (c Cloud) volumeEndpoints(ctx context.Context) ([]string, error) {
 			}
 		}
 	}
+
 	switch {
 	case len(urls) == 0:
 		return nil, errors.New("the catalog has no endpoint of the type block-storage: create one, or correct openstack.region")
@@ -101,6 +103,7 @@ func (c Cloud) currentCatalog(ctx context.Context) ([]tokens.CatalogEntry, error
 func (c Cloud) identify(ctx context.Context, root, deployment string) (result string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, endpointCheckTimeout)
 	defer cancel()
+
 	req, err := request{method: http.MethodGet, path: "/"}.build(ctx, root)
 	if err != nil {
 		return client.EndpointUnknown, err
@@ -111,6 +114,7 @@ func (c Cloud) identify(ctx context.Context, root, deployment string) (result st
 		return client.EndpointUnknown, err
 	}
 	defer resp.Body.Close()
+
 	switch {
 	case resp.Header.Get(client.HeaderDeployment) == deployment:
 		return client.EndpointOwn, nil
