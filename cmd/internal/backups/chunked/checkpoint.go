@@ -44,10 +44,12 @@ func (j *saveJob) writeCheckpoint(ctx context.Context, chunks []chunk) error {
 	for i, c := range chunks {
 		entries[i] = map[string]chunk{c.Name: c}
 	}
+
 	sums := make([]string, len(j.sums))
 	for i, sum := range j.sums {
 		sums[i] = hex.EncodeToString(sum[:])
 	}
+
 	var text []byte
 	for _, list := range []any{hashesLine: sums, chunksLine: entries} {
 		line, err := json.Marshal(list)
@@ -58,6 +60,7 @@ func (j *saveJob) writeCheckpoint(ctx context.Context, chunks []chunk) error {
 		text = append(text, withoutBrackets...)
 		text = append(text, '\n')
 	}
+
 	return j.container.Put(ctx, j.checkpointName(j.span), append(text, checkpointTrailer(j.span, text)...))
 }
 
@@ -116,12 +119,14 @@ func (j *saveJob) mergeCheckpoints(ctx context.Context, w io.Writer, fields map[
 	if _, err := fmt.Fprintf(w, "%s,%q:[", head[:len(head)-1], list); err != nil { // reopens the object
 		return err
 	}
+
 	hasElements := false
 	for span := range j.spans() {
 		elements, err := j.readCheckpoint(ctx, span, line)
 		if err != nil {
 			return fmt.Errorf("checkpoint at offset %d: %w", span.Offset, err)
 		}
+
 		separator := "\n" // also for an empty span, so the upload never looks stalled
 		if hasElements && len(elements) > 0 {
 			separator = ",\n"
@@ -131,6 +136,7 @@ func (j *saveJob) mergeCheckpoints(ctx context.Context, w io.Writer, fields map[
 		}
 		hasElements = hasElements || len(elements) > 0
 	}
+
 	_, err = io.WriteString(w, "]}\n")
 	return err
 }

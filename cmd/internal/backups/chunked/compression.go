@@ -56,6 +56,7 @@ func (p *chunkEncoder) encode(plain []byte) (encodedChunk, error) {
 func (p *chunkEncoder) compress(plain []byte) (compressed []byte, err error) {
 	p.out.Reset()
 	p.out.Grow(len(plain) + len(plain)/128) // random bytes grow a little
+
 	switch p.compression {
 	case Zlib:
 		if p.zlibWriter == nil {

@@ -66,6 +66,7 @@ func (p location) walkChunks(ctx context.Context, visit func(chunk) error) (m me
 	if err := d.beginList("objects"); err != nil {
 		return m, p.metadataError(err)
 	}
+
 	for d.decoder.More() {
 		c, err := p.nextChunk(d, m.end)
 		if err != nil {
@@ -78,6 +79,7 @@ func (p location) walkChunks(ctx context.Context, visit func(chunk) error) (m me
 			return m, err
 		}
 	}
+
 	if err := d.endList(); err != nil {
 		return m, p.metadataError(err)
 	}

@@ -82,6 +82,7 @@ func (j *restoreJob) applyBackup(ctx context.Context, p location, from int64, re
 		reached(end)
 		return nil
 	}
+
 	_, err := p.walkChunks(ctx, func(c chunk) error {
 		if c.extent().End() > from {
 			batch = append(batch, c)

@@ -137,6 +137,7 @@ func (j *saveJob) saveSpans(ctx context.Context, progress backupstore.Progress) 
 func (j *saveJob) beginSpan(ctx context.Context, span driverhost.Extent) (err error) {
 	j.span = span
 	j.sums = make([]digest, blocks.Count(span.Length, j.blockSize))
+
 	changed := []driverhost.Extent{span}
 	if j.parent != nil {
 		if err := j.parent.read(j.sums, span.Offset); err != nil {
@@ -147,6 +148,7 @@ func (j *saveJob) beginSpan(ctx context.Context, span driverhost.Extent) (err er
 			return fmt.Errorf("find the volume's changes: %w", err)
 		}
 	}
+
 	var used []driverhost.Extent
 	if len(changed) > 0 {
 		used, err = j.disk.Extents(ctx, span)
@@ -154,6 +156,7 @@ func (j *saveJob) beginSpan(ctx context.Context, span driverhost.Extent) (err er
 			return fmt.Errorf("find the volume's data: %w", err)
 		}
 	}
+
 	j.used = blocks.NewSet(span, j.blockSize, used...)
 	j.changed = blocks.NewSet(span, j.blockSize, changed...)
 	return nil

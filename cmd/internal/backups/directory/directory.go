@@ -111,6 +111,7 @@ func (c container) Stream(ctx context.Context, name string, data io.Reader) erro
 	if err != nil {
 		return err
 	}
+
 	_, err = io.Copy(f, data)
 	if err == nil {
 		// Sync before the rename, so that a crash leaves the whole object or none.

@@ -57,11 +57,13 @@ func (b *bucket) uploadParts(ctx context.Context, name, upload string, part *byt
 		if err != nil {
 			return err
 		}
+
 		finished = append(finished, minio.CompletePart{PartNumber: number, ETag: stored.ETag})
 		if err := readPart(part, rest); err != nil {
 			return err
 		}
 	}
+
 	return b.request(ctx, func(core *minio.Core) error {
 		_, err := core.CompleteMultipartUpload(ctx, b.name, name, upload, finished, minio.PutObjectOptions{})
 		return err

@@ -58,10 +58,12 @@ func New(c Config, stallTimeout time.Duration) (*Store, error) {
 	if secret == "" { // requests would be anonymous
 		return nil, fmt.Errorf("secret_key_file: %s is empty", c.SecretKeyFile)
 	}
+
 	transport, err := httpstore.NewTransport(c.CA, stallTimeout)
 	if err != nil {
 		return nil, err
 	}
+
 	scheme, host, _ := strings.Cut(strings.TrimSuffix(c.URL, "/"), "://")
 	newClient := func(region string) (*regionalClient, error) {
 		core, err := minio.NewCore(host, &minio.Options{

@@ -139,10 +139,12 @@ func (c container) send(ctx context.Context, method, suffix string, o gopherclou
 		headers["X-Auth-Token"] = current.token.ID
 		accountURL = current.accountURL
 	}
+
 	o.MoreHeaders = headers
 	o.OkCodes = []int{
 		http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent, http.StatusPartialContent,
 	}
+
 	answer, err := c.client.Request(ctx, method, c.address(accountURL)+suffix, &o) //nolint:bodyclose // the library or the caller closes it
 	if c.login != nil && gophercloud.ResponseCodeIs(err, http.StatusUnauthorized) {
 		c.login.current.Store(nil) // the retry logs in again

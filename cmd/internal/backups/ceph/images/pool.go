@@ -35,10 +35,12 @@ func Work(ctx context.Context, call ceph.Call, agent *ceph.Agent) (volume []byte
 		return nil, err
 	}
 	defer j.conn.Shutdown()
+
 	if err := j.connect(); err != nil {
 		return nil, explain(err)
 	}
 	defer j.pool.Destroy()
+
 	switch call.Verb {
 	case ceph.Save:
 		err = j.save(ctx)
@@ -69,6 +71,7 @@ func (j *job) connect() (err error) {
 	if err := j.conn.ReadConfigFile(j.Config.Conf); err != nil {
 		return fmt.Errorf("read Ceph's configuration: %w", err)
 	}
+
 	timeout := strconv.Itoa(max(1, int(j.Patience.Seconds()/2)))
 	options := map[string]string{"client_mount_timeout": timeout, "rados_mon_op_timeout": timeout, "rados_osd_op_timeout": timeout, "rbd_cache": "false"}
 	if j.Config.Keyring != "" {
@@ -79,6 +82,7 @@ func (j *job) connect() (err error) {
 			return fmt.Errorf("set %s: %w", name, err)
 		}
 	}
+
 	if err := j.conn.Connect(); err != nil {
 		return fmt.Errorf("connect to Ceph: %w", err)
 	}
@@ -99,7 +103,7 @@ func is(err error, numbers ...syscall.Errno) bool {
 	return ok && slices.Contains(numbers, syscall.Errno(-coded.ErrorCode()))
 }
 
-// again marks an error that a later call may not have. The agent chooses the pause.
+// again marks an error as temporary. The agent chooses the pause before the retry.
 func again(err error) error { return driverhost.RetryAfter(0, err) }
 
 func explain(err error) error {

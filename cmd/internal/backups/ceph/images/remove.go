@@ -24,12 +24,14 @@ func (j *job) remove() error {
 	if _, err := record.DecodeVolume(volume, j.Place.VolumeID); errors.Is(err, record.ErrOtherVolume) {
 		return nil // the record has the id of another backup
 	}
+
 	opened, err := j.open(rbd.OpenImage)
 	if errors.Is(err, objects.ErrMissing) {
 		return j.removeMeta()
 	} else if err != nil {
 		return err
 	}
+
 	unused, err := j.leave(opened, volume)
 	if err == nil && unused {
 		err = j.shrink(opened)
@@ -41,10 +43,11 @@ func (j *job) remove() error {
 	if err != nil {
 		return err
 	}
+
 	return j.removeMeta()
 }
 
-// leave removes the backup's snapshot, and reports whether the image should go too. An image without
+// leave removes the backup's snapshot, and reports whether the image should be removed too. An image without
 // snapshots may be another backup's plain copy, or one that is still being saved.
 func (j *job) leave(i image, volume []byte) (unused bool, err error) {
 	own := i.GetName() == j.Place.OwnImage()

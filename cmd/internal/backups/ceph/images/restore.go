@@ -35,6 +35,7 @@ func (j *job) seek(i image) ([]byte, error) {
 	if _, err := record.DecodeVolume(volume, j.Place.VolumeID); err != nil {
 		return nil, err
 	}
+
 	snapshots, err := i.snapshots()
 	if err != nil {
 		return nil, err
@@ -48,6 +49,7 @@ func (j *job) seek(i image) ([]byte, error) {
 	case !plain:
 		err = fmt.Errorf("the snapshot is %w", objects.ErrMissing)
 	}
+
 	if size, unknown := i.GetSize(); j.Verb == ceph.Measure {
 		return fmt.Append(nil, size), cmp.Or(err, unknown)
 	}
@@ -63,6 +65,7 @@ func (j *job) restore(ctx context.Context) error {
 	if _, err := j.seek(opened); err != nil {
 		return err
 	}
+
 	workers := newWorkers()
 	return j.eachSpan(j.From, func(span driverhost.Extent) (err error) {
 		r := restoring{job: j, image: opened, sums: newChecksums(span)}

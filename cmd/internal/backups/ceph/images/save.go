@@ -40,12 +40,14 @@ func (j *job) save(ctx context.Context) error {
 	if err := j.checkRoom(); err != nil {
 		return err
 	}
+
 	if j.Place.Image == j.Place.OwnImage() {
 		const features = rbd.FeatureLayering | rbd.FeatureExclusiveLock | rbd.FeatureObjectMap | rbd.FeatureFastDiff
 		if _, err := rbd.Create2(j.pool, j.Place.Image, uint64(j.Size), features, 0); err != nil && !is(err, syscall.EEXIST) {
 			return fmt.Errorf("create the image: %w", err)
 		}
 	}
+
 	opened, err := j.open(rbd.OpenImage)
 	if err != nil {
 		return err
@@ -57,10 +59,13 @@ func (j *job) save(ctx context.Context) error {
 	if err := opened.lock(); err != nil {
 		return err
 	}
+
 	name := fmt.Sprintf("backup.%s.snap.%010d.%06d", j.Place.Owner, j.Time.Unix(), j.Time.Nanosecond()/1000)
 	if err := (&saving{job: j, image: opened, snapshot: name, workers: newWorkers()}).run(ctx); err != nil {
 		return err
 	}
+
+	// The metadata is written last, so it marks the backup as finished.
 	return j.pool.WriteFull(metaName(j.Place), j.Volume)
 }
 
@@ -141,6 +146,8 @@ func (s *saving) enter(ctx context.Context, span driverhost.Extent) error {
 	if err != nil {
 		return err
 	}
+
+	// Without a parent's snapshot to compare with, the whole span counts as changed.
 	s.used = blocks.NewSet(span, blockSize, used...)
 	s.changed = blocks.NewSet(span, blockSize, span)
 	s.sums = newChecksums(span)
@@ -148,6 +155,7 @@ func (s *saving) enter(ctx context.Context, span driverhost.Extent) error {
 	if err != nil || s.since == "" {
 		return err
 	}
+
 	// A failed or deleted backup leaves its bytes in the image.
 	s.changed, err = s.image.written(span, s.since)
 	if err != nil {
