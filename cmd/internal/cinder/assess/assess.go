@@ -136,6 +136,7 @@ func findBackends(cloud *convert.Cloud) map[string]*backend {
 		if !configured && len(targets) == 0 {
 			targets = []string{unknownTarget}
 		}
+
 		all[planned.Cluster] = &backend{
 			Backend:    planned,
 			member:     fmt.Sprintf("%s@%d", nodeName, i),

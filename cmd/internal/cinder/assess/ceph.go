@@ -182,6 +182,7 @@ func newReplicaReport(at time.Time, replicas []cephReplica, maxLoss time.Duratio
 			replicating = append(replicating, preflight.Replica{VolumeID: r.ID, RecoveryPoint: at.Add(-lag)})
 		}
 	}
+
 	slices.SortFunc(replicating, func(x, y preflight.Replica) int { return x.RecoveryPoint.Compare(y.RecoveryPoint) })
 	report.Broken = len(broken)
 	report.Syncing = len(syncing)

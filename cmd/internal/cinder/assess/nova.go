@@ -19,12 +19,13 @@ type Nova interface {
 	instances.Placer
 }
 
-// listHostGroups returns the hosts of each zone and aggregate. It returns nil if Nova does not
-// answer, which the forecast then reports.
+// listHostGroups returns the hosts of each zone and aggregate. It returns nil if Nova does not answer, which the
+// dry run then reports.
 func listHostGroups(ctx context.Context, nova Nova) map[string][]string {
 	if nova == nil {
 		return nil
 	}
+
 	hosts, err := nova.Hosts(ctx)
 	if err != nil {
 		return nil
@@ -33,6 +34,7 @@ func listHostGroups(ctx context.Context, nova Nova) map[string][]string {
 	if err != nil {
 		return nil
 	}
+
 	groups := map[string][]string{}
 	for _, host := range hosts {
 		groups[host.Zone] = append(groups[host.Zone], host.Name)
@@ -56,8 +58,8 @@ func (a *assessment) hostGroupNames() []string {
 	return slices.Collect(maps.Keys(a.hostGroups))
 }
 
-// findActiveInstances marks the backends that have an instance at their active site. Without one, the
-// forecast evacuates nothing and checks no capacity, so swapped sites would pass for protected.
+// findActiveInstances marks the backends that have an instance at their active site. Without one, the dry run
+// evacuates nothing and checks no capacity, so swapped sites would be reported as protected.
 func (a *assessment) findActiveInstances() {
 	if a.hostGroups == nil || len(a.ComputeHosts) == 0 {
 		return
@@ -97,7 +99,7 @@ func (a *assessment) warnAboutInstances() {
 	}
 }
 
-// siteDoubt returns the code of the cause that makes the forecast for a backend unreliable, if any.
+// siteDoubt returns the code of the cause that makes the dry run for a backend unreliable, if any.
 func (a *assessment) siteDoubt(b *backend) string {
 	switch {
 	case a.computeHostsOf(b) == nil:
@@ -131,6 +133,7 @@ func (a *assessment) serverDoubts(s *instances.Server) []client.Cause {
 			doubts = append(doubts, doubt)
 		}
 	}
+
 	isOwn := func(at fsm.Attachment) bool { return strings.EqualFold(at.Instance, s.ID) }
 	for _, id := range s.Volumes {
 		v, _ := a.state.Volume(id)
@@ -139,6 +142,7 @@ func (a *assessment) serverDoubts(s *instances.Server) []client.Cause {
 			add(client.Cause{Code: causeUnknownVolume})
 			continue
 		}
+
 		if v.KeyID != "" {
 			add(client.Cause{Code: causeKeyUnchecked})
 		}

@@ -96,6 +96,7 @@ func (a *assessment) newReport(found *client.Protection) *Report {
 		Volumes:        found.Volumes,
 		Servers:        found.Servers,
 	}
+
 	a.addUnassessed(r)
 	if len(r.Causes) > 0 {
 		r.Verdict = r.Causes[0].Verdict
@@ -121,7 +122,7 @@ func (a *assessment) newReport(found *client.Protection) *Report {
 	return r
 }
 
-// addUnassessed adds what the state lacks, so that it cannot pass for protected.
+// addUnassessed adds what the state lacks, so that it is not mistaken for protected.
 func (a *assessment) addUnassessed(r *Report) {
 	omitted := client.Cause{Code: causeNotImportable, Verdict: client.ProtectionUnknown}
 	for _, v := range a.omitted {
@@ -189,6 +190,7 @@ func (a *assessment) newMigration() Migration {
 		Notes:     a.plan.With(plan.Informs),
 		Unchecked: []string{},
 	}
+
 	for _, b := range a.sortedBackends() {
 		if b.unchecked != "" {
 			m.Verdict = migrationUnknown
@@ -205,6 +207,7 @@ func (a *assessment) newMigration() Migration {
 			})
 		}
 	}
+
 	if len(m.Blockers) > 0 {
 		m.Verdict = migrationBlocked
 	}
@@ -221,6 +224,7 @@ func (a *assessment) limits() []string {
 	if a.Nova != nil || a.NovaDisks != nil {
 		limits = slices.Insert(limits, 0, a.NovaDisks.limit())
 	}
+
 	sharing := map[string]int{}
 	for _, b := range a.sortedBackends() {
 		if cinderconf.IsCeph(b.driver) && len(b.targets()) > 1 {

@@ -158,6 +158,7 @@ func (r *Report) Examples(shared client.SharedCause) []string {
 			names = append(names, strings.TrimSpace(fmt.Sprintf("%s %s %.80s", kind, id, name)))
 		}
 	}
+
 	for i := range r.Volumes {
 		v := &r.Volumes[i]
 		add(&v.Cause, "volume", v.ID, v.Name)
@@ -167,6 +168,7 @@ func (r *Report) Examples(shared client.SharedCause) []string {
 			add(&s.Causes[i], "instance", s.ID, s.Name)
 		}
 	}
+
 	if more := shared.Volumes + shared.Servers - len(names); more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}

@@ -81,6 +81,7 @@ func (c *converter) convertStore(driver string) (s Store, err error) {
 		s.Directory = c.stateDirectory("backup_posix_path", "backup")
 		c.warn("all nodes must share the backups in %s, and be able to write there", s.Directory)
 	}
+
 	s.Compression = c.compression()
 	return s, err
 }
@@ -125,10 +126,12 @@ func (c *converter) s3Store() (map[string]any, error) {
 	case !IsTrue(cmp.Or(c.globalSetting("backup_s3_verify_ssl"), "true")):
 		c.warn("backup_s3_verify_ssl is lost: nodes always check the store's certificate, so set its ca")
 	}
+
 	id := c.globalSetting("backup_s3_store_access_key")
 	if strings.Contains(id, "\n") { // the indented line may hold a secret
 		return nil, errors.New("backup_s3_store_access_key has several lines")
 	}
+
 	return withoutDefaults(map[string]any{
 		"url":             address,
 		"insecure":        isPlainHTTP(address),
@@ -146,6 +149,7 @@ func (c *converter) swiftStore() (map[string]any, error) {
 	if (address == "" && !inCatalog) || c.globalSetting("backup_swift_auth") == "single_user" {
 		return nil, errors.New("only a login tells the URL of the account at Swift")
 	}
+
 	keys := map[string]any{
 		"url": address + "{project}", "insecure": isPlainHTTP(address),
 		"container": c.globalSetting("backup_swift_container"), "ca": c.globalSetting("backup_swift_ca_cert_file"),
@@ -155,6 +159,7 @@ func (c *converter) swiftStore() (map[string]any, error) {
 		keys["interface"] = c.catalogInterface(c.all.find(commonSection).options["swift_catalog_info"])
 		keys["region"] = c.setting(c.all.find("keystone_authtoken"), "region_name")
 	}
+
 	if c.Auth != nil {
 		k := c.Auth.Keystone
 		keys["insecure"] = isPlainHTTP(address) || isPlainHTTP(k.AuthURL)

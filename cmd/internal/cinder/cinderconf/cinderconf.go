@@ -57,6 +57,7 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 	if err != nil {
 		return Result{}, err
 	}
+
 	var paths []string
 	for _, file := range files {
 		paths = append(paths, file.Path)
@@ -114,6 +115,7 @@ func (c *converter) enabledBackends() (names []string) {
 		return nil
 	}
 	c.warnOfPitfalls(o)
+
 	var taken []string
 	for _, name := range listed {
 		switch {
@@ -136,6 +138,7 @@ func (c *converter) enabledBackends() (names []string) {
 		if c.err != nil {
 			return nil
 		}
+
 		names = append(names, name)
 		taken = append(taken, validName(name))
 	}

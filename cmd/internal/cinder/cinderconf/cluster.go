@@ -16,6 +16,8 @@ func ClusterName(owner, section string) string { return validName(owner) + "@" +
 func (c *converter) clusterOf(section string, options map[string]*option) string {
 	common := c.all.find(commonSection)
 	owner := strip(c.setting(common, "cluster"))
+
+	// The cluster is named after Cinder's cluster. An import falls back on backend_host, and then on the host.
 	if o := options["backend_host"]; o != nil {
 		if owner == "" && c.moveIn != nil {
 			owner = strip(c.setting(o.section, o.name))
@@ -32,6 +34,7 @@ func (c *converter) clusterOf(section string, options map[string]*option) string
 				"if cinder-volume runs on another, use the names that 'lockstep import FILE --dry-run' lists", owner)
 		}
 	}
+
 	if owner == "" {
 		return ""
 	}

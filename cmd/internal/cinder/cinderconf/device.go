@@ -23,6 +23,7 @@ func (c *converter) convertDevices(b *Backend, o *option) (all []map[string]any)
 		if len(parts) == 0 {
 			continue
 		}
+
 		device := map[string]any{}
 		for _, name := range sortedKeys(parts) {
 			c.putOption(b, device, id+".", name, parts[name])

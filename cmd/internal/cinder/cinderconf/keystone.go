@@ -52,6 +52,7 @@ func (c *converter) convertKeystone() *Auth {
 	if name := c.setting(middleware, "auth_section"); name != "" {
 		account = c.all.find(name)
 	}
+
 	noAuth := strings.HasPrefix(c.setting(c.all.find(commonSection), "auth_strategy"), "noauth")
 	public := c.firstURL(middleware, "www_authenticate_uri", "auth_uri")
 	k := Keystone{AuthURL: cmp.Or(c.firstURL(account, "auth_url", "identity_uri"), c.urlFromParts(account), public)}
@@ -62,10 +63,12 @@ func (c *converter) convertKeystone() *Auth {
 		}
 		return nil
 	}
+
 	if noAuth {
 		c.warn("auth_strategy is noauth, but the output uses the Keystone of [keystone_authtoken]: " +
 			"remove the section auth to let everybody in")
 	}
+
 	if public != k.AuthURL {
 		k.PublicURL = public
 	}
@@ -73,6 +76,7 @@ func (c *converter) convertKeystone() *Auth {
 	if roles := splitList(c.setting(middleware, "service_token_roles")); len(roles) > 0 {
 		k.ServiceRoles = roles
 	}
+
 	c.convertAccount(&k, account)
 	return &Auth{Mode: "keystone", Keystone: k}
 }

@@ -49,6 +49,7 @@ var (
 // [Result].Unneeded. A warning names the others, or their whole section if none of its options is used.
 func (c *converter) reportUnused() {
 	c.markHandledElsewhere()
+
 	var whole []string
 	for _, key := range sortedKeys(c.all) {
 		s := c.all[key]
@@ -58,6 +59,7 @@ func (c *converter) reportUnused() {
 				c.Unneeded = append(c.Unneeded, s.label()+" "+name)
 			}
 		}
+
 		names := s.unused()
 		switch {
 		case len(names) == 0: // everything is accounted for
@@ -67,6 +69,7 @@ func (c *converter) reportUnused() {
 			c.warn("options of %s that are not converted: %s", s.label(), strings.Join(names, ", "))
 		}
 	}
+
 	if len(whole) > 0 {
 		c.warn("sections that are not converted: %s", strings.Join(whole, ", "))
 	}

@@ -8,7 +8,7 @@ import (
 // EachBackend stands for the section of every backend, and for [backend_defaults].
 const EachBackend = "*"
 
-// Loss is an option of Cinder that changes what a cloud does, and that Lockstep does not follow.
+// Loss is an option of Cinder that changes what a cloud does, and that Lockstep does not honour.
 type Loss struct {
 	Section string
 	Option  string // its value is no secret
@@ -38,6 +38,7 @@ func Losses() []Loss {
 		"castellan.key_manager.barbican_key_manager.barbicankeymanager",
 		"cinder.keymgr.conf_key_mgr.confkeymanager",
 	}
+
 	return slices.Concat([]Loss{
 		{
 			Section:  commonSection,
@@ -131,6 +132,7 @@ func Losses() []Loss {
 
 func placementLosses() []Loss {
 	const stays = "a copy always stays on the backend of its source"
+
 	return []Loss{
 		{
 			Section:  commonSection,
@@ -230,6 +232,7 @@ func codeLosses() []Loss {
 			Then:    "all extensions are on",
 		},
 	}
+
 	for _, class := range []struct{ option, standard string }{
 		{"osapi_volume_extension", "api.contrib.standard_extensions"},
 		{"volume_api_class", "volume.api.api"},

@@ -155,9 +155,11 @@ func (c *converter) convertQueueOptions(n *Notifications, setting func(name stri
 	} else {
 		n.Insecure = true // as Cinder's connection is
 	}
+
 	n.Durable = IsTrue(cmp.Or(setting("amqp_durable_queues"), setting("rabbit_durable_queues")))
 	n.Quorum = IsTrue(setting("rabbit_quorum_queue"))
 	n.AutoDelete = IsTrue(setting("amqp_auto_delete")) && !n.Quorum
+
 	n.QueueArguments = map[string]number{}
 	for option, argument := range map[string]string{
 		"delivery_limit":    "x-delivery-limit",

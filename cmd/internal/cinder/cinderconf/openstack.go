@@ -44,14 +44,17 @@ func (c *converter) convertOpenStack() OpenStack {
 		o.Signatures = new(false)
 	}
 	o.Staging.RawOnly = IsTrue(c.setting(common, "image_conversion_disable"))
+
 	if c.Auth == nil {
 		return o
 	}
+
 	o.Glance = c.glanceEndpoint(common)
 	o.Nova = config.FromCatalog
 	if at := c.setting(c.all.find("barbican"), "barbican_endpoint"); config.ValidService(at) {
 		o.Barbican = at
 	}
+
 	middleware := c.all.find("keystone_authtoken")
 	o.Region = c.valueOf(cmp.Or(nova.options["region_name"], middleware.options["region_name"]))
 	o.Interface = c.catalogInterface(cmp.Or(nova.options["interface"], common.options["glance_catalog_info"]))
@@ -59,6 +62,7 @@ func (c *converter) convertOpenStack() OpenStack {
 	if dir := c.valueOf(common.options["image_conversion_dir"]); filepath.IsAbs(dir) {
 		o.Staging.Directory = dir
 	}
+
 	if nova.options["auth_type"] != nil {
 		c.warn("the login of [nova] is not converted: " +
 			"a node uses the account of auth.keystone for Nova and Glance too, so give it the roles admin and service")

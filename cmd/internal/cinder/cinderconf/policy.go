@@ -49,6 +49,7 @@ func (c *converter) copyPolicy() {
 	if files.OldDefaults {
 		c.Auth.EnforceNewDefaults = new(false)
 	}
+
 	for i, path := range paths {
 		text := string(contents[path])
 		if strip(text) == "" { // a node takes an empty file for a failed copy
@@ -62,6 +63,7 @@ func (c *converter) copyPolicy() {
 		name := fmt.Sprintf("%03d-%s", i, filepath.Base(path)) // the number keeps the order of all directories in one
 		c.Files[filepath.Join(c.Auth.PolicyDirs[0], name)] = text
 	}
+
 	if len(paths) > 0 {
 		c.warn("the policy of %s is copied to %s: from now on change the copies, on all nodes",
 			strings.Join(paths, ", "), c.secrets)
@@ -143,6 +145,7 @@ func (c *converter) findFile(o *option, name string) string {
 		_, err := os.Stat(path)
 		return !errors.Is(err, os.ErrNotExist)
 	}
+
 	absolute := filepath.IsAbs(name)
 	if absolute && exists(name) {
 		return name
@@ -150,6 +153,7 @@ func (c *converter) findFile(o *option, name string) string {
 	if absolute {
 		name = filepath.Base(name)
 	}
+
 	for _, file := range slices.Backward(c.files) {
 		if path := filepath.Join(filepath.Dir(file.Path), name); exists(path) {
 			if absolute {

@@ -65,6 +65,7 @@ func yamlLines(v reflect.Value) (lines []string, nested bool) {
 		}
 		return []string{quoteIfNeeded(v.String())}, false
 	}
+
 	if len(lines) == 0 && v.Kind() == reflect.Slice {
 		return []string{"[]"}, false
 	}

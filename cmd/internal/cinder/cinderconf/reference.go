@@ -48,6 +48,7 @@ func (r *resolver) expand(o *option, a *assignment, depth int) {
 	if r.err != nil {
 		return
 	}
+
 	o.used = true
 	text := strings.ReplaceAll(a.text(), `\$`, "$$")
 	r.work += len(text) + optionWork
@@ -58,6 +59,7 @@ func (r *resolver) expand(o *option, a *assignment, depth int) {
 		r.fail("%s: with references and [backend_defaults] put in, the options have more than %d MiB",
 			r.option, maxWork>>20)
 	}
+
 	for r.err == nil {
 		at := reference.FindStringIndex(text)
 		if at == nil {

@@ -22,6 +22,7 @@ func (c *converter) addRootSections(b *Backend, into map[string]map[string]*opti
 			into[key] = s.options
 		}
 	}
+
 	driver, _ := b.Options["volume_driver"].(string)
 	if !NeedsRoot(driver) && b.Options["nfs_shares_config"] == nil && b.Options["nas_share_path"] == nil {
 		if c.Auth != nil {
@@ -30,6 +31,7 @@ func (c *converter) addRootSections(b *Backend, into map[string]map[string]*opti
 		}
 		return
 	}
+
 	c.warn("backend %s needs root, which the package's unit forbids: %s", b.Name, how)
 	if nova := c.all.find("nova"); len(nova.options) > 0 {
 		into["nova"] = nova.options

@@ -69,6 +69,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 			return nil, fmt.Errorf("cannot drop %q: choose among %s", name, strings.Join(Droppable(), ", "))
 		}
 	}
+
 	var retained int
 	d.Records, retained = reassignRetained(d.Records)
 	cloud, db, err := read(file, d)
@@ -82,12 +83,16 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	case fsm.TimeOf(db.At) < fsm.TimeOf(d.ImportedAt):
 		return nil, errors.New("the dump is older than the one that was imported: make a new one")
 	}
+
+	// If the dump no longer converts to what was imported, Cinder has changed it since.
 	e := &editor{db: db, sql: dialectOf(db.Dialect), now: fsm.TimeOf(d.Now), losses: losses{}, tables: map[string]*Table{}}
 	imported, after := spareBackups(cloud.Records, d), todaysSide(db, d.Records)
 	if fsm.TallyOf(imported).Digest.String() != d.Digest {
 		imported = e.spareNewer(imported, d)
 		e.losses.inspectDeleted(after, fsm.TimeOf(d.ImportedAt))
 	}
+
+	// Collect the statements that turn the imported records into today's, and what Cinder cannot hold.
 	before := importedSide(db, imported)
 	e.connect(before, after, d.Connections)
 	e.losses.inspect(before, after)
@@ -130,13 +135,14 @@ func read(file io.ReadSeeker, d Deployment) (*convert.Cloud, *database, error) {
 	return cloud, db, err
 }
 
-// spareNewer notes that Cinder has worked since the import, and leaves out what it has created.
-// Lockstep lacks those records, but no user has deleted them.
+// spareNewer notes that Cinder has changed its database since the import, and leaves out the records that it has
+// created. Lockstep lacks those records, but no user has deleted them.
 func (e *editor) spareNewer(records []fsm.Record, d Deployment) []fsm.Record {
 	since, known := d.ImportedAt.Truncate(time.Second), map[fsm.RecordKey]bool{}
 	for _, r := range d.Records {
 		known[r.Key()] = true
 	}
+
 	var older []fsm.Record
 	for _, r := range records {
 		key := r.Key()
@@ -149,6 +155,7 @@ func (e *editor) spareNewer(records []fsm.Record, d Deployment) []fsm.Record {
 			older = append(older, r)
 		}
 	}
+
 	if e.losses[lostChanges] == nil {
 		e.losses.add(lostChanges, "a deletion, a quota or a setting")
 	}

@@ -44,6 +44,7 @@ func backendsOf(db *database) map[string]backend {
 		}
 		all[clusterOf(service)] = b
 	}
+
 	clusters, samples := map[string]dump.Row{}, map[string]dump.Row{}
 	for _, cluster := range db.all("clusters") {
 		clusters[cluster.Text("name")] = cluster
@@ -53,6 +54,8 @@ func backendsOf(db *database) map[string]backend {
 			samples[name] = v
 		}
 	}
+
+	// Complete each backend from its cluster, its newest volume and cinder.conf.
 	for name, b := range all {
 		b.cluster, b.sample = clusters[b.service.Text("cluster_name")], samples[name]
 		_, b.section, _ = strings.Cut(b.service.Text("host"), "@")
@@ -106,12 +109,14 @@ func siteColumns(stored dump.Row, b fsm.Backend) columns {
 	away := b.Site != fsm.DefaultBackendID
 	moved := b.Site != cmp.Or(stored.Text("active_backend_id"), fsm.DefaultBackendID)
 	was := stored.Text("disabled_reason")
+
 	switch {
 	case away:
 		values["active_backend_id"], values["replication_status"] = b.Site, string(fsm.ReplicationFailedOver)
 	case moved:
 		values["active_backend_id"], values["replication_status"] = "", string(fsm.ReplicationEnabled)
 	}
+
 	disabled, reason := true, ""
 	switch {
 	case b.Disabled:
@@ -123,6 +128,7 @@ func siteColumns(stored dump.Row, b fsm.Backend) columns {
 	default:
 		disabled = false
 	}
+
 	if disabled != stored.Bool("disabled") || disabled && reason != was {
 		values["disabled"], values["disabled_reason"] = disabled, optional(reason)
 	}

@@ -53,6 +53,7 @@ func (e *editor) put(owner string, r row, changed columns) {
 		maps.Copy(values, r.values)
 		e.add(r.table, e.sql.insert(r.table, e.fit(owner, r.table, values))).Added++
 	}
+
 	for _, stored := range found {
 		values := e.fit(owner, r.table, changed)
 		maps.DeleteFunc(values, func(column string, value any) bool { return holds(stored, column, value) })
@@ -73,6 +74,7 @@ func (e *editor) remove(key rowKey) {
 	if key.table == "volumes" { // or Cinder would try to copy an image from it
 		e.remove(rowKey{cacheTable, key.id})
 	}
+
 	for _, stored := range e.db.rows[key.table][key.id] {
 		values := columns{"deleted": true, "deleted_at": e.now}
 		switch key.table {
@@ -88,6 +90,7 @@ func (e *editor) remove(key rowKey) {
 		case "quota_usages":
 			values["race_preventer"] = nil
 		}
+
 		if !stored.Bool("deleted") {
 			e.add(key.table, e.sql.update(key.table, stored, values)).Deleted++
 		}

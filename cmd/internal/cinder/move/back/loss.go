@@ -123,7 +123,7 @@ func Droppable() []string {
 	return names
 }
 
-// stillUp returns an obstacle if Cinder runs: an export would wake drivers on storage that it uses.
+// stillUp returns a blocker if Cinder is running, because an export would start drivers on storage that it uses.
 func stillUp(p plan.Plan) []Loss {
 	for _, f := range p.Findings {
 		if f.Code == plan.ServicesUp {

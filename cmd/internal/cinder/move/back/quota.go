@@ -38,12 +38,14 @@ func usageOf(before, after *side) usage {
 	if after.db.flag("no_snapshot_gb_quota", "false") {
 		perSnapshotGiB = 0
 	}
+
 	for _, r := range after.records[fsm.RecordVolume] {
 		u.count(r.Volume.ProjectID, fsm.ResourceVolumes, typeName(r.Volume), r.Volume.Size)
 	}
 	for _, r := range after.records[fsm.RecordSnapshot] {
 		u.count(r.Snapshot.ProjectID, fsm.ResourceSnapshots, typeName(after.volume(r.Snapshot.VolumeID)), r.Snapshot.Size*perSnapshotGiB)
 	}
+
 	for _, r := range after.records[fsm.RecordGroup] {
 		u[[2]string{r.Group.ProjectID, fsm.ResourceGroups}]++
 	}
@@ -51,6 +53,7 @@ func usageOf(before, after *side) usage {
 		u[[2]string{g.Text("project_id"), fsm.ResourceGroups}]++
 	}
 	u.countBackups(before, after)
+
 	names := typeNames(before, after)
 	for kind, resource := range map[fsm.RecordKind]string{fsm.RecordVolume: fsm.ResourceVolumes, fsm.RecordSnapshot: fsm.ResourceSnapshots} {
 		for _, stored := range leftBehind(before, after, kind) {

@@ -17,8 +17,8 @@ type row struct {
 	initial columns // written only if the row is new
 }
 
-// keyColumns returns what tells the rows of a table apart, or nil if the way back does not write
-// to it. Cinder numbers many rows, but records do not know those numbers.
+// keyColumns returns the columns that identify a row of a table, or nil if the rollback does not write to it.
+// Cinder numbers many rows, but records do not know those numbers.
 func keyColumns(table string) []string {
 	switch table {
 	case "clusters", "services", "volume_types", "group_types", "groups", "group_snapshots", "volumes", "snapshots", "volume_attachment", "transfers", "backups":

@@ -57,10 +57,13 @@ func todaysSide(db *database, records []fsm.Record) *side {
 		s.add(r)
 		builtIn = builtIn || usesBuiltInType(r)
 	}
+
 	s.aliases = aliasesIn(s.all(fsm.RecordBackup))
 	if builtIn && s.typeIDs[fsm.DefaultTypeName] == "" { // Cinder needs a row for it
 		s.add(fsm.Record{VolumeType: &fsm.VolumeType{ID: fsm.DefaultTypeID, Name: fsm.DefaultTypeName}})
 	}
+
+	// A transfer whose key Cinder cannot check ends, so its volume no longer awaits it.
 	for _, t := range s.endedTransfers {
 		if r := s.records[fsm.RecordVolume][t.VolumeID]; r.Volume != nil {
 			r.Shown = released(*r.Shown)

@@ -44,6 +44,7 @@ func dialectOf(name string) dialect {
 			time:    time.DateTime + ".000000",
 		}
 	}
+
 	// A bad value for a setting raises an error with our text, and needs no stored procedure.
 	const raise = "SET sql_mode = IF(@ok, @@sql_mode, '" + refusal + "');\n"
 	return dialect{
@@ -76,6 +77,7 @@ func (d dialect) literal(value any) string {
 		}
 		return "'" + v.Time().Format(d.time) + "'"
 	}
+
 	text := fmt.Sprint(value)
 	if strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' || r == '\'' || r == '\\' }) { //mutant:users-text-becomes-sql
 		return fmt.Sprintf(d.hexText, text)

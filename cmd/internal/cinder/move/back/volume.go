@@ -53,6 +53,7 @@ func (s *side) volumeRows(v *fsm.Volume, shown *fsm.Shown) []row {
 		"replication_extended_status": optional(v.ReplicationExtendedStatus), "replication_driver_data": optional(v.ReplicationDriverData),
 		"service_uuid": optional(b.service.Text("uuid")), "created_at": v.CreatedAt, "updated_at": v.UpdatedAt, "encryption_key_id": optional(v.KeyID),
 	}
+
 	b.place(values, own.Pool)
 	if s.attached[v.ID] {
 		values["attach_status"] = "attached"
@@ -60,12 +61,14 @@ func (s *side) volumeRows(v *fsm.Volume, shown *fsm.Shown) []row {
 	if status == fsm.StatusError && shown.PreviousStatus != "" {
 		values["previous_status"] = string(shown.PreviousStatus)
 	}
+
 	if b.rbd && v.Replicated {
 		values["replication_driver_data"] = cmp.Or(v.ReplicationDriverData, rbdBeforeMirroring)
 	}
 	if b.rbd && v.Multiattach {
 		values["provider_location"] = cmp.Or(v.ProviderLocation, rbdBeforeMultiattach)
 	}
+
 	initial := columns{"use_quota": true, "scheduled_at": v.CreatedAt, "shared_targets": b.sharedTargets()}
 	if !v.Uncreated {
 		initial["launched_at"] = v.CreatedAt

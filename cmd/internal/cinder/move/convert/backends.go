@@ -38,6 +38,7 @@ type backend struct {
 
 func (c *converter) findBackends() {
 	c.noteServicesUp()
+
 	for _, row := range c.rows["services"] {
 		name := cmp.Or(row.Text("cluster_name"), row.Text("host"))
 		left, section, ok := strings.Cut(name, "@")
@@ -53,15 +54,20 @@ func (c *converter) findBackends() {
 		b.Services++
 		c.backends[name], c.hosts[row.Text("host")] = b, b
 	}
+
+	// A cluster's own row decides the state and the site of its backend.
 	for _, row := range c.rows["clusters"] {
 		if b := c.backends[row.Text("name")]; b != nil && row.Text("binary") == volumeBinary && b.state.Text("cluster_name") != "" {
 			b.state, b.Site = row, siteOf(row)
 		}
 	}
+
+	// Measure each backend's last heartbeat against the newest of any service.
 	latest := lastHeard(c.rows["services"]...)
 	for _, b := range c.backends {
 		b.silence = latest.Sub(lastHeard(b.members...))
 	}
+
 	for _, v := range c.inOrder {
 		if b := c.backendOf(v.at); b != nil && c.held[v.ID] {
 			b.silence = 0 // 0.3.0 imported it
@@ -153,6 +159,7 @@ func (c *converter) addBackends() {
 			c.add(fsm.Record{Backend: b.record()})
 		}
 	}
+
 	for _, namesakes := range sections {
 		c.noteSection(namesakes)
 	}

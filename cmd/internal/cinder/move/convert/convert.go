@@ -1,5 +1,5 @@
 // Package convert turns a dump of Cinder into the records of an import, and notes for the plan
-// whatever it cannot carry. The records depend on the dump alone: dropping an obstacle only accepts
+// whatever it cannot carry. The records depend on the dump alone: dropping a blocker only accepts
 // that its rows are not among them. docs/reference/import-plan.md lists the columns that it skips.
 package convert
 
@@ -40,7 +40,7 @@ func Droppable() []string {
 	return slices.Compact(names)
 }
 
-// Read converts a dump. It fails only if the file is no whole dump: obstacles are in the plan.
+// Read converts a dump. It fails only if the file is not a complete dump: blockers are in the plan.
 func Read(r io.Reader, drop []string) (*Cloud, error) { return newConverter().read(r, drop) }
 
 // Rules select how an earlier release converted a dump. The zero value is today's conversion.
@@ -53,8 +53,8 @@ type Rules struct {
 	Before050 bool
 }
 
-// Reread is like [Read] for a deployment that has moved in, and holds these records. A backend with
-// one of its volumes has moved, however long Cinder had not heard from it.
+// Reread is like [Read] for a deployment that was migrated from Cinder, and holds these records. A backend with one
+// of its volumes was migrated, however long Cinder had not heard from it.
 func Reread(r io.Reader, held []fsm.Record, rules Rules) (*Cloud, error) {
 	c := newConverter()
 	c.rereads = true
@@ -127,22 +127,27 @@ func newConverter() *converter {
 // convert makes the records, parents first, and has the state machine judge them.
 func (c *converter) convert() {
 	c.records = make([]fsm.Record, 0, len(c.volumes)+len(c.snapshots)+len(c.attachments))
+
 	c.findBackends()
 	c.addTypes()
 	c.addQoS()
 	c.addTypeSettings()
 	c.addQuotas()
 	c.addGroupTypes()
+
 	c.addGroups()
 	c.addGroupSnapshots()
+
 	c.addVolumes()
 	c.addSnapshots()
 	c.addAttachments()
 	c.addTransfers()
 	c.addBackups()
+
 	c.addBackends()
 	c.addInitiators()
 	c.noteHeader()
+
 	*c = converter{ // frees the large tables
 		header: c.header, rows: c.rows, userVolumes: c.userVolumes, records: c.records, moving: c.moving, notes: c.notes,
 	}

@@ -29,6 +29,7 @@ func (c *converter) noteSigns(b *backend) {
 	if stuck {
 		c.notes.Addf(plan.StuckFailover, "%s is %s at %s", b.Cinder, status, b.Site)
 	}
+
 	for _, member := range b.members {
 		host := member.Text("host")
 		if site := siteOf(member); site != b.Site { //mutant:split-cluster-moves

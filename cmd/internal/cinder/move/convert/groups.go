@@ -39,6 +39,7 @@ func (c *converter) addGroup(row dump.Row) {
 		GroupType: row.Text("group_type_id"), GroupSnapshotID: row.Text("group_snapshot_id"), SourceGroupID: row.Text("source_group_id"),
 		ProviderData: providerData(at.pool, ""), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 	}
+
 	name := label("group", g.ID, g.Name)
 	status := fsm.VolumeStatus(g.Status)
 	idle := c.idleFor(g.CreatedAt, g.UpdatedAt)
@@ -46,16 +47,19 @@ func (c *converter) addGroup(row dump.Row) {
 		c.noteIncomplete(name+" has no backend", status, idle)
 		return
 	}
+
 	c.noteStatus(name, status, idle)
 	b := c.backendAt(at, name)
 	if b == nil {
 		return
 	}
+
 	g.Cluster = b.Cluster
 	if t := c.groupTypes[g.GroupType]; t != nil && t.Replicated() {
 		g.Replicated = true
 		c.locateGroup(g, replicationOf(row), b)
 	}
+
 	c.groups[g.ID] = g
 	c.add(fsm.Record{Group: g})
 }

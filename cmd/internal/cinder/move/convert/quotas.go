@@ -23,6 +23,7 @@ func (c *converter) addQuotas() {
 			inner(limits, fsm.DefaultQuota)[resource] = most
 		}
 	}
+
 	classCounts := cinderconf.IsTrue(cmp.Or(c.option("use_default_quota_class"), "true"))
 	for _, row := range c.rows["quota_classes"] {
 		if class := row.Text("class_name"); class == "default" && classCounts {
@@ -31,9 +32,11 @@ func (c *converter) addQuotas() {
 			c.notes.Addf(plan.QuotaClasses, "class %q: %s = %d", class, row.Text("resource"), limitOf(row))
 		}
 	}
+
 	for _, row := range c.rows["quotas"] {
 		inner(limits, row.Text("project_id"))[row.Text("resource")] = limitOf(row)
 	}
+
 	for project, own := range limits {
 		q := &fsm.Quota{ProjectID: project}
 		for _, resource := range slices.Sorted(maps.Keys(own)) {

@@ -17,6 +17,7 @@ func (c *converter) take(table string, row dump.Row) error {
 	if row.Bool("deleted") {
 		return nil
 	}
+
 	switch table {
 	case "volumes":
 		c.takeVolume(row)

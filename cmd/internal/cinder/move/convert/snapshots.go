@@ -57,6 +57,7 @@ func (c *converter) addSnapshot(sn snapshot, v *volume, name string) {
 		c.notes.Addf(plan.Orphans, "the membership of %s in group snapshot %s", name, sn.GroupSnapshotID)
 		sn.GroupSnapshotID = ""
 	}
+
 	// A failover keeps no earlier status of a snapshot. Only the progress tells that it was taken.
 	if sn.Progress == "100%" && sn.Status == fsm.StatusError && v.BackendID != "" {
 		sn.Status = fsm.StatusAvailable
@@ -64,6 +65,7 @@ func (c *converter) addSnapshot(sn snapshot, v *volume, name string) {
 	if sn.Progress == "100%" && sn.Status != fsm.StatusError {
 		sn.Progress = ""
 	}
+
 	sn.Metadata, sn.ImageMetadata = c.pairsOf("snapshot_metadata", sn.ID), c.imageOf(sn.ID)
 	c.add(fsm.Record{Snapshot: sn.Snapshot})
 }

@@ -33,6 +33,7 @@ func (c *converter) addQoS() {
 			types[qos] = append(types[qos], id)
 		}
 	}
+
 	for _, row := range c.rows[table] {
 		if row.Text("key") == "consumer" {
 			consumers[row.Text("specs_id")] = fsm.Consumer(row.Text("value"))
@@ -40,6 +41,7 @@ func (c *converter) addQoS() {
 			c.takePair(table, "specs_id", row)
 		}
 	}
+
 	for _, row := range c.rows[table] {
 		if id := row.Text("id"); row.Null("specs_id") {
 			c.add(fsm.Record{QoS: &fsm.QoS{

@@ -49,12 +49,14 @@ func (c *converter) takeVolume(row dump.Row) {
 		ReplicationDriverData: row.Text("replication_driver_data"), ReplicationExtendedStatus: row.Text("replication_extended_status"),
 		CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
 	}
+
 	v.Origin = fsm.VolumeOrigin{
 		Host: c.shared(row, "host"), Cluster: c.shared(row, "cluster_name"), ServiceUUID: c.shared(row, "service_uuid"), SharedTargets: "null",
 	}
 	if !row.Null("shared_targets") {
 		v.Origin.SharedTargets = strconv.FormatBool(row.Bool("shared_targets"))
 	}
+
 	c.volumes[v.ID], c.inOrder = v, append(c.inOrder, v)
 }
 
@@ -65,6 +67,7 @@ func (c *converter) addVolumes() {
 		if !v.temporary() {
 			c.userVolumes = append(c.userVolumes, v.Volume)
 		}
+
 		idle := c.idleFor(v.CreatedAt, v.UpdatedAt)
 		switch t := c.types[v.typeID]; {
 		case c.lockedIn(v) != "": //mutant:encrypted-volume-moves-as-plain
@@ -98,11 +101,13 @@ func (c *converter) addVolume(v *volume) {
 		c.notes.Addf(plan.Orphans, "the membership of %s in group %s", name, v.GroupID)
 		v.GroupID = ""
 	}
+
 	if v.Host == "" {
 		v.Uncreated, v.Replicated = true, false
 	} else if !c.placeVolume(v, name) {
 		return
 	}
+
 	idle := c.idleFor(v.CreatedAt, v.UpdatedAt)
 	c.noteStatus(name, v.Status, idle)
 	if settled(v.Status) && !slices.Contains([]string{"", "success", "error", "none"}, v.MigrationStatus) {
@@ -111,6 +116,7 @@ func (c *converter) addVolume(v *volume) {
 	if v.KeyID != "" {
 		c.notes.Addf(plan.Keys, "%s", name)
 	}
+
 	v.moves = true
 	c.add(fsm.Record{Volume: v.Volume})
 }

@@ -39,11 +39,14 @@ func Read(r io.Reader, visit func(table string, row Row) error) (Header, error) 
 	if err != nil {
 		return Header{}, err
 	}
+
 	c := content{known: tables(), visit: visit, rows: map[string]int{}, unknown: map[Unknown]int{}}
 	last, err := readBody(lines, first, c.add)
 	if err != nil {
 		return Header{}, err
 	}
+
+	// The hash is correct. The dump must also have the stated number of rows, and all known tables.
 	if !maps.Equal(last.Rows, c.rows) {
 		return Header{}, errDamaged
 	}
@@ -52,6 +55,7 @@ func Read(r io.Reader, visit func(table string, row Row) error) (Header, error) 
 			return Header{}, fmt.Errorf("the dump lacks the table %s: make a new one with an account that may SELECT from all tables", table)
 		}
 	}
+
 	h.Rows, h.SHA256, h.Unknown = last.Rows, last.SHA256, c.listUnknown()
 	return h, nil
 }
@@ -87,6 +91,7 @@ func readBody(lines *bufio.Scanner, first []byte, add func(number int, line []by
 	sum, end := sha256.New(), []byte{'\n'}
 	sum.Write(first)
 	sum.Write(end)
+
 	var failure error
 	for n := 2; lines.Scan(); n++ {
 		line := lines.Bytes()
@@ -97,12 +102,14 @@ func readBody(lines *bufio.Scanner, first []byte, add func(number int, line []by
 			}
 			return last, failure
 		}
+
 		sum.Write(line)
 		sum.Write(end)
 		if failure == nil {
 			failure = add(n, line)
 		}
 	}
+
 	if lines.Err() != nil {
 		return marker{}, whyEnded(lines, errDamaged)
 	}
@@ -162,12 +169,14 @@ func (c *content) begin(line []byte) error {
 	if json.Unmarshal(line, &m) != nil || m.Table == "" {
 		return errors.New("it names no table")
 	}
+
 	known := c.known[m.Table]
 	l := &layout{table: m.Table, columns: m.Columns, place: map[string]int{}}
 	for i, column := range m.Columns {
 		l.place[column] = i
 		l.kinds = append(l.kinds, known[column])
 	}
+
 	if len(l.place) != len(m.Columns) {
 		return fmt.Errorf("%.64q has a column twice", m.Table)
 	}
@@ -176,6 +185,7 @@ func (c *content) begin(line []byte) error {
 			return fmt.Errorf("the table %s lacks the column %s", m.Table, column)
 		}
 	}
+
 	c.current = l
 	c.rows[m.Table] += 0 // an empty table is there too
 	return nil
