@@ -16,6 +16,7 @@ func Of(info *debug.BuildInfo) string {
 	if info == nil {
 		return Source
 	}
+
 	var commit, dirty string
 	// go install MODULE@COMMIT has no repository, and names the commit in a pseudo-version.
 	if pseudo := regexp.MustCompile(`\d{14}-([0-9a-f]{12})$`).FindStringSubmatch(info.Main.Version); pseudo != nil {
@@ -29,6 +30,7 @@ func Of(info *debug.BuildInfo) string {
 			dirty = ".dirty"
 		}
 	}
+
 	const digits = 8
 	if len(commit) < digits {
 		return Source

@@ -33,6 +33,7 @@ func Read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// The checks use the open file, not its name, which could change meanwhile. O_NONBLOCK
 	// keeps a pipe from blocking the open.
 	f, err := os.OpenFile(resolved, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
@@ -40,6 +41,7 @@ func Read(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }() // reading leaves nothing to flush
+
 	info, err := f.Stat()
 	if err != nil {
 		return nil, err
@@ -97,12 +99,14 @@ func resolve(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	at, steps, links := "/", split(path), 0
 	var passed way
 	for len(steps) > 0 {
 		if err := passed.enter(at); err != nil {
 			return "", err
 		}
+
 		next := filepath.Join(at, steps[0]) // for "..", this is the parent directory
 		steps = steps[1:]
 		target, err := linked(next)
@@ -117,6 +121,8 @@ func resolve(path string) (string, error) {
 		case filepath.IsAbs(target):
 			at = "/"
 		}
+
+		// Continue with the elements of the link's target.
 		links++
 		if links > maxLinks {
 			return "", fmt.Errorf("%s: more than %d symbolic links", path, maxLinks)
@@ -147,7 +153,7 @@ func split(path string) []string {
 	return strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
 }
 
-// way is what the directories on the way to a file have shown.
+// way remembers what the directories on the path to a file have shown.
 //
 // With umask 002, a user's group may write to all of the user's directories. That is tolerated
 // above a directory that only its owner can enter. The group can move that one, but can neither
@@ -169,6 +175,7 @@ func (w *way) enter(path string) error {
 	if err := checkOwner(path, info); err != nil {
 		return err
 	}
+
 	mode := info.Mode().Perm()
 	if mode&0o077 == 0 {
 		w.shared = nil

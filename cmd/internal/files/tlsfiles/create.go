@@ -155,6 +155,7 @@ func (c Created) write(template *x509.Certificate, authority *tls.Certificate) (
 	if err != nil {
 		return Created{}, fmt.Errorf("make a key: %w", err)
 	}
+
 	template.NotBefore = time.Now().Add(-skew)
 	parent, signer := template, crypto.PrivateKey(key)
 	if authority != nil {
@@ -168,6 +169,7 @@ func (c Created) write(template *x509.Certificate, authority *tls.Certificate) (
 	if err != nil {
 		return Created{}, fmt.Errorf("encode the key: %w", err)
 	}
+
 	if err := os.MkdirAll(filepath.Dir(c.Cert), 0o700); err != nil {
 		return Created{}, fmt.Errorf("--dir: %w", err)
 	}
@@ -177,6 +179,7 @@ func (c Created) write(template *x509.Certificate, authority *tls.Certificate) (
 	if err := secretfile.Create(c.Key, encode("PRIVATE KEY", secret), 0o600); err != nil {
 		return Created{}, errors.Join(err, os.Remove(c.Cert)) // a certificate without its key is useless
 	}
+
 	until := template.NotAfter.UTC().Truncate(time.Second)
 	c.Until = &until
 	return c, nil

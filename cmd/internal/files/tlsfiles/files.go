@@ -27,8 +27,8 @@ type Paths struct {
 	// APICert and APIKey are for the API's users. If they are empty, users see Cert.
 	APICert, APIKey string
 
-	// Renewed is where the node keeps a certificate that it was handed. Spare is a copy, for the day
-	// on which Renewed is lost and Cert has ended. Both may be empty.
+	// Renewed is where the node keeps a renewed certificate. Spare is a copy, which is used if Renewed is lost and
+	// Cert has expired. Both may be empty.
 	Renewed, Spare string
 }
 
@@ -120,6 +120,7 @@ func (c *Certificates) with(path string, content []byte) (*loaded, error) {
 		next.roots.AddCert(cert)
 	}
 	next.expires("ca", c.paths.CA, authorities...)
+
 	if next.node, err = pairOf("tls.", path, content, c.paths.Key); err != nil {
 		return nil, err
 	}
@@ -127,6 +128,8 @@ func (c *Certificates) with(path string, content []byte) (*loaded, error) {
 		return nil, err
 	}
 	next.expires("node", path, next.node.Leaf)
+
+	// Users of the API see the node's certificate, unless the API has its own.
 	next.api = next.node
 	if c.paths.APICert != "" {
 		if next.api, err = readPair("api.", c.paths.APICert, c.paths.APIKey); err != nil {
@@ -137,6 +140,7 @@ func (c *Certificates) with(path string, content []byte) (*loaded, error) {
 		}
 		next.expires("api", c.paths.APICert, next.api.Leaf)
 	}
+
 	if err := next.check(c.own); err != nil {
 		return nil, fmt.Errorf("tls.cert: %s: %w", path, err)
 	}
@@ -183,6 +187,7 @@ func (l *loaded) verify(chain []*x509.Certificate) (identity, error) {
 	for _, cert := range chain {
 		key = append(key, cert.Raw...)
 	}
+
 	now := time.Now()
 	l.mu.Lock()
 	seen, ok := l.verified[string(key)]
@@ -190,10 +195,12 @@ func (l *loaded) verify(chain []*x509.Certificate) (identity, error) {
 	if ok && now.Before(seen.until) {
 		return seen.identity, nil
 	}
+
 	is, until, err := l.prove(chain)
 	if err != nil {
 		return identity{}, err
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.verified) >= maxVerified {

@@ -65,6 +65,7 @@ func cleanPEM(content []byte) ([]byte, error) {
 		}
 		return nil, err
 	}
+
 	// Files without a final line end may have been joined.
 	joined := strings.NewReplacer("-----"+pemBegin, "-----\n"+pemBegin, "-----\uFEFF"+pemBegin, "-----\n"+pemBegin)
 	var clean []byte
@@ -76,6 +77,8 @@ func cleanPEM(content []byte) ([]byte, error) {
 		}
 		clean = append(append(clean, line...), '\n')
 	}
+
+	// Compare the blocks that begin with those that package pem can decode.
 	whole := 0
 	for block, rest := pem.Decode(clean); block != nil; block, rest = pem.Decode(rest) {
 		whole++

@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// ErrForbidden is wrapped by the errors about directories that a [Unit] keeps from the agent.
+// ErrForbidden is wrapped by the errors about directories to which a [Unit] denies the agent access.
 var ErrForbidden = errors.New("the unit lockstep.service forbids it")
 
 // Unit is the systemd unit of an agent. It is read from its files, since systemd answers the
@@ -35,6 +35,8 @@ func UnitOf(root fs.FS, configuration string) *Unit {
 			files[path.Base(file)] = file
 		}
 	}
+
+	// Drop-ins apply after the unit, in the order of their names.
 	u := &Unit{settings: map[string][]string{}}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		text, err := fs.ReadFile(root, files[name])
@@ -43,6 +45,7 @@ func UnitOf(root fs.FS, configuration string) *Unit {
 		}
 		u.parse(string(text))
 	}
+
 	configuration, _ = filepath.Abs(strings.TrimSuffix(configuration, ".new")) // without a working directory, nothing matches
 	if !slices.ContainsFunc(u.settings["ExecStart"], func(arg string) bool { return strings.TrimPrefix(arg, "--config=") == configuration }) {
 		return nil

@@ -53,6 +53,7 @@ func directories(cfg config.Config) map[string]string {
 	if cfg.OpenStack.Glance != "" && len(cfg.Backends) > 0 {
 		dirs["openstack.staging.directory"] = cfg.OpenStack.Staging.Directory
 	}
+
 	for i, b := range cfg.Backends {
 		if b.Driver != config.DriverFile {
 			continue
@@ -62,11 +63,13 @@ func directories(cfg config.Config) map[string]string {
 			dirs[fmt.Sprintf("backends[%d].options.sites.%s", i, site)] = dir
 		}
 	}
+
 	for i, store := range cfg.VolumeBackups.Stores {
 		if len(cfg.Backends) > 0 {
 			dirs[fmt.Sprintf("%s[%d].directory", storesKey, i)] = store.Directory
 		}
 	}
+
 	maps.DeleteFunc(dirs, func(_, dir string) bool { return dir == "" })
 	return dirs
 }

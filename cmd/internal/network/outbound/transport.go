@@ -79,6 +79,7 @@ func NewTransport(opts Options) (*http.Transport, error) {
 		ForceAttemptHTTP2:      opts.ForceAttemptHTTP2,
 		MaxResponseHeaderBytes: opts.MaxResponseHeaderBytes,
 	}
+
 	if opts.StallTimeout > 0 {
 		transport.TLSHandshakeTimeout = 0 // the connection's deadline covers the handshake
 		transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
