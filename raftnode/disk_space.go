@@ -78,6 +78,7 @@ func refuseSpace(node string, a spaceResponse) error {
 func (lead *leadership) watchSpace(ctx context.Context) {
 	tick := time.NewTicker(spaceEvery)
 	defer tick.Stop()
+
 	var lastTransfer time.Time
 	for receive(ctx, tick.C) {
 		withSpace, err := lead.askForSpace(ctx)
@@ -87,6 +88,7 @@ func (lead *leadership) watchSpace(ctx context.Context) {
 		if len(withSpace) == 0 || time.Since(lastTransfer) < transferRetryInterval {
 			continue
 		}
+
 		lastTransfer = time.Now()
 		lead.logger.Warn("no space left, handing over leadership",
 			"free", lead.node.diskSpace().Free, "to", withSpace[0].ID)
@@ -106,8 +108,10 @@ func (lead *leadership) askForSpace(ctx context.Context) (withSpace []raft.Serve
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, lead.node.cfg.Timing.rpcTimeout())
 	defer cancel()
+
 	short := map[string]spaceResponse{} // without this node, which checks its own space directly
 	voters := 0
 	var wg sync.WaitGroup
@@ -134,6 +138,7 @@ func (lead *leadership) askForSpace(ctx context.Context) (withSpace []raft.Serve
 		})
 	}
 	wg.Wait()
+
 	lead.space.mu.Lock()
 	defer lead.space.mu.Unlock()
 	lead.space.short = short

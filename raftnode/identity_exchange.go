@@ -245,10 +245,12 @@ func (n *Node) ownIdentity() roster.Identity {
 		Established:    n.uptime() >= probationPeriod,
 		AcceptsBatches: true,
 	}
+
 	i.Leader, _ = n.leaderID()
 	if own := n.diskSpace(); own.isLow() {
 		i.LowSpace = own.String()
 	}
+
 	i.FinalizedFormat = n.finalizedFormat()
 	i.SlowSync = n.cfg.watch.Status().SlowSync
 	if lead, err := n.leading(); err == nil {

@@ -147,6 +147,7 @@ func (n *Node) rejectedByPeers(servers []raft.Server, since time.Time) error {
 	var voters, rejectingVoters int
 	var leaderRejects bool
 	reasons := map[string][]string{} // the nodes that give each reason
+
 	for _, s := range servers {
 		id := string(s.ID)
 		if id == n.cfg.ID {
@@ -155,6 +156,7 @@ func (n *Node) rejectedByPeers(servers []raft.Server, since time.Time) error {
 		if s.Suffrage == raft.Voter {
 			voters++
 		}
+
 		response := n.roster.ResponseSince(id, since)
 		if response.Rejection == "" {
 			continue
@@ -167,6 +169,7 @@ func (n *Node) rejectedByPeers(servers []raft.Server, since time.Time) error {
 		}
 		reasons[response.Rejection] = append(reasons[response.Rejection], id)
 	}
+
 	if !leaderRejects && (rejectingVoters == 0 || 2*rejectingVoters <= voters) { //mutant:one-refusal-expels
 		return nil
 	}

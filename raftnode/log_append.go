@@ -41,8 +41,10 @@ func (n *Node) appendEntry(ctx context.Context, a *pendingEntry) (raft.ApplyFutu
 	if !n.raftCalls.begin() {
 		return nil, asNotLeader(raft.ErrRaftShutdown)
 	}
+
 	a.deadline = time.Now().Add(timeLeft(ctx))
 	a.done = make(chan result[raft.ApplyFuture], 1)
+
 	mayWait := n.appends.add(a)
 	if mayWait {
 		// Wake the coordinator, whose next decision flushes the report. The timer is the fallback.
@@ -51,6 +53,7 @@ func (n *Node) appendEntry(ctx context.Context, a *pendingEntry) (raft.ApplyFutu
 	} else {
 		n.flushEntry(a)
 	}
+
 	select {
 	case done := <-a.done:
 		return done.value, done.err

@@ -102,11 +102,13 @@ func (f *forwarder) forward(ctx context.Context, all []forwardedEntry) {
 		all[0].answer <- result[applyResponse]{response, err}
 		return
 	}
+
 	entries := make([][]byte, len(all))
 	for i, c := range all {
 		entries[i] = c.entry
 	}
 	answers, err := askLeader[[]applyOutcome](ctx, f.node, methodApplyAll, entries)
+
 	for i, c := range all {
 		switch {
 		case err != nil:

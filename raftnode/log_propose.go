@@ -107,6 +107,7 @@ func (n *Node) retry(ctx context.Context, try func() error) error {
 		if err == nil || !retryable(err) || faults == maxInternalErrors {
 			return err
 		}
+
 		leader, cancel := n.untilLeaderDiffers(ctx, before)
 		select {
 		case <-time.After(pause/2 + rand.N(pause)):

@@ -98,9 +98,10 @@ func (lead *leadership) awaitMember(ctx context.Context, id string) error {
 	defer cancel()
 	tick := time.NewTicker(probeTick)
 	defer tick.Stop()
+
 	for {
 		why, final := n.whyNotAdded(ctx, id)
-		// This comes last, because a node that was just added has a log, too.
+		// Read the configuration last: whyNotAdded may refuse a node that was just added, because it has a log.
 		servers, err := n.servers()
 		if err != nil {
 			return err
@@ -108,6 +109,7 @@ func (lead *leadership) awaitMember(ctx context.Context, id string) error {
 		if server, _ := findServer(servers, id); server != nil { //mutant:unfit-node-counts-as-added
 			return nil
 		}
+
 		if now, err := n.leading(); err != nil || now != lead {
 			return fsm.ErrNotLeader
 		}
@@ -125,6 +127,7 @@ func (n *Node) whyNotAdded(ctx context.Context, id string) (why string, final bo
 	hint, _ := n.peers.Peer(id)
 	hint.ID = id
 	probed := n.probe(ctx, hint)
+
 	if probed.BadCertificate() {
 		return fmt.Sprintf("its certificate has expired, is revoked, or is not from this deployment's CA: "+
 			"create one with 'lockstep security tls cert create %s'",
@@ -134,6 +137,7 @@ func (n *Node) whyNotAdded(ctx context.Context, id string) (why string, final bo
 		return fmt.Sprintf("its API does not answer the leader, %s: let that connect to %s",
 			n.cfg.ID, hint.Meta.API), false
 	}
+
 	n.roster.Record(hint, probed, time.Now())
 	in, err := n.observeMembers(ctx, new(memberTimers))
 	if err != nil {

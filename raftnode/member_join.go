@@ -48,6 +48,7 @@ func (n *Node) confirmOwnMembership(ctx context.Context, leader string) error {
 func (n *Node) peersDenyVoter(ctx context.Context, leader string) bool {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.rpcTimeout()/2)
 	defer cancel()
+
 	var confirm, deny atomic.Int32
 	var wg sync.WaitGroup
 	for _, p := range n.peers.Peers() {
@@ -66,6 +67,7 @@ func (n *Node) peersDenyVoter(ctx context.Context, leader string) bool {
 		})
 	}
 	wg.Wait()
+
 	return deny.Load() > confirm.Load() //mutant:new-node-believes-its-first-leader
 }
 

@@ -171,6 +171,7 @@ type memberTimers struct {
 func (n *Node) caughtUpNonvoters(ctx context.Context, servers []raft.Server) (current []raft.ServerID) {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.rpcTimeout())
 	defer cancel()
+
 	commit := n.raft.CommitIndex()
 	keepsUp := make([]bool, len(servers))
 	var wg sync.WaitGroup
@@ -184,6 +185,7 @@ func (n *Node) caughtUpNonvoters(ctx context.Context, servers []raft.Server) (cu
 		})
 	}
 	wg.Wait()
+
 	for i, server := range servers {
 		if keepsUp[i] {
 			current = append(current, server.ID)
@@ -261,11 +263,14 @@ func (n *Node) registerDirectory(ctx context.Context, id string) error {
 	if !ok {
 		return fmt.Errorf("node %q does not say which data directory it has: %w", id, fsm.ErrNotFound)
 	}
+
 	node, registered := n.registration(id)
 	lost := node.Directory.ID
 	if registered && lost == reported.Meta.Directory {
 		return nil
 	}
+
+	// A new node is registered by the leader, with what the node has reported about itself.
 	if !registered {
 		hint, _ := n.peers.Peer(id)
 		node = fsm.Node{
@@ -277,6 +282,7 @@ func (n *Node) registerDirectory(ctx context.Context, id string) error {
 			Format:  uint8(max(0, min(reported.Meta.Format, math.MaxUint8))), //nolint:gosec // it fits
 		}
 	}
+
 	node.Directory = fsm.Directory{ID: reported.Meta.Directory}
 	return n.propose(ctx, fsm.RegisterNode{Node: node, Replaces: lost, Adds: !registered})
 }

@@ -224,18 +224,21 @@ func (n *Node) deleteServices(ctx context.Context, lead *leadership, id string) 
 			}
 		}
 	})
+
 	unblock = func() {
 		for _, host := range blocked {
 			lead.leases.Unblock(host)
 		}
 	}
+
 	for _, host := range hosts {
 		if now := n.cfg.Clock(); !lead.leases.Block(host, span, now) {
 			return unblock, lead.leaseHeldError(ctx, host, id, span, now)
 		}
 		blocked = append(blocked, host) //mutant:lease-during-a-removal
-		// An earlier attempt may have removed the service. But "not found" as an answer to
-		// the removal of a node says that the node is gone.
+
+		// An earlier attempt may have removed the service. That error must not reach the caller, for whom "not
+		// found" means that the node is gone.
 		if err := n.deleteLost(ctx, lead, host, id, span); err != nil && fsm.CodeOf(err) != fsm.ErrNotFound { //mutant:removed-by-its-service
 			return unblock, err
 		}
@@ -294,12 +297,14 @@ func (n *Node) removeService(ctx context.Context, q serviceRemoval) error {
 	if err != nil {
 		return err
 	}
+
 	var svc fsm.Service
 	var span time.Duration
 	n.View(func(s *fsm.State) {
 		svc, _ = s.Service(q.Host)
 		span = leaseSpanOf(s, svc.Node)
 	})
+
 	switch {
 	case q.Registered != 0 && svc.Registered != q.Registered:
 		return nil // the named registration is already gone
@@ -311,6 +316,7 @@ func (n *Node) removeService(ctx context.Context, q serviceRemoval) error {
 			Message: fmt.Sprintf("service %q could not be found", q.Host),
 		}
 	}
+
 	if now := n.cfg.Clock(); !lead.leases.Block(q.Host, span, now) { //mutant:service-removed-under-a-lease
 		return lead.leaseHeldError(ctx, q.Host, svc.Node, span, now)
 	}

@@ -36,12 +36,15 @@ func (n *Node) setVote(ctx context.Context, change voteChange) error {
 	if err != nil {
 		return err
 	}
+
 	return lead.withMembershipLock(ctx, func() error {
 		servers, err := n.servers()
 		if err != nil {
 			return err
 		}
 		server, voters := findServer(servers, change.Node)
+
+		// A node must be reachable to get a vote. It may lose its vote only if the other voters keep a quorum.
 		switch {
 		case server == nil:
 			return nodeNotFound(change.Node)
@@ -57,6 +60,7 @@ func (n *Node) setVote(ctx context.Context, change voteChange) error {
 		if err != nil {
 			return err
 		}
+
 		return n.proposeFor(ctx, change.Request, change.SetVote)
 	})
 }
@@ -73,6 +77,7 @@ func (n *Node) handleTransfer(ctx context.Context, id string) error {
 	if err != nil || id == n.cfg.ID {
 		return err
 	}
+
 	return lead.withMembershipLock(ctx, func() error {
 		servers, err := n.servers()
 		if err != nil {
@@ -90,6 +95,7 @@ func (n *Node) handleTransfer(ctx context.Context, id string) error {
 		if err := n.requireReachable(ctx, id); err != nil {
 			return err
 		}
+
 		return n.transferLeadership(ctx, server)
 	})
 }

@@ -82,6 +82,7 @@ func New(cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
 	}
+
 	n := &Node{
 		replica:     replica.New(cfg.Logger),
 		cfg:         cfg,
@@ -306,6 +307,7 @@ func (n *Node) Leads() bool {
 func (n *Node) bootstrap(ctx context.Context) {
 	tick := time.NewTicker(n.cfg.Interval)
 	defer tick.Stop()
+
 	logged := ""
 	blockerLogged := false
 	for !n.cfg.Meta.HasState && n.raft.LastIndex() == 0 {
@@ -317,6 +319,7 @@ func (n *Node) bootstrap(ctx context.Context) {
 		})
 		blocker := n.joinBlocker()
 		n.setNotStarted(decision, blocker, err)
+
 		switch {
 		case err != nil && logged != err.Error():
 			logged = err.Error()
@@ -336,6 +339,7 @@ func (n *Node) bootstrap(ctx context.Context) {
 			n.logger.Info("deployment started", "deployment", n.cfg.Deployment, "servers", len(decision.Servers))
 			return
 		}
+
 		if !receive(ctx, tick.C) {
 			return
 		}

@@ -165,11 +165,13 @@ func (p *Process) openStores(place Place, cfg *Config) (err error) {
 	if err != nil {
 		return openError(place.Dir, err)
 	}
+
 	eachEntry := func(fn func(*raft.Log) error) error { return disk.ReadLog(p.stores.Logs, fn) }
 	if err := p.directories.ReadLog(eachEntry); err != nil {
 		err = disk.WithRemedy(fmt.Errorf("the log cannot be read: %w", err))
 		return &DataError{Dir: place.Dir, Err: errors.Join(err, p.stores.Close())}
 	}
+
 	cfg.Storage = Storage{Logs: p.stores.Logs, Stable: p.stores.Stable, Snapshots: p.stores.Snapshots}
 	cfg.watch = p.watch
 	cfg.directories = &p.directories
@@ -197,6 +199,7 @@ func (p *Process) listen(ctx context.Context, place Place, cfg *Config) (err err
 	if err != nil {
 		return err
 	}
+
 	cfg.Transport = p.wire
 	cfg.wire = p.wire
 	p.watch.Mute = p.wire.Mute
@@ -210,10 +213,12 @@ func (p *Process) openGossip(place Place, cfg *Config) error {
 	if err != nil {
 		return err
 	}
+
 	cfg.Meta = Meta{
 		Deployment: cfg.Deployment, Raft: string(cfg.Transport.LocalAddr()), API: place.API, Format: int(fsm.Format),
 		Version: cfg.Release, Expect: cfg.Expect, HasState: hasState, Directory: cfg.Directory.ID,
 	}
+
 	p.gossip, err = gossip.New(gossip.Config{
 		Bind:            place.Gossip,
 		Advertise:       place.GossipAdv,

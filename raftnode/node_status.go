@@ -48,6 +48,7 @@ func (n *Node) Status() Status {
 		Disk:         n.cfg.watch.Status(),
 		Tolerance:    n.tolerance(),
 	}
+
 	if n.raft.LastIndex() == 0 {
 		n.mu.Lock()
 		status.NotStarted = n.notStarted

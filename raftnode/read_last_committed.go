@@ -66,12 +66,15 @@ func (n *Node) saveCommitted() {
 func (n *Node) Known() *fsm.State {
 	applied := n.Applied()
 	c := &n.committed
+
+	// Once Raft has applied what the previous process knew to be committed, the state built below is not needed.
 	if known := c.ofEarlierRun(); applied.Index() >= known || n.raft.AppliedIndex() >= known {
 		if c.state.Load() != nil {
 			c.state.Store(nil)
 		}
 		return applied
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.state.Load() == nil {
@@ -82,6 +85,7 @@ func (n *Node) Known() *fsm.State {
 		}
 		c.state.Store(state)
 	}
+
 	if state := c.state.Load(); state.Index() > applied.Index() {
 		return state
 	}

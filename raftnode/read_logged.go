@@ -39,9 +39,11 @@ func (n *Node) Logged() (Logged, error) {
 	if err != nil {
 		return Logged{}, fmt.Errorf("read the raft log: %w", err)
 	}
+
 	self, registered := state.Node(n.cfg.ID)
 	logged := Logged{State: state}
 	logged.Counts = registered && n.cfg.Directory.Follows(self.Directory) && n.Expelled() == nil
+
 	for _, server := range servers {
 		if server.Suffrage == raft.Voter {
 			logged.Voters = append(logged.Voters, string(server.ID))

@@ -50,6 +50,7 @@ func OpenCopy(place Place, cfg Config) (_ *Copy, err error) {
 	if err != nil {
 		return nil, errors.Join(openError(place.Dir, err), claim.Close())
 	}
+
 	cfg.Storage = Storage{Logs: stores.Logs, Stable: stores.Stable, Snapshots: stores.Snapshots}
 	cfg.Directory = claim.Directory
 	cfg.Meta.Raft = cmp.Or(place.RaftAddr, place.Raft)
@@ -57,6 +58,7 @@ func OpenCopy(place Place, cfg Config) (_ *Copy, err error) {
 	if err != nil {
 		return nil, errors.Join(openError(place.Dir, unreadableError(err)), stores.Close(), claim.Close())
 	}
+
 	c.close = func() error { return errors.Join(stores.Close(), claim.Close()) }
 	c.lastContact = roster.Open(place.Dir, cfg.Deployment, cfg.Logger).LastContact
 	return c, nil
@@ -71,6 +73,8 @@ func ReadCopy(cfg Config) (*Copy, error) {
 	c := &Copy{cfg: cfg, address: raft.ServerAddress(cfg.Meta.Raft), close: func() error {
 		return nil
 	}, lastContact: func(string) time.Time { return time.Time{} }}
+
+	// Start from the newest snapshot, if there is one, and apply the entries that follow it.
 	state := replica.New(cfg.Logger)
 	snapshots, err := cfg.Storage.Snapshots.List()
 	if err != nil {
@@ -87,9 +91,11 @@ func ReadCopy(cfg Config) (*Copy, error) {
 		c.End = LogEnd{Term: meta.Term, Index: meta.Index}
 		c.servers = meta.Configuration.Servers
 	}
+
 	if err := disk.ReadLog(cfg.Storage.Logs, func(entry *raft.Log) error { return c.add(entry, state) }); err != nil {
 		return nil, err
 	}
+
 	c.State = state.Clone()
 	for _, server := range c.servers {
 		if server.Suffrage == raft.Voter {

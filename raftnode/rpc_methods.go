@@ -125,12 +125,14 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 		// The node may be unable to save what its answer would promise.
 		return nil, fmt.Errorf("the disk of node %s does not answer: %w", n.cfg.ID, fsm.ErrNotLeader)
 	}
+
 	// Only members may call a method, except for the three that a joining node needs.
 	if method != methodWho && method != methodPeer && method != methodVoter { //mutant:strangers-ask
 		if err := n.MayAsk(from); err != nil {
 			return nil, err
 		}
 	}
+
 	switch method {
 	case methodApply:
 		return encodeResponse(n.apply(ctx, from, body))
@@ -185,6 +187,7 @@ func (n *Node) Answer(ctx context.Context, from, method string, body []byte) ([]
 	case methodRemoveService, methodVote, methodLead, methodFinalize, methodRemove, methodAdd:
 		return n.answerOperator(ctx, from, method, body)
 	}
+
 	// A newer release may ask questions that this one does not know. ErrNotFound would be
 	// wrong here, because the other node could take it for the answer to its question.
 	return nil, fmt.Errorf("method %q is not known to this release: %w", method, fsm.ErrInvalid)
@@ -198,6 +201,7 @@ func (n *Node) answerOperator(ctx context.Context, from, method string, body []b
 	if err != nil {
 		return nil, err
 	}
+
 	switch method {
 	case methodRemoveService:
 		return handleRequest(body, func(q serviceRemoval) (struct{}, error) {
@@ -265,6 +269,7 @@ func ask[A any](ctx context.Context, n *Node, id, method string, request any) (A
 			return a, fmt.Errorf("encode %s: %w", method, err)
 		}
 	}
+
 	if id == n.cfg.ID {
 		raw, err = n.Answer(ctx, id, method, body)
 	} else {
@@ -277,6 +282,7 @@ func ask[A any](ctx context.Context, n *Node, id, method string, request any) (A
 	if err != nil {
 		return a, fmt.Errorf("ask %s of %s: %w", method, id, err)
 	}
+
 	if err := cbor.Unmarshal(raw, &a); err != nil {
 		return a, fmt.Errorf("answer of %s to %s: %w", id, method, err)
 	}

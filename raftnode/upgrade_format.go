@@ -37,6 +37,7 @@ func (n *Node) Upgrade() (Upgrade, error) {
 	if err != nil {
 		return Upgrade{}, err
 	}
+
 	u := Upgrade{Finalized: n.finalizedFormat()}
 	u.Next = u.Finalized
 	for _, s := range servers {
@@ -53,12 +54,15 @@ func (n *Node) Upgrade() (Upgrade, error) {
 		u.Next = max(u.Next, format)
 	}
 	slices.SortFunc(u.Nodes, func(a, b NodeFormat) int { return strings.Compare(a.ID, b.ID) })
+
 	if common := n.commonFormat(servers); common > u.Finalized {
 		u.Next = common // a node of a still newer release delays nothing
 	}
 	if u.Next == u.Finalized {
 		return u, nil
 	}
+
+	// There is a newer format. Report which nodes prevent it, and when the leader will finalize it.
 	for i := range u.Nodes {
 		if err := n.checkCanFinalize(u.Nodes[i].ID, u.Next); err != nil {
 			u.Nodes[i].Problem = err.Error()
@@ -169,10 +173,12 @@ func (n *Node) finalize(ctx context.Context, format uint8) (indexResponse, error
 	if err != nil {
 		return indexResponse{}, err
 	}
+
 	err = lead.withMembershipLock(ctx, func() error {
 		if n.finalizedFormat() >= format {
 			return nil
 		}
+
 		servers, err := n.servers()
 		if err != nil {
 			return err
@@ -186,6 +192,7 @@ func (n *Node) finalize(ctx context.Context, format uint8) (indexResponse, error
 				return err
 			}
 		}
+
 		// No node may join before the outcome is known, even if the request has ended.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalizeTimeout)
 		defer cancel()
@@ -303,6 +310,7 @@ func (lead *leadership) finalizesIn() time.Duration {
 func (n *Node) checkOwnRelease(servers []raft.Server, since time.Time) error {
 	trusted := n.trustedPeers(servers)
 	leader, _ := n.leaderID() // an outdated node still gets its leader's heartbeats
+
 	var reporters []string
 	var format uint8
 	var leaderReports bool
@@ -317,6 +325,7 @@ func (n *Node) checkOwnRelease(servers []raft.Server, since time.Time) error {
 			leaderReports = true
 		}
 	}
+
 	if !leaderReports && 2*len(reporters) <= len(trusted) {
 		return nil
 	}
