@@ -135,6 +135,7 @@ func (f *pointFailover) plan(ctx context.Context, s *fsm.State, set *fsm.PointSe
 	target := f.attempt.task.Target
 	plan := setPlan{cover: s.PointCover(set, target, f.failover.Moment)}
 	plan.volumes = slices.DeleteFunc(slices.Clone(plan.cover.Volumes), func(id string) bool { return !f.arrives(id) })
+
 	hasBegun := slices.ContainsFunc(set.Volumes, func(id string) bool {
 		return slices.ContainsFunc(s.PointHistoriesOf(id), func(h fsm.PointHistory) bool { return s.ContinuesRollback(&h, id, target) })
 	})

@@ -14,6 +14,7 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 	if a.task.Mode != fsm.Forced || !o.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{}}) {
 		return nil
 	}
+
 	s := o.cfg.State.Applied()
 	recovery := &fsm.FailoverRecovery{}
 	if !a.completes { // a completion only names its volumes, as exceptions
@@ -25,14 +26,14 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 		recovery.Points = out.points.FailoverPoints
 	}
 
-	// The contact is about the volumes at the cluster's active site, and not about a group elsewhere.
+	// The last contact describes the volumes at the cluster's active site, not a group at another site.
 	report := &preflight.ReplicaReport{Lag: -1}
 	cl, _ := s.Cluster(a.task.Cluster)
 	if a.contact != nil && a.task.From == cl.ActiveBackendID && a.contact.Replicas[a.task.Target] != nil {
 		report = a.contact.Replicas[a.task.Target].NewestWrites()
 	}
 
-	// Late and faulty volumes are named, and the recovery point covers the rest.
+	// List late and faulty volumes as exceptions. The recovery point covers all other volumes.
 	lag := report.Lag
 	causes := map[string]fsm.RecoveryCause{}
 	late, othersLag := report.LateVolumes(cl.Promise.MaxLoss)
@@ -45,6 +46,7 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 	for suspect := range s.Suspects(a.task.Cluster, a.task.Group, a.task.Target) {
 		causes[suspect.VolumeID] = fsm.RecoveryFaulty
 	}
+
 	if lag >= 0 {
 		recovery.MeasuredAt = fsm.TimeOf(report.At)
 		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-lag))
@@ -81,6 +83,7 @@ func (a claimedAttempt) recoveryExceptions(
 	for i := range a.volumes {
 		v := &a.volumes[i]
 		replica, _ := lookup(v.ID)
+
 		exception := fsm.RecoveryException{VolumeID: v.ID}
 		switch {
 		case failed[v.ID]:

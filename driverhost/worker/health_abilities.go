@@ -22,8 +22,8 @@ type placementReporter struct {
 	poolProblem string // as last logged; guarded by mu
 }
 
-// noteAbilities records what placement must know about this service. The problem is that of the
-// measurement. Storage that is away keeps the offers that it had.
+// noteAbilities records what placement must know about this service. The problem is the error of the
+// measurement, if any. Unreachable storage keeps the capabilities that it last reported.
 func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driverhost.Stats, pools []driverhost.Pool, problem error) {
 	can := driver.Capabilities()
 	now := &fsm.Abilities{
@@ -39,6 +39,7 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 	}
 
 	pr.state.View(func(s *fsm.State) {
+		// Report each ability only if the log format can hold it.
 		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
 			now.Ancestry = can.Ancestry
 			now.Owners = can.Owners
@@ -50,6 +51,7 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 			now.ImageCache = pr.imageCache(can)
 			now.Testify = can.Testify || pr.svc.Probe != nil
 		}
+
 		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
 		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
 		now.Disks = can.Disks && s.Supports(fsm.RecordDisks{}) == nil
@@ -60,6 +62,7 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 			now.Points = true
 			now.NoPoints = sanitizeText(stats.NoPoints)
 		}
+
 		if svc, _ := s.Service(pr.svc.Host); problem != nil && svc.Abilities != nil {
 			now.NoPoints = svc.Abilities.NoPoints
 			now.Capabilities = svc.Abilities.Capabilities

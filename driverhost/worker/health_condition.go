@@ -142,6 +142,7 @@ func (cr *conditionReporter) run(ctx context.Context) {
 	pause := newBackoff(cr.cfg.Retry)
 	for ctx.Err() == nil {
 		report, changed, noted := cr.owedReport()
+
 		if report == nil {
 			pause.reset()
 			select {
@@ -151,6 +152,7 @@ func (cr *conditionReporter) run(ctx context.Context) {
 			}
 			continue
 		}
+
 		if err := cr.report(ctx, report); err != nil {
 			cr.logger.Debug("driver state not reported yet", "report", fmt.Sprintf("%T", report), "error", err)
 			if _, urgent := report.(fsm.ReportStuck); urgent {
@@ -169,6 +171,7 @@ func (cr *conditionReporter) owedReport() (report fsm.Command, changed, noted <-
 	noted = cr.noted
 	now.locks = maps.Clone(now.locks)
 	cr.mu.Unlock()
+
 	trouble := now.trouble()
 	changed = cr.state.View(func(s *fsm.State) {
 		svc, ok := s.Service(cr.svc.Host)

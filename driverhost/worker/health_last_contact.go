@@ -76,9 +76,9 @@ func (ck *contactKeeper) contactIn(s *fsm.State, stats *driverhost.Stats, replic
 	return c
 }
 
-// bounded returns the contact as of the first measurement that failed after a restart. The site
-// may have taken writes since a contact that is not final. So its lags grow by that time, but
-// not beyond what the targets say themselves.
+// bounded returns the contact as of the first measurement that failed after a restart. If the contact is not
+// final, the site may have taken writes since. Its lags then grow by the time in between, but not beyond the
+// lags that the targets report.
 func (c keptContact) bounded(failed *keptContact) *keptContact {
 	returned := false // a target has synced long after the contact
 	for _, lag := range failed.Lags {
@@ -87,6 +87,7 @@ func (c keptContact) bounded(failed *keptContact) *keptContact {
 	if c.Final && !returned {
 		return &c
 	}
+
 	gap := max(failed.At.Sub(c.At), 0)
 	aged := func(lag time.Duration) time.Duration {
 		if lag >= 0 {
@@ -103,7 +104,7 @@ func (c keptContact) bounded(failed *keptContact) *keptContact {
 		}
 	}
 
-	// The recovery points stay, and the time up to which writes may be lost moves on.
+	// The recovery points stay the same, but writes may be lost up to a later time.
 	agedReport := func(report preflight.ReplicaReport) *preflight.ReplicaReport {
 		report.At = report.At.Add(gap)
 		report.Lag = aged(report.Lag)
@@ -120,6 +121,7 @@ func (c keptContact) bounded(failed *keptContact) *keptContact {
 			replicas[id].Newest = agedReport(*kept.Newest)
 		}
 	}
+
 	c.Lags = lags
 	c.Replicas = replicas
 	c.Final = true
@@ -266,8 +268,8 @@ func (ck *contactKeeper) runWriter(ctx context.Context) {
 	}
 }
 
-// write replaces the file. It syncs only a final contact: an idle node should not sync, and an
-// older file understates no loss.
+// write replaces the file. It syncs only a final contact, because an idle node should not sync. An outdated file
+// is safe: it never makes the data loss look smaller than it is.
 func (c keptContact) write(path string) error {
 	data, err := json.Marshal(c)
 	if err == nil {

@@ -60,6 +60,7 @@ func configured(stats *driverhost.Stats, set driverhost.PoolSettings) (pools []d
 	if len(reported) == 0 {
 		reported = []driverhost.Pool{wholeBackend(stats)}
 	}
+
 	room := maxPoolBytes
 	for _, p := range reported {
 		p.Reserved = min(100, max(0, cmp.Or(set.Reserved, p.Reserved)))
@@ -69,6 +70,8 @@ func configured(stats *driverhost.Stats, set driverhost.PoolSettings) (pools []d
 		if len(stats.Pools) > 0 || p.Reserved > 0 {
 			p.Ratio = cmp.Or(p.Ratio, defaultRatio)
 		}
+
+		// Count the pool's texts against the size of a log entry.
 		room -= len(p.Name) + len(p.Ratio) + len(p.Filter) + len(p.Goodness)
 		for _, offer := range offersOf(p.Offers) {
 			room -= len(offer.Key) + len(offer.Value) + 8 // and their encoding
@@ -124,12 +127,13 @@ func amountOf(gib float64) fsm.Amount {
 	return fsm.AmountUnknown
 }
 
-// noteSpace notes a measurement for the log, if that expects other figures. Before is the state
-// from before the measurement, and told the epoch that the driver had then. A measurement that a
-// driver repeats with its old time is ignored: it lacks the volumes that were made since.
+// noteSpace records a measurement, which is reported if the log has other figures. The argument before is the
+// state from before the measurement, and told is the epoch that the driver had then. A measurement that a driver
+// repeats with its old time is ignored, because it lacks the volumes that were created since.
 func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, stats *driverhost.Stats, pools []driverhost.Pool) {
 	svc, _ := before.Service(pr.svc.Host)
 	now := &fsm.ReportSpace{Host: pr.svc.Host, Epoch: told}
+
 	for _, p := range pools {
 		held := before.Allocation(svc.ClusterName(), p.Name)
 		one := fsm.PoolSpace{
@@ -141,6 +145,7 @@ func (pr *placementReporter) noteSpace(before *fsm.State, told uint64, stats *dr
 			Settled:     held.GiB - held.Pending,
 			Journals:    journalSpace(before, svc.ClusterName(), p.Name, stats),
 		}
+
 		if one.Provisioned < 0 {
 			one.Provisioned = fsm.Amount(one.Settled) * fsm.OneGiB
 		}
@@ -177,7 +182,8 @@ func readsVariable(function, variable string) bool {
 	return slices.Contains(strings.FieldsFunc(function, isSeparator), variable)
 }
 
-// owedSpace returns a report if the log's estimate of a pool is off, or nil. None competes with a promotion.
+// owedSpace returns a report if the log's estimate of a pool is wrong, or nil. No report is due during a
+// failover before its switch, so that none competes with the promotion.
 func (c condition) owedSpace(s *fsm.State, svc *fsm.Service) fsm.Command {
 	cl, _ := s.Cluster(svc.ClusterName())
 	f, unfinished := s.Unfinished(cl.Name)

@@ -115,11 +115,14 @@ func flawsOf(ctx context.Context, driver driverhost.Process, active string, req 
 	defer stopTimeout()
 	ctx, stopKill := afterNoProgress(ctx, checkWithin+responseTimeout, driver.Kill)
 	defer stopKill()
+
 	if inheritor, ok := driver.(driverhost.Inheritor); ok && driver.Capabilities().Inherit {
 		if flaws, err := inheritor.Inherit(ctx, req); !errors.Is(err, errors.ErrUnsupported) {
 			return flaws, err
 		}
 	}
+
+	// Without Inherit, use Find. If the driver lacks that too, all records are reported as unchecked.
 	var found driverhost.FindResult
 	if finder, ok := finderOf(driver); ok {
 		var err error

@@ -12,6 +12,7 @@ func flawsIn(r driverhost.FindResult, req driverhost.InheritRequest) (flaws []dr
 	note := func(id string, kind driverhost.FlawKind, problem string) {
 		flaws = append(flaws, driverhost.Flaw{ID: id, Kind: kind, Problem: problem})
 	}
+
 	for _, v := range req.Volumes {
 		if slices.Contains(r.Unreached, v.Site) {
 			return nil, fmt.Errorf("site %s: %w", v.Site, errNoAnswer)
@@ -25,6 +26,7 @@ func flawsIn(r driverhost.FindResult, req driverhost.InheritRequest) (flaws []dr
 			note(v.ID, driverhost.FlawUnchecked, "whether replicas can be promoted")
 		}
 	}
+
 	for _, sn := range req.Snapshots {
 		if i := slices.IndexFunc(r.Snapshots, func(f driverhost.FoundSnapshot) bool { return f.ID == sn.ID }); i < 0 {
 			note(sn.ID, driverhost.FlawUnchecked, "whether snapshots exist")

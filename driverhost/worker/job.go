@@ -119,6 +119,7 @@ type volumeMethod func(context.Context, driverhost.VolumeRequest) (driverhost.Vo
 func (j *job) changeVolume(ctx context.Context, method volumeMethod) error {
 	records := j.env.records.describer(ctx, j.driver)
 	volume, _ := records.Volume(j.op.VolumeID)
+
 	var reported driverhost.VolumeUpdate
 	err := j.callDriver(ctx, func(ctx context.Context, _ driverhost.BlockDriver) (err error) {
 		reported, err = method(ctx, driverhost.VolumeRequest{Token: j.token, Volume: records.volume(volume)})
@@ -127,10 +128,12 @@ func (j *job) changeVolume(ctx context.Context, method volumeMethod) error {
 	if err != nil {
 		return err
 	}
+
 	update, err := j.env.records.updateOf(ctx, reported)
 	if err != nil {
 		return err
 	}
+
 	cmd := fsm.KeepExport{Host: j.env.host, Epoch: j.token.Epoch, VolumeID: volume.ID, Update: update}
 	cmd.HasReplica = replicaAnswer(records.State, reported)
 	if err := j.env.member.report(ctx, cmd); err != nil {

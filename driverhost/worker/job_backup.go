@@ -107,6 +107,7 @@ func (j *job) startBackup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	store, backup, err := j.lookUpBackup()
 	if err != nil {
 		return err
@@ -123,6 +124,8 @@ func (j *job) startBackup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
+	// After a failover, delete what the earlier attempt has written.
 	if j.startedBeforeFailover() {
 		// An append-only store keeps the earlier attempt. That harms the new one only at the same location.
 		err := j.deleteBackup(ctx)
@@ -130,6 +133,7 @@ func (j *job) startBackup(ctx context.Context) error {
 			return err
 		}
 	}
+
 	next.Container = location.Container
 	next.Key = location.Key
 	return j.commitProgress(ctx, next)
@@ -153,6 +157,7 @@ func (j *job) restoreBackup(ctx context.Context) (*fsm.BackedUpVolume, error) {
 		err := j.runCancellable(ctx, readMetadata)
 		return metadata, err
 	}
+
 	err := j.copyUnlessFinished(ctx, func(ctx context.Context) error {
 		check, err := j.env.newBackupCheck(j.op.Job.BackupID)
 		if err != nil {

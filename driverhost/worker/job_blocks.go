@@ -49,6 +49,7 @@ func (j *job) describeForDriver(ctx context.Context) (driverhost.BlocksJob, erro
 		Freeze: j.op.Freezes(),
 		Resume: j.progress.Opened,
 	}
+
 	switch {
 	case j.op.Kind == fsm.OpDeleteBackup:
 		req.Note = backup.Remains
@@ -72,6 +73,7 @@ func (j *job) openDisk(ctx context.Context, minSize int64) (sizedDisk, error) {
 	if err := refuseBlockedInput(j.env.state.Applied(), j.op); err != nil {
 		return sizedDisk{}, err
 	}
+
 	for range maxOpenSteps + 1 {
 		opened, err := j.runOpenStep(ctx)
 		switch {

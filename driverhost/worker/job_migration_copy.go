@@ -120,6 +120,7 @@ func (d diskCopier) allocatedChunks(ctx context.Context, span driverhost.Extent)
 	if err != nil {
 		return nil, err
 	}
+
 	var chunks []chunk
 	for part := range span.Split(driverhost.MaxBlocks) {
 		overlaps := func(e driverhost.Extent) bool { return e.Offset < part.End() && part.Offset < e.End() }

@@ -56,6 +56,7 @@ func backupMetadata(s *fsm.State, b *fsm.VolumeBackup) backupstore.BackedUpVolum
 	if sn, ok := s.Snapshot(b.SnapshotID); ok {
 		v.ImageMetadata = sn.ImageMetadata
 	}
+
 	metadata := backupstore.BackedUpVolume{
 		Name:          v.Name,
 		Description:   v.Description,
@@ -65,6 +66,7 @@ func backupMetadata(s *fsm.State, b *fsm.VolumeBackup) backupstore.BackedUpVolum
 		Metadata:      map[string]string{},
 		ImageMetadata: map[string]string{},
 	}
+
 	for _, pair := range v.Metadata {
 		metadata.Metadata[pair.Key] = pair.Value
 	}

@@ -50,6 +50,7 @@ func (j *job) callWithRetry(ctx context.Context, call func(context.Context) erro
 			return err
 		})
 	})
+
 	for {
 		select {
 		case err := <-finished:

@@ -68,12 +68,15 @@ func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target strin
 		if len(p.Sites) == 0 || p.Discarded || p.UsableAt(target) {
 			continue
 		}
+
 		key := pointAtSite{p.ID, target}
 		awaited := earlier[key]
 		if awaited == nil {
 			awaited = &awaitedPoint{set: h.Set, since: now}
 		}
 		c.awaited[key] = awaited
+
+		// Every awaited point is recorded, but only the newest one that is due is checked.
 		if next != nil || awaited.hopeless || now.Before(awaited.dueAt) {
 			continue
 		}

@@ -81,7 +81,7 @@ func (r *pointReturner) release(h *fsm.PointHistory, err error) {
 	}
 }
 
-// try returns the volumes of a rollback that are in reach, and reports the result.
+// try rolls back the volumes that the rollback still blocks, and reports the result.
 func (r *pointReturner) try(ctx context.Context, set, keepAs string) error {
 	s := r.cfg.State.Applied()
 	h := s.PointHistory(r.cluster, set)
@@ -120,6 +120,7 @@ func (r *pointReturner) try(ctx context.Context, set, keepAs string) error {
 		report.Unchanged, err = returnOrRefuse(ctx, r.driver, req)
 		return err
 	})
+
 	if errors.Is(err, errNotAdmitted) {
 		return err
 	}

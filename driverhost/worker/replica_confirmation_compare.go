@@ -58,6 +58,7 @@ func (c *changeComparer) compareAll(
 	if len(due) == 0 {
 		return nil
 	}
+
 	unlock, err := c.status.acquireLock(ctx, confirmationLock)
 	if err != nil {
 		return err
@@ -71,6 +72,7 @@ func (c *changeComparer) compareAll(
 	for end := time.Now().Add(comparisonTurn); len(due) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		r := due[0]
 		due = due[1:]
+
 		err := c.advance(ctx, epoch, r)
 		switch {
 		case err != nil:
@@ -170,6 +172,7 @@ func (c *changeComparer) reportFindings(ctx context.Context, epoch uint64, id re
 	if result.Repaired > 0 {
 		c.logger.Warn("replica differed from its volume, and was repaired", "volume", id.volume, "site", id.site, "bytes", result.Repaired)
 	}
+
 	var isNewRisk bool
 	c.state.View(func(s *fsm.State) { isNewRisk = result.AtRisk && !s.ClusterVerification(c.clusterName(s)).AtRisk })
 	if result.Problem != "" || result.Repaired > 0 || isNewRisk {
@@ -181,6 +184,7 @@ func (c *changeComparer) reportFindings(ctx context.Context, epoch uint64, id re
 			return err
 		}
 	}
+
 	for chunk := range slices.Chunk(result.ChangedSnapshots, fsm.MaxVerified) {
 		if err := c.report(ctx, fsm.ReportChangedSnapshots{Host: c.svc.Host, Epoch: epoch, Site: id.site, Snapshots: chunk}); err != nil {
 			return err

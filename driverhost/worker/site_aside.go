@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// quarantinedAt returns what a site has set aside, if the log's format can hold that.
+// quarantinedAt returns the quarantined copies at a site, if the log format can hold them.
 func (sc *siteChecker) quarantinedAt(r driverhost.SiteReport) fsm.Aside {
 	if r.Aside.Copies == 0 || !sc.supports(fsm.DiscardAside{}) {
 		return fsm.Aside{}
@@ -16,19 +16,21 @@ func (sc *siteChecker) quarantinedAt(r driverhost.SiteReport) fsm.Aside {
 	return fsm.Aside{Copies: r.Aside.Copies, Mark: sanitizeLabel(r.Aside.Mark), Note: sanitizeText(r.Aside.Where)}
 }
 
-// discardQuarantined deletes what operators have given up. Every member tries, and the next report of the
-// sites ends the request.
+// discardQuarantined deletes the quarantined copies that an operator has discarded. Every member tries, and the
+// next report of the sites ends the request.
 func (sm *storageMonitor) discardQuarantined(ctx context.Context, driver driverhost.Driver) {
 	discarder, ok := driver.(driverhost.Discarder)
 	if !ok || !driver.Capabilities().Discard {
 		return
 	}
+
 	var sites []fsm.Site
 	sm.state.View(func(s *fsm.State) { sites = slices.Collect(s.Sites(sm.clusterName(s))) })
 	for _, site := range sites {
 		if !site.Discard { //mutant:discarded-without-consent
 			continue
 		}
+
 		admitted, _, leave, err := sm.gate.enter(ctx, purpose{fsm.CallOldSite, func(*fsm.State) bool { return true }})
 		if err != nil {
 			return // the next measurement tries again

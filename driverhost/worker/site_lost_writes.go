@@ -19,6 +19,7 @@ func (h *Host) LostWrites(
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
 	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver driverhost.Driver, _ driverhost.Token) error {
@@ -26,6 +27,7 @@ func (h *Host) LostWrites(
 		if err != nil {
 			return err
 		}
+
 		found, err = rescuer.LostWrites(ctx, req)
 		if err == nil && (len(found) > req.Limit || (len(found) > 0 && found[0].Reference <= req.After)) {
 			err = fmt.Errorf("the driver returned %d copies from %q when asked for %d after %q",

@@ -107,6 +107,7 @@ func (sv *surveyor) findAll(
 			}
 		},
 	} {
+		// Build each request from the current state, which includes the corrections of the previous answer.
 		req := driverhost.FindRequest{ActiveBackendID: task.Target}
 		ask(sv.cfg.State.Applied(), &req)
 		silent, err := sv.findAndReport(ctx, finder, req, report)
@@ -115,6 +116,7 @@ func (sv *surveyor) findAll(
 		}
 		unreached = append(unreached, silent...)
 	}
+
 	slices.Sort(unreached)
 	return slices.Compact(unreached), nil
 }
@@ -225,6 +227,7 @@ func (sv *surveyor) reportFound(
 	for _, id := range slices.Sorted(maps.Keys(found.Groups)) {
 		all.Groups = append(all.Groups, fsm.GroupFound{ID: id, Site: found.Groups[id]})
 	}
+
 	for _, v := range found.Volumes {
 		update, err := sv.records.updateOf(ctx, v.VolumeUpdate)
 		if err != nil {

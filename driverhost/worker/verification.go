@@ -200,6 +200,7 @@ func (v *replicaVerifier) beginCall(ctx context.Context) bool {
 func (v *replicaVerifier) endCall(o verifyOutcome) error {
 	r := o.job.replica
 	work := max(o.result.Work, minVerifyWork)
+
 	switch {
 	case errors.Is(o.err, errNotAdmitted):
 		o.job.lane = noLane
@@ -213,6 +214,7 @@ func (v *replicaVerifier) endCall(o verifyOutcome) error {
 	default:
 		v.noteResult(o)
 	}
+
 	v.schedule.end(o.scheduledCall, work)
 	if v.reports.hasNewFinding {
 		v.nextScan = time.Time{} // commits the finding, and puts its replica first

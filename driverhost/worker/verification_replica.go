@@ -142,6 +142,7 @@ func (job *verificationJob) advance(result driverhost.VerifyResult, policy fsm.V
 	if !pass.Flawed && job.beganAt.After(r.changesAt) {
 		r.changesAt = job.beganAt
 	}
+
 	switch job.kind {
 	case fullPass:
 		r.endedPass = pass.BeganIn

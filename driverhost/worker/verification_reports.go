@@ -116,6 +116,7 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 		}
 		delete(rs.changedSnapshots, site)
 	}
+
 	for site, ids := range rs.equalSnapshots {
 		err := reportChunks(ctx, rs.member, ids, func(part []string) fsm.Command {
 			return fsm.ReportEqualSnapshots{Host: rs.svc.Host, Epoch: rs.epoch, Site: site, Snapshots: part}
@@ -125,6 +126,7 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 		}
 		delete(rs.equalSnapshots, site)
 	}
+
 	if !rs.supports(fsm.ReportVerification{}) {
 		clear(rs.pending)
 	}

@@ -100,6 +100,7 @@ func (sc *verificationSchedule) scan(s *fsm.State, cluster string) {
 	sc.policy = s.VerificationPolicyFor(cluster, sc.load)
 	sc.quick = s.Supports(fsm.ReportComparedChanges{}) == nil
 	sc.scans++
+
 	for v, statuses := range s.ClusterVerifications(cluster) {
 		for _, status := range statuses {
 			r := sc.track(s, v, status)
@@ -113,6 +114,7 @@ func (sc *verificationSchedule) scan(s *fsm.State, cluster string) {
 			sc.enqueue(&r.snapshots, r.snapshotLane(s, v))
 		}
 	}
+
 	maps.DeleteFunc(sc.replicas, func(_ replicaID, r *trackedReplica) bool {
 		gone := r.seenIn != sc.scans
 		if gone {
@@ -227,7 +229,7 @@ func (sc *verificationSchedule) begin() (scheduledCall, bool) {
 		return scheduledCall{}, false
 	}
 
-	// An empty lane saves up nothing.
+	// A lane that was empty gets no credit for the time in which it did no work.
 	least := sc.used[chosen]
 	for l := range sc.used {
 		sc.used[l] = max(sc.used[l]-least, 0)

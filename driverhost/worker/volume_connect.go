@@ -36,11 +36,15 @@ func (h *Host) Connect(ctx context.Context, cluster string, c Connection) (info 
 	if disk, ok := w.cfg.State.Applied().TwinCopy(c.VolumeID); ok {
 		return h.connectTestInstance(ctx, &disk) //mutant:twin-connected-to-the-volume
 	}
-	if w.checkNotPaused() != nil { // nothing switches, so kept info needs no gate
+
+	// No driver is open while Cinder may use the storage. No failover runs then either, so the stored connection
+	// info can be returned without passing the gate.
+	if w.checkNotPaused() != nil {
 		if kept, ok := w.connections.keptInfo(ctx, c); ok {
 			return kept, nil
 		}
 	}
+
 	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver driverhost.Driver, token driverhost.Token) (err error) {
 		if c.Ends && c.All {
 			return w.connections.disconnectAll(ctx, driver, token, c.VolumeID)

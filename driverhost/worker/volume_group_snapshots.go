@@ -22,9 +22,13 @@ func callGroupSnapshot(
 			return nil, err
 		}
 	}
+
 	if op.Kind == fsm.OpDeleteGroupSnapshot {
 		return nil, deleteGroupSnapshot(ctx, driver, req)
 	}
+
+	// Take the snapshots together if the driver can. Otherwise take them one by one, unless they must be
+	// consistent.
 	made, err := snapshotTogether(ctx, driver, req)
 	if errors.Is(err, errors.ErrUnsupported) {
 		if kind, _ := s.GroupType(record.GroupType); kind.Consistent() { //mutant:consistent-snapshots-one-by-one
@@ -32,6 +36,7 @@ func callGroupSnapshot(
 		}
 		made, err = snapshotEach(ctx, driver, req)
 	}
+
 	for _, id := range op.Snapshots {
 		if u := made[id]; u != (driverhost.SnapshotUpdate{}) {
 			updates = append(updates, fsm.SnapshotUpdate{ID: id, ProviderID: storable(u.ProviderID), ProviderLocation: storable(u.ProviderLocation)})

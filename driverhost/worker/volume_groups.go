@@ -58,6 +58,7 @@ func changeGroup(
 	if !ok || !driver.Capabilities().KeepsGroups || group == nil {
 		return driverhost.ChangedGroup{}, errors.New("this member's driver does not keep groups")
 	}
+
 	changes := map[fsm.OperationKind]driverhost.GroupChange{
 		fsm.OpCreateGroup:    driverhost.GroupCreate,
 		fsm.OpUpdateGroup:    driverhost.GroupUpdate,

@@ -91,6 +91,7 @@ func (c *imageCopy) transfer(ctx context.Context) error {
 	copier, ok := c.driver.(driverhost.ImageCopier)
 	service, streams := c.streamer()
 	now, _ := c.cfg.State.Applied().Operation(c.op.ID)
+
 	switch {
 	case c.images == nil:
 		return fmt.Errorf("node %s has no image service: set openstack.glance in its configuration", c.svc.Node)
@@ -222,6 +223,7 @@ func (c *imageCopy) call(
 ) error {
 	req.Image = c.image
 	req.Replace = c.op.Kind == fsm.OpReimageVolume
+
 	call := func(ctx context.Context, s describer, token driverhost.Token) (did callOutput, err error) {
 		if err := s.inReach(c.op.VolumeID); err != nil {
 			return did, err
@@ -232,6 +234,7 @@ func (c *imageCopy) call(
 		did.VolumeUpdate, err = method(driverhost.WithFirstTry(ctx, c.untouched), req)
 		return did, err
 	}
+
 	for pause := newBackoff(c.cfg.Retry); c.operations.caller.awaitGate(ctx, c.op); pause.wait(ctx) {
 		if res, err := c.operations.caller.callAlone(ctx, c.driver, c.op, call); err == nil {
 			c.last = res

@@ -17,17 +17,20 @@ func (h *Host) Manageable(ctx context.Context, cluster, after string, limit int)
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
 	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver driverhost.Driver, _ driverhost.Token) (err error) {
 		if !driver.Capabilities().Manage {
 			return errCannotManage
 		}
+
 		req := driverhost.ManageableRequest{After: after, Limit: limit}
 		if driver.Capabilities().Known {
 			req.Known = w.records.knownVolumes(cluster)
 			w.records.describer(ctx, driver).complete(req.Known)
 		}
+
 		found, err = driver.ManageableVolumes(ctx, req)
 		if err == nil && (len(found) > limit || (len(found) > 0 && found[0].Reference <= after)) {
 			err = fmt.Errorf("the driver returned %d volumes from %q when asked for %d after %q",
@@ -47,6 +50,7 @@ func (h *Host) ManageableSnapshots(
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, listTimeout)
 	defer cancel()
 	err = w.requests.queryDriver(ctx, func(ctx context.Context, driver driverhost.Driver, _ driverhost.Token) (err error) {
@@ -54,10 +58,12 @@ func (h *Host) ManageableSnapshots(
 		if !ok || !driver.Capabilities().ManageSnapshots {
 			return nil
 		}
+
 		req := driverhost.ManageableSnapshotsRequest{After: after, Limit: limit}
 		if driver.Capabilities().Known {
 			req.Known = w.records.describer(ctx, driver).knownSnapshots(cluster)
 		}
+
 		found, err = adopter.ManageableSnapshots(ctx, req)
 		if err == nil && (len(found) > limit || (len(found) > 0 && found[0].Reference <= after)) {
 			err = fmt.Errorf("the driver returned %d snapshots from %q when asked for %d after %q",

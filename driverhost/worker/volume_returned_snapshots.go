@@ -79,6 +79,7 @@ func (c *snapshotCleaner) clean(ctx context.Context, epoch uint64) error {
 				firstFailure = fmt.Errorf("delete snapshot %s of volume %s: %w", d.ID, d.VolumeID, err)
 			}
 		}
+
 		if len(report.Snapshots) == 0 {
 			continue
 		}

@@ -72,10 +72,13 @@ func (rc *recordConverter) updateOf(ctx context.Context, u driverhost.VolumeUpda
 			*field = storable(value)
 		}
 	}
+
 	set(&out.ProviderID, u.ProviderID, fsm.FieldProviderID)
 	set(&out.ProviderLocation, u.ProviderLocation, fsm.FieldProviderLocation)
 	set(&out.ReplicationExtendedStatus, u.ReplicationExtendedStatus, fsm.FieldReplicationExtendedStatus)
 	set(&out.ReplicationDriverData, u.ReplicationDriverData, fsm.FieldReplicationDriverData)
+
+	// The remaining fields are stored only if this node can seal secrets and the log format can hold them.
 	if (u.ProviderAuth == nil && u.ProviderData == nil) || !rc.keepsSecrets() {
 		return out, nil
 	}

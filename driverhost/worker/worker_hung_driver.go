@@ -173,6 +173,7 @@ func (m *member) watchCopy(ctx context.Context, driver driverhost.Process) (stop
 			}
 		}
 	})
+
 	return func() {
 		close(returned)
 		wg.Wait()

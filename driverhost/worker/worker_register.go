@@ -31,6 +31,7 @@ func (r *registrar) run(ctx context.Context) {
 		Origin:      uuid.New().ID(),
 		AwaitImport: r.cfg.AwaitImport,
 	}
+
 	var logged lastLogged
 	for ctx.Err() == nil {
 		var registered bool
