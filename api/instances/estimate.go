@@ -158,12 +158,14 @@ func spansOf(r *fsm.Run, now fsm.Time) (spans []span) {
 	for _, twin := range r.Drill.Twins() {
 		spans = append(spans, span{from: twin.ReservedAt, to: twin.StartedAt, arrived: true})
 	}
+
 	var stepBegan fsm.Time // stands in for the start of each move before log format 7
 	for _, st := range r.Steps {
 		if st.Kind == fsm.StepMove {
 			stepBegan = st.StartedAt
 		}
 	}
+
 	for i := range r.Servers {
 		v := &r.Servers[i]
 		from := cmp.Or(v.MovingAt, stepBegan)
@@ -174,5 +176,6 @@ func spansOf(r *fsm.Run, now fsm.Time) (spans []span) {
 			spans = append(spans, span{from: from, to: now})
 		}
 	}
+
 	return slices.DeleteFunc(spans, func(s span) bool { return s.from == 0 || s.from < r.RequestedAt || s.to <= s.from })
 }

@@ -154,6 +154,7 @@ func (m *memo[V]) many(keys []string, maxAge time.Duration, ask func([]string) (
 			unread = append(unread, key)
 		}
 	}
+
 	for part := range slices.Chunk(unread, keysPerAnswer) {
 		found, err := ask(part)
 		if err != nil {

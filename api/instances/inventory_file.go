@@ -40,6 +40,9 @@ func (inv *Inventory) Encode() ([]byte, error) {
 	if file.PassedAt.IsZero() {
 		return nil, nil
 	}
+
+	// Drop what may be secret. Keep only Lockstep's own properties, and those by which a cluster selects
+	// servers.
 	selecting := SelectingProperties(inv.state())
 	for i := range file.Servers {
 		s := &file.Servers[i]
@@ -52,6 +55,7 @@ func (inv *Inventory) Encode() ([]byte, error) {
 			}
 		}
 	}
+
 	content, err := json.Marshal(file)
 	if len(content) > maxInventoryFile {
 		return nil, fmt.Errorf("the inventory exceeds %d MiB", maxInventoryFile>>20)

@@ -32,11 +32,12 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 		t.requestedAt = time.Now() // a predecessor may just have sent a request
 	}
 
-	// An error alone does not end the server. Only a refusal or a lack of progress does.
+	// An error alone does not fail the server. Only a refusal or a lack of progress does.
 	action, err := w.decideAction(ctx, t, next)
 	if err != nil {
 		t.lastErr = err // unless Nova has refused, a later round tries again
 	}
+
 	switch {
 	case t.done:
 	case errors.Is(err, ErrRefused):

@@ -129,6 +129,7 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 			return noAction, err
 		}
 	}
+
 	isOwnersRebuild := evacuating && work.ID == "" // Nova records an evacuation before it answers
 	if isOwnersRebuild {
 		t.addTasks(s.Task)
@@ -136,6 +137,7 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 	if (isOwnersRebuild && !touchedByRun(t)) || w.isAbandoned(ctx, t, work) {
 		return Reset, nil
 	}
+
 	if s.Task != taskSpawning || time.Since(t.progressAt) >= taskTimeout { // a slow boot is not a fault
 		w.postpone(t, "Nova's task "+s.Task+" makes no progress: it is reset and repeated if Nova has dropped it")
 	}

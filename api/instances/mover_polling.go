@@ -50,6 +50,7 @@ func (w *stepWorker) pollServers(ctx context.Context, due []*trackedServer) erro
 		})
 		return ctx.Err()
 	}
+
 	changed, err := w.listChanges(ctx)
 	if err != nil {
 		return err

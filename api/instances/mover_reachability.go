@@ -32,7 +32,7 @@ type reachability struct {
 	patience    time.Duration // how long the problem may take to pass
 }
 
-// networkCheck asks Neutron beside the rounds, which must not wait for it.
+// networkCheck is a query to Neutron that runs in the background, because the rounds must not wait for it.
 type networkCheck struct {
 	records []fsm.RunServer
 	ids     []string // those of the servers that run
@@ -49,12 +49,15 @@ func (w *stepWorker) noteUnreachable(ctx context.Context) error {
 	if w.task.Kind != fsm.StepMove || time.Since(w.began) < portTimeout || time.Since(w.reachabilityNotedAt) < portTimeout {
 		return nil
 	}
+
 	due := slices.DeleteFunc(w.arrivedRecords(), func(record fsm.RunServer) bool {
 		return w.reachabilityNoted[record.ID] || time.Since(w.byID[record.ID].progressAt) < portTimeout
 	})
 	for _, record := range due {
 		w.reachabilityNoted[record.ID] = true
 	}
+
+	// Ask Neutron in the background. A later round collects the answer.
 	ctx, cancel := context.WithCancel(ctx)
 	check := &networkCheck{records: due, ids: w.runningServers(due), cancel: cancel, done: make(chan struct{})}
 	w.networkCheck = check
@@ -102,7 +105,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 	found := w.checkReachability(ctx, records)
 	took := time.Since(began)
 
-	// Ask again about those whose problem may pass.
+	// Check again the servers whose problem may be temporary, until the time allowed for that problem is over.
 	for {
 		pending := slices.DeleteFunc(slices.Clone(records), func(record fsm.RunServer) bool {
 			return time.Since(began) >= found[record.ID].patience
@@ -110,6 +113,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 		if len(pending) == 0 {
 			break
 		}
+
 		if err := pause(ctx, max(reachabilityPause, took)); err != nil {
 			return err
 		}
@@ -118,16 +122,19 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 			due = append(due, w.byID[record.ID])
 		}
 		_ = w.pollServers(ctx, due) // an owner may stop or move a server meanwhile; without Nova, its last state counts
+
 		again := w.checkReachability(ctx, pending)
 		for _, record := range pending {
 			found[record.ID] = again[record.ID].after(found[record.ID])
 		}
 	}
+
 	if err := w.recordReachability(ctx, records, found); err != nil {
 		return err
 	}
 
-	// A server that has not arrived matters more, and the log fails the step for it.
+	// A server that has not been recovered matters more than an unreachable one, and already makes the step
+	// fail.
 	run, _ := w.state.Run(w.run.ID)
 	unreachable := slices.DeleteFunc(records, func(record fsm.RunServer) bool { return !found[record.ID].unreachable })
 	if len(unreachable) == 0 || slices.ContainsFunc(run.Servers, func(record fsm.RunServer) bool { return !record.State.Settled() }) {
@@ -137,7 +144,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 	return fmt.Errorf("%s: %s", describeServers(cmp.Or(first.Name, first.ID), len(unreachable)), found[first.ID].problem)
 }
 
-// after returns the finding in the light of an earlier one. A check that fails clears no server.
+// after combines the finding with an earlier one. An unreachable server stays so if the new check has failed.
 func (r reachability) after(earlier reachability) reachability {
 	if earlier.unreachable && r.problem != "" && !r.unreachable {
 		r.unreachable = true
@@ -160,6 +167,7 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 	if err := ctx.Err(); err != nil { // it may have cut the check short
 		return err
 	}
+
 	var changed []fsm.RunServer
 	for _, old := range records {
 		record := old
@@ -176,6 +184,7 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 			changed = append(changed, record)
 		}
 	}
+
 	err := w.reportRecords(ctx, ownRun, changed)
 	w.refreshState()
 	return err

@@ -92,6 +92,7 @@ func (w *stepWorker) selectActive() []*trackedServer {
 			t.queue()
 			continue
 		}
+
 		if d := w.delayOf(t); d != nil {
 			t.isUnderWay = false
 			t.applyDelay(d)

@@ -152,10 +152,12 @@ func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
 	if blocker := p.unusableHostBlocker(c); blocker != nil && (lack == room.NoHost || lack == room.NoRoom) {
 		return *blocker
 	}
+
 	noHost := "no other compute host"
 	if c.route.changesHosts() && !c.route.targetHosts[c.Host] {
 		noHost = "no compute host at " + c.route.to
 	}
+
 	switch lack {
 	case room.NoRoom:
 		f := c.flavor()

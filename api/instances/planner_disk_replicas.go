@@ -140,6 +140,7 @@ func (p *planner) replicaProblem(c *candidate) *Note {
 		_, stays := p.failoverEffect(&v)
 		return !stays
 	})
+
 	if len(staying) > 0 {
 		v := staying[0]
 		if v.PendingAt != "" {
@@ -149,6 +150,7 @@ func (p *planner) replicaProblem(c *candidate) *Note {
 		cause := cmp.Or(v.Disk.Owner.Problem, "the failover has found no complete replica of "+ListDisks(c.ID, missed.names()))
 		return &Note{codeDiskMissing, cause + ": " + diskRemedy(c.server, &DiskError{Outdated: v.Disk.Owner.Problem != ""})}
 	}
+
 	if !p.disksHaveChanged(c) {
 		return nil
 	}

@@ -98,6 +98,7 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 	d.stale = d.stale || stale
 	d.incomplete = d.incomplete || !slices.ContainsFunc(attachments, isAttached)
 	d.unconnected = d.unconnected || !slices.ContainsFunc(attachments, isConnected)
+
 	changes, stays := p.failoverEffect(v)
 	if _, affected := p.routes[clusterOf(v)]; affected {
 		d.outdated = d.outdated || changes || stale
@@ -105,6 +106,7 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 	if clusterOf(v) == p.Cluster {
 		d.ids = append(d.ids, v.ID)
 	}
+
 	if slices.ContainsFunc(attachments, s.bootsFrom) { //mutant:any-volume-is-the-root
 		d.localRoot = false
 		d.image = v.ImageMetadata

@@ -164,6 +164,7 @@ func (p *planner) compareListedVolumes(c *candidate) []Note {
 		if isUnattached {
 			cause = p.whyNotAttachable(c, id)
 		}
+
 		switch {
 		case cause != "":
 			forbidden = append(forbidden, id)

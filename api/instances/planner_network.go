@@ -38,6 +38,7 @@ func (p *planner) segmentBlocker(c *candidate) *Note {
 	if len(segments) == 0 {
 		return nil
 	}
+
 	allowed := p.allowedHosts(c)
 	missing := ""
 	for _, host := range slices.Sorted(maps.Keys(p.hosts.byName)) {
@@ -49,6 +50,7 @@ func (p *planner) segmentBlocker(c *candidate) *Note {
 			return nil
 		}
 	}
+
 	if missing == "" { // no host is allowed, for which the ledger has a better reason
 		return nil
 	}

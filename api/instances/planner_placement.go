@@ -127,6 +127,7 @@ func (p *planner) hostRanking(c *candidate) func(string) int {
 	zone := p.zoneOf(c)
 	original := p.originalHosts[c.ID]
 	segments := p.segmentsOf(c)
+
 	return func(name string) int {
 		if !allowed(name) || p.isolatedHosts[name] || p.missingSegment(segments, name) != "" {
 			return rankExcluded

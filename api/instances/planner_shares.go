@@ -22,6 +22,7 @@ func (p *planner) checkShares(ctx context.Context, all []*Server) {
 	if !ok || (p.Forced && !p.dryRun) { // the servers are down, so the mover asks only after a refusal
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(shareCheckTimeout))
 	defer cancel()
 	var unsupported, incomplete atomic.Bool
@@ -29,6 +30,7 @@ func (p *planner) checkShares(ctx context.Context, all []*Server) {
 		if s.State == Deleted || s.sharesChecked || unsupported.Load() {
 			return
 		}
+
 		var err error
 		s.hasShares, err = p.reuse.shares.one(s.ID, p.reuse.maxShareAge, func() (bool, error) { return checker.HasShares(ctx, s.ID) })
 		if s.hasShares { // its owner may be about to detach it
@@ -41,6 +43,7 @@ func (p *planner) checkShares(ctx context.Context, all []*Server) {
 			incomplete.Store(true)
 		}
 	})
+
 	if incomplete.Load() {
 		p.warnings = append(p.warnings, newWarning(warnShares, "Nova has not listed the Manila shares of every instance"))
 	}

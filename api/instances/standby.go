@@ -44,10 +44,13 @@ func StandbyAggregates(state *fsm.State) map[string]bool { return standbyAggrega
 
 // standbyAggregatesAfter is [StandbyAggregates] once some clusters have failed over along their routes.
 func standbyAggregatesAfter(state *fsm.State, routes map[string]*route) map[string]bool {
+	// Mark the aggregates of all sites as standby, and then clear the mark for those of the active sites.
 	standby := map[string]bool{}
 	var active []string
 	for cl := range state.Clusters() {
-		if len(state.Targets(cl.Name)) == 0 { // it would keep a lost site open for ever
+		// Skip a cluster without replication. It never fails over, so its site would count as active even when
+		// lost.
+		if len(state.Targets(cl.Name)) == 0 {
 			continue
 		}
 		for _, id := range state.BackendIDs(cl.Name) {
@@ -61,6 +64,7 @@ func standbyAggregatesAfter(state *fsm.State, routes map[string]*route) map[stri
 		}
 		active = append(active, state.ComputeHosts(cl.Name, activeSite)...)
 	}
+
 	for _, name := range active {
 		standby[name] = false
 	}

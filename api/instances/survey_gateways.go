@@ -104,6 +104,7 @@ func (n *network) readAssignments(ctx context.Context, routers []string) {
 		defer mu.Unlock()
 		return r.unsupported || r.err != nil
 	}
+
 	forEachParallel(unread, func(id string) {
 		if isOver() {
 			return

@@ -39,6 +39,7 @@ func (l *Ledger) chooseHost(w *Wish, failures map[*host]int64) (best *host, lack
 		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
 			continue
 		}
+
 		lacks := c.checkHost(h)
 		lack = max(lack, lacks)
 		if lacks == Nothing {

@@ -56,6 +56,7 @@ func rules(w *Wish, present *host) (all []rule) {
 			all = append(all, r)
 		}
 	}
+
 	filter(func(h *host) bool {
 		kept := h.metadata[tenantKey]
 		return kept == nil || slices.Contains(kept, w.Project) //mutant:host-of-another-project
@@ -63,6 +64,8 @@ func rules(w *Wish, present *host) (all []rule) {
 	filter(func(h *host) bool {
 		return !slices.ContainsFunc(h.requiredTraits, func(trait string) bool { return w.Flavor.Specs[trait] != "required" })
 	})
+
+	// Add the rules that follow from the flavor's extra specs.
 	for key, value := range w.Flavor.Specs {
 		scope, name, scoped := strings.Cut(key, ":")
 		switch {

@@ -58,6 +58,7 @@ func New(c Cloud) *Ledger {
 		reservations: map[string]*reservation{},
 		hostOf:       c.HostOf,
 	}
+
 	for _, name := range slices.Sorted(slices.Values(c.Hosts)) {
 		h := &host{name: name, measured: c.Capacity != nil, metadata: map[string][]string{}}
 		if h.measured {
@@ -67,6 +68,7 @@ func New(c Cloud) *Ledger {
 		l.byName[name] = h
 		l.hasPCPU = l.hasPCPU || h.Largest[PCPU] > 0
 	}
+
 	for _, a := range c.Aggregates {
 		for _, name := range a.Hosts {
 			if h, ok := l.byName[name]; ok {
@@ -74,6 +76,7 @@ func New(c Cloud) *Ledger {
 			}
 		}
 	}
+
 	for _, g := range c.Groups {
 		l.members[&g] = map[string]int{}
 		for _, server := range g.Members {
