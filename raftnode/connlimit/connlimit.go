@@ -325,6 +325,7 @@ func (c *Conn) Idle(waits bool) {
 	if c == nil {
 		return
 	}
+
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
 	from := c.listener.sources[c.key]

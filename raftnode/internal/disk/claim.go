@@ -49,6 +49,7 @@ func OpenClaim(dir, deployment, node string) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
@@ -56,11 +57,13 @@ func OpenClaim(dir, deployment, node string) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	want := identityRecord{Format: identityFormat, Deployment: deployment, Node: node}
 	is, err := claimDir(dir, want)
 	if err != nil {
 		return nil, errors.Join(err, unlockDir(lock))
 	}
+
 	return &Claim{
 		lock: lock, path: filepath.Join(dir, identityFile), record: is,
 		Directory: fsm.Directory{ID: is.Directory, Start: is.Start, Nonce: is.Pending},
@@ -172,6 +175,8 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 				"or start with an empty directory and let the node join again", path, dir)
 		}
 	}
+
+	// Give a new directory its ID. Count a new start only if the previous one has been registered.
 	if want.Directory == "" {
 		want.Directory = identity.NewID()
 	}
@@ -179,6 +184,7 @@ func claimDir(dir string, want identityRecord) (identityRecord, error) {
 		want.Start = want.Start + 1
 		want.Pending = identity.NewID()
 	}
+
 	if content, err = want.encode(); err != nil {
 		return identityRecord{}, err
 	}
@@ -196,6 +202,7 @@ func compareIdentity(path string, content []byte, want identityRecord) (found id
 		return found, fmt.Errorf("%s is damaged (%w): put back a copy of that file, "+
 			"or start with an empty directory and let the node join again", path, err)
 	}
+
 	switch {
 	case found.Format > identityFormat:
 		return found, fmt.Errorf("%s has format %d and this release reads up to %d: "+

@@ -181,6 +181,7 @@ func newestReadable(store raft.SnapshotStore, logger hclog.Logger) (uint64, erro
 	if err != nil {
 		return 0, err
 	}
+
 	for _, snapshot := range all {
 		meta, content, err := store.Open(snapshot.ID)
 		if err == nil {
@@ -190,6 +191,7 @@ func newestReadable(store raft.SnapshotStore, logger hclog.Logger) (uint64, erro
 				return 0, fmt.Errorf("snapshot %s: %w", snapshot.ID, newer) // it is intact, so no older one may replace it
 			}
 		}
+
 		if err == nil && !strings.HasPrefix(snapshot.ID, fmt.Sprintf("%d-%d-", meta.Term, meta.Index)) {
 			err = fmt.Errorf("it says that it is of entry %d in term %d", meta.Index, meta.Term)
 		}
@@ -210,12 +212,14 @@ func watchFiles(stablePath, logPath string) (inPlace func() error, err error) {
 	if filepath.Base(logPath) == walDir {
 		logPath = filepath.Join(logPath, metadb.FileName) // segments come and go
 	}
+
 	opened := map[string]fs.FileInfo{}
 	for _, path := range []string{stablePath, logPath} {
 		if opened[path], err = os.Stat(path); err != nil {
 			return nil, err
 		}
 	}
+
 	return func() error {
 		for path, was := range opened {
 			current, err := os.Stat(path)

@@ -153,6 +153,7 @@ func logStorePath(cfg Config) (string, error) {
 	default:
 		return "", fmt.Errorf("log_store %q: must be %q or %q", cfg.LogStore, LogStoreWAL, LogStoreBoltDB)
 	}
+
 	if exists(other) {
 		return "", fmt.Errorf("log_store %q: %s was written with log_store %q: set that, "+
 			"or empty this node's data directory and let it join again",
@@ -326,6 +327,7 @@ func (s *Stores) checkIntegrity(cfg Config) error {
 	if err != nil {
 		return err
 	}
+
 	if err := checkSnapshots(cfg.Dir, s.Snapshots, first, cfg.Logger); err != nil {
 		return err
 	}
@@ -333,6 +335,8 @@ func (s *Stores) checkIntegrity(cfg Config) error {
 	if err != nil {
 		return err
 	}
+
+	// Check that the log and the snapshots still reach as far as the log was once written.
 	reaches := last
 	if len(snapshots) > 0 {
 		reaches = max(last, snapshots[0].Index)
@@ -341,6 +345,7 @@ func (s *Stores) checkIntegrity(cfg Config) error {
 		return err
 	}
 	s.mark.advance(last)
+
 	if last > 0 && last < reaches { //mutant:gap-after-a-stop
 		// The node stopped after it had saved a leader's snapshot, but before it had
 		// emptied the log. The next entry would leave a gap.
@@ -412,6 +417,7 @@ func ReadLog(logs raft.LogStore, fn func(*raft.Log) error) error {
 	if err != nil {
 		return err
 	}
+
 	for i := first; i > 0 && i <= last; i++ {
 		var entry raft.Log
 		if err := logs.GetLog(i, &entry); err != nil {

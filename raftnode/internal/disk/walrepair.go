@@ -63,6 +63,8 @@ func repairTail(dir string, state *types.PersistentState) (repaired bool, err er
 	if err != nil || tail.index == 0 { //mutant:sealed-segment-stays-last
 		return false, err
 	}
+
+	// The segment has a committed index, so record it as sealed, and begin the next segment.
 	s.SealTime = time.Now()
 	s.IndexStart = uint64(tail.index) //nolint:gosec // an offset is not negative
 	s.MaxIndex = s.BaseIndex + tail.entries - 1
@@ -191,6 +193,7 @@ func (w *segmentScan) step(frame [walFrame]byte) (more bool) {
 		w.before = w.good
 		w.good = w.at
 	}
+
 	if w.at.walked+length > w.size {
 		w.at.walked += walFrame // truncated, or not a frame: the rest is unknown
 		return false
@@ -220,10 +223,13 @@ func repairWAL(dir string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, meta.Close()) }()
+
 	repaired, err := repairTail(dir, &state)
 	if err != nil {
 		return fmt.Errorf("repair the last segment: %w", err)
 	}
+
+	// Write the missing index of each sealed segment.
 	for i, s := range state.Segments {
 		if s.SealTime.IsZero() || s.IndexStart != 0 {
 			continue
@@ -233,6 +239,7 @@ func repairWAL(dir string) (err error) {
 		}
 		repaired = true
 	}
+
 	if !repaired {
 		return nil
 	}

@@ -170,12 +170,14 @@ func (w *Watch) checkProbe(now time.Time) {
 	if w.began.IsZero() {
 		return
 	}
+
 	// While this process was stopped, it did not wait for the disk.
 	w.waited += min(now.Sub(w.checkedAt), 2*watchEvery) //mutant:stopped-process-blames-its-disk
 	w.checkedAt = now
 	if w.waited < muteAfter {
 		return
 	}
+
 	if w.stalledSince.IsZero() {
 		w.stalledSince = w.began
 		w.logger.Error("disk not responding", "for", now.Sub(w.began).Round(time.Millisecond))
@@ -207,6 +209,7 @@ func (w *Watch) endProbe(free, keep uint64, err error) {
 	took := time.Since(w.began)
 	w.began = time.Time{}
 	w.tick.Stop()
+
 	switch {
 	case errors.Is(err, unix.ENOSPC), errors.Is(err, unix.EDQUOT):
 		free = 0
@@ -214,6 +217,7 @@ func (w *Watch) endProbe(free, keep uint64, err error) {
 		w.failLocked(fmt.Errorf("probe: %w", err))
 		return
 	}
+
 	w.free = free
 	w.keep = keep
 	copy(w.took[1:], w.took[:])

@@ -81,6 +81,7 @@ func checkPacket(packet []byte, keys *memberlist.Keyring) error {
 			return err
 		}
 	}
+
 	// Skip the type byte and the four bytes of a checksum.
 	if len(packet) >= 5 && packet[0] == msgHasCRC {
 		packet = packet[5:]
@@ -92,6 +93,7 @@ func checkPacket(packet []byte, keys *memberlist.Keyring) error {
 			return err
 		}
 	}
+
 	for _, part := range parts {
 		if err := checkType(part, msgPing, msgIndirectPing, msgAck, msgSuspect, msgAlive, msgDead, msgNack); err != nil {
 			return err
@@ -162,10 +164,12 @@ func checkStream(r io.Reader) error {
 	if err := checkType(kind[:], msgPing, msgAck, msgPushPull, msgError); err != nil {
 		return err
 	}
+
 	decoder := codec.NewDecoder(msgpack.NewReader(r, maxStreamBytes), &codec.MsgpackHandle{})
 	if kind[0] != msgPushPull {
 		return decoder.Decode(&struct{}{})
 	}
+
 	var head stateHead
 	if err := decoder.Decode(&head); err != nil {
 		return err

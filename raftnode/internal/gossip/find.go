@@ -23,12 +23,14 @@ const (
 func (g *List) Find(ctx context.Context, address string) (node string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
+
 	started := time.Now()
 	for attempt := 0; time.Since(started) < findTimeout-maxJoinDuration && ctx.Err() == nil; attempt++ {
 		addrs := g.resolve(ctx, address)
 		if node := g.liveNodeAt(addrs); node != "" {
 			return node, nil
 		}
+
 		next := addrs[attempt%len(addrs)] // a name can have many, and Join does not end with ctx
 		rejected := g.delegate.lastForeign.Load()
 		_, err := g.list.Join([]string{next})
@@ -46,11 +48,14 @@ func (g *List) Find(ctx context.Context, address string) (node string, err error
 				"correct the key deployment in its configuration",
 				address)
 		}
+
 		select {
 		case <-time.After(findEvery):
 		case <-ctx.Done():
 		}
 	}
+
+	// Wait for the whole timeout, so that the duration does not reveal what is at the address.
 	<-ctx.Done() //mutant:search-scans-ports
 	return "", fmt.Errorf("no node of this deployment answers at %s: "+
 		"check that it runs, that this is its gossip address, "+

@@ -105,6 +105,7 @@ func New(cfg Config) (*List, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	g := &List{
 		seeds:          slices.Clone(cfg.Seeds),
 		resolver:       cmp.Or[Resolver](cfg.Resolver, net.DefaultResolver),
@@ -116,6 +117,7 @@ func New(cfg Config) (*List, error) {
 		g.knownAddresses = func() []string { return nil }
 	}
 	g.delegate = newDelegate(cfg, meta, g.logger)
+
 	listConfig, err := memberlistConfig(cfg, g.delegate)
 	if err != nil {
 		return nil, err
@@ -124,6 +126,7 @@ func New(cfg Config) (*List, error) {
 	if err := g.SetKeys(cfg.Keys); err != nil {
 		return nil, err
 	}
+
 	transport, err := newTransport(listConfig, cfg.IsMemberAddress, cfg.Refused)
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %q: %w", cfg.Bind, err)
@@ -144,6 +147,7 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c := memberlist.DefaultLANConfig()
 	c.Name = cfg.Node
 	c.BindAddr = host
@@ -155,11 +159,13 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 			return nil, err
 		}
 	}
+
 	if len(cfg.Keys) > 0 {
 		if c.Keyring, err = memberlist.NewKeyring(nil, cfg.Keys[0]); err != nil {
 			return nil, fmt.Errorf("gossip key of %d bytes: %w", len(cfg.Keys[0]), err)
 		}
 	}
+
 	c.EnableCompression = false // checkPacket rejects compressed messages
 	c.TCPTimeout = dialTimeout
 	c.ProbeInterval = max(cfg.ProbeEvery, 300*time.Millisecond)
@@ -172,6 +178,7 @@ func memberlistConfig(cfg Config, view *delegate) (*memberlist.Config, error) {
 	// Without this setting, memberlist rejects a crashed node that returns at a new
 	// address.
 	c.DeadNodeReclaimTime = 5 * time.Second
+
 	c.Delegate = view
 	c.Events = view
 	c.Alive = view
@@ -379,6 +386,7 @@ func (l *memberlistLog) Write(line []byte) (int, error) {
 	if bytes.Contains(line, []byte(errForeign.Error())) {
 		return len(line), nil
 	}
+
 	suppressed, ok := l.lines.Allow(time.Now())
 	if suppressed > 0 {
 		l.to.Warn("suppressed lines of memberlist", "lines", suppressed)
@@ -386,12 +394,14 @@ func (l *memberlistLog) Write(line []byte) (int, error) {
 	if !ok {
 		return len(line), nil
 	}
+
 	text := strings.TrimSpace(strings.ToValidUTF8(string(line[:min(len(line), maxLine)]), "?"))
 	if i := strings.Index(text, "["); i >= 0 {
 		text = text[i:] // skip the timestamp
 	}
 	tag, text, _ := strings.Cut(text, " ")
 	text = strings.TrimPrefix(text, "memberlist: ")
+
 	switch tag {
 	case "[ERR]", "[WARN]":
 		l.to.Warn(text)

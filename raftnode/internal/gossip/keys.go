@@ -52,11 +52,13 @@ func (g *List) dropKeys(keep [][]byte) error {
 	if !slices.ContainsFunc(g.keys.GetKeys(), unwanted) {
 		return nil
 	}
+
 	for _, key := range slices.Backward(keep) {
 		if err := g.keys.UseKey(key); err != nil {
 			return fmt.Errorf("gossip key: %w", err)
 		}
 	}
+
 	for _, old := range slices.Backward(slices.Clone(g.keys.GetKeys())) {
 		if !unwanted(old) {
 			return nil // all keys before it are wanted, too

@@ -49,6 +49,7 @@ func newTransport(
 	c.Logger = hclog.NewNullLogger().StandardLogger(nil) // memberlist requires a *log.Logger
 	c.Logger.SetOutput(c.LogOutput)
 	c.LogOutput = nil // memberlist accepts either Logger or LogOutput, not both
+	// With port 0, the TCP port that the system chooses may be in use for UDP. Try again with another.
 	cfg := &memberlist.NetTransportConfig{BindAddrs: []string{c.BindAddr}, BindPort: c.BindPort, Logger: c.Logger}
 	inner, err := memberlist.NewNetTransport(cfg)
 	for try := 1; err != nil && c.BindPort == 0 && try < portTries; try++ {
@@ -61,6 +62,7 @@ func newTransport(
 		c.BindPort = inner.GetAutoBindPort()
 		c.AdvertisePort = c.BindPort
 	}
+
 	t := &transport{
 		NetTransport: inner, keys: c.Keyring, logf: c.Logger.Printf,
 		streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), closed: make(chan struct{}),

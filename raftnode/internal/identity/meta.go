@@ -73,6 +73,7 @@ func DecodeMeta(raw []byte) (Meta, error) {
 	if len(raw) > MaxMeta {
 		return Meta{}, fmt.Errorf("gossip meta of %d bytes: at most %d are allowed", len(raw), MaxMeta)
 	}
+
 	mode, err := cbor.DecOptions{
 		DupMapKey:        cbor.DupMapKeyEnforcedAPF,
 		IndefLength:      cbor.IndefLengthForbidden,
@@ -83,6 +84,7 @@ func DecodeMeta(raw []byte) (Meta, error) {
 	if err != nil {
 		return Meta{}, fmt.Errorf("decode gossip meta: %w", err)
 	}
+
 	var m Meta
 	if err := mode.Unmarshal(raw, &m); err != nil {
 		return Meta{}, fmt.Errorf("decode gossip meta: %w", err)

@@ -34,11 +34,14 @@ func Bootstrap(in BootstrapInput) (Decision, error) {
 	if in.HasState || in.Expect <= 0 {
 		return Decision{}, nil
 	}
+
 	others := slices.DeleteFunc(livePeers(in.Peers), func(p identity.Peer) bool { return p.ID == string(in.ID) })
 	if i := slices.IndexFunc(others, func(p identity.Peer) bool { return p.Meta.HasState }); i >= 0 {
 		return Decision{Wait: fmt.Sprintf("node %s belongs to the deployment already: waiting to be added",
 			others[i].ID)}, nil
 	}
+
+	// Collect the nodes that also want to start the deployment. They must all expect the same number.
 	servers := []raft.Server{{ID: in.ID, Address: in.Address, Suffrage: raft.Voter}}
 	for _, peer := range others {
 		switch {
@@ -53,6 +56,7 @@ func Bootstrap(in BootstrapInput) (Decision, error) {
 			ID: raft.ServerID(peer.ID), Address: raft.ServerAddress(peer.Meta.Raft), Suffrage: raft.Voter,
 		})
 	}
+
 	slices.SortFunc(servers, func(a, b raft.Server) int { return strings.Compare(string(a.ID), string(b.ID)) })
 	switch {
 	case len(servers) > in.Expect:

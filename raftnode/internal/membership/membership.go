@@ -127,6 +127,8 @@ type Action struct {
 func Step(in Input) Action {
 	m := newMembers(in)
 	action := Action{Blocked: m.blocked}
+
+	// The changes are in the order of their priority. The first one that has a candidate is made.
 	for _, candidates := range []struct {
 		change  Change
 		servers []raft.Server
@@ -295,6 +297,7 @@ func (m *members) joinable() (joining []raft.Server) {
 		if _, ok := m.servers[id]; ok || m.hasEmptiedDirectory(peer) || m.addressTaken(peer) { //mutant:address-corrected-while-replicating
 			continue
 		}
+
 		switch {
 		case peer.Meta.HasState:
 			// Raft would mix the two logs without an error: both begin with entry 1 of

@@ -41,11 +41,13 @@ func Check(message []byte) error {
 
 // next reads a value with all that it contains.
 func (r *Reader) next() error {
+	// A list or a map adds its items to the number of values that remain to be read.
 	for pending := int64(1); pending > 0; pending-- {
 		head, err := r.take(1)
 		if err != nil {
 			return err
 		}
+
 		f := formatOf(head[0])
 		size, err := r.take(f.lengthBytes)
 		if err != nil {
@@ -54,6 +56,7 @@ func (r *Reader) next() error {
 		for _, b := range size {
 			f.length = f.length<<8 | int64(b)
 		}
+
 		if f.values > 0 {
 			pending += f.length * f.values
 		} else if _, err := r.take(f.length + f.fixed); err != nil { //mutant:length-believed

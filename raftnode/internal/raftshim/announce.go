@@ -64,6 +64,7 @@ func (a *announcer) recordSent(id raft.ServerID, m *raft.AppendEntriesRequest, s
 		last.PrevLogTerm = m.Entries[n-1].Term
 	}
 	commitOnlyCompared(&last)
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if m.Term < a.term {
@@ -73,6 +74,7 @@ func (a *announcer) recordSent(id raft.ServerID, m *raft.AppendEntriesRequest, s
 		a.term = m.Term
 		a.followers = map[raft.ServerID]*followerProgress{}
 	}
+
 	f := a.followers[id]
 	if f == nil {
 		f = new(followerProgress)
@@ -91,6 +93,7 @@ func (a *announcer) announceIfDue(f *followerProgress) {
 	if a.raft == nil || f.sending || !hasEntry || knowsCommit {
 		return
 	}
+
 	// The commit index of a later term says nothing about the entries of this one. So check
 	// the term after reading the commit index.
 	m := f.last
@@ -99,6 +102,7 @@ func (a *announcer) announceIfDue(f *followerProgress) {
 	if a.raft.State() != raft.Leader || a.raft.CurrentTerm() != m.Term { //mutant:commit-of-a-later-term-announced
 		return
 	}
+
 	f.last.LeaderCommitIndex = max(m.LeaderCommitIndex, a.wanted)
 	f.sending = true
 	a.sending.Go(func() {

@@ -93,11 +93,13 @@ func (p *Transport) repeatVoteRequest(
 	if !p.campaign.beginRequest(id, asked) {
 		return errRoundOver
 	}
+
 	for {
 		decided, err := ask()
 		if decided {
 			return err
 		}
+
 		select {
 		case <-time.After(p.Heartbeat/4 + rand.N(p.Heartbeat/4+1)):
 		case <-p.stopped:

@@ -167,6 +167,7 @@ func checkDecodable(command any) (err error) {
 			err = fmt.Errorf("message %T has a configuration that cannot be read: %v", command, p)
 		}
 	}()
+
 	switch m := command.(type) {
 	case *raft.InstallSnapshotRequest:
 		_ = raft.DecodeConfiguration(m.Configuration)
@@ -201,6 +202,7 @@ func (*Guard) checkSender(ctx context.Context, m Membership, node string, comman
 	if id := string(message.GetRPCHeader().ID); id != node { //mutant:sender-not-compared
 		return fmt.Errorf("message %T names node %q as its sender and comes from node %q", command, id, node)
 	}
+
 	switch m.Role(ctx, node) {
 	case UnknownRole:
 		// A single high term from a non-member would keep this node out for good.

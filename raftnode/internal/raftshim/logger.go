@@ -60,6 +60,7 @@ func (l *Logger) shouldLog(msg string, args []any) ([]any, bool) {
 	if peer == "" {
 		return args, true
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	key := msg + "\x00" + peer
@@ -74,6 +75,7 @@ func (l *Logger) shouldLog(msg string, args []any) ([]any, bool) {
 		r.more++
 		return nil, false
 	}
+
 	if r.more > 0 {
 		args = append(slices.Clip(args), "times_since_the_last_line", r.more+1)
 	}

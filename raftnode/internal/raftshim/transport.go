@@ -104,6 +104,7 @@ func (p *Transport) Serve(ctx context.Context, r *raft.Raft) {
 	defer close(p.stopped)
 	stopAnnouncing := p.announcer.serve(r)
 	defer stopAnnouncing()
+
 	for {
 		select {
 		case rpc := <-p.Transport.Consumer():

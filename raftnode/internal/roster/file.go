@@ -65,6 +65,7 @@ func Open(dir, deployment string, logger hclog.Logger) *Roster {
 	if err != nil {
 		logger.Warn("saved peer addresses unreadable, asking the peers", "error", err)
 	}
+
 	for id, record := range records {
 		meta := identity.Meta{
 			Deployment: deployment,
@@ -80,6 +81,7 @@ func Open(dir, deployment string, logger hclog.Logger) *Roster {
 		}
 		r.nodes[id] = &peerState{verified: verified, savedContact: record.LastContact}
 	}
+
 	f.saved = r.records()
 	r.file = f
 	return r

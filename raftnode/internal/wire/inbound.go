@@ -71,6 +71,7 @@ func (t *Transport) serveConn(conn *namedConn) {
 	if t.Guard.MayBeVoter(t.layer.ctx, conn.node) {
 		conn.allowLargeMessage()
 	}
+
 	from := &singleConnLayer{
 		conn:  conn,
 		taken: make(chan struct{}, 1),
@@ -78,11 +79,14 @@ func (t *Transport) serveConn(conn *namedConn) {
 		addr:  t.layer.advertise,
 	}
 	from.taken <- struct{}{}
+
 	decoder := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: from, Timeout: messageTimeout,
 		Logger: hclog.NewNullLogger(), // the other node could flood the log with undecodable messages
 	})
 	defer func() { _ = decoder.Close() }() // the connection has already ended
+
+	// Raft handles heartbeats outside its main loop, so they need their own check by the guard.
 	decoder.SetHeartbeatHandler(func(rpc raft.RPC) {
 		if err := t.Guard.AdmitRequest(t.layer.ctx, conn.node, rpc.Command); err != nil {
 			rpc.Respond(nil, err)
@@ -95,6 +99,7 @@ func (t *Transport) serveConn(conn *namedConn) {
 			t.deliver(conn, rpc)
 		}
 	})
+
 	for {
 		select {
 		case rpc := <-decoder.Consumer():

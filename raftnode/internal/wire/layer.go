@@ -70,9 +70,11 @@ func newStreamLayer(ctx context.Context, cfg Config) (*streamLayer, error) {
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
+
 	if cfg.CheckPeer == nil {
 		cfg.CheckPeer = func(context.Context, string) error { return nil }
 	}
+
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	l := &streamLayer{
 		own: handshakeHello{
@@ -150,6 +152,7 @@ func (l *streamLayer) receive(raw net.Conn) {
 	if err != nil {
 		return // the peer will dial again
 	}
+
 	var peer handshakeHello
 	conn, err := l.runHandshake(raw, func(raw net.Conn) (conn net.Conn, err error) {
 		conn, peer, err = l.serverHandshake(raw)
@@ -161,6 +164,7 @@ func (l *streamLayer) receive(raw net.Conn) {
 		}
 		return
 	}
+
 	counted.ProveNode(peer.node) //mutant:strangers-hold-handshakes
 	named := newNamedConn(conn, peer.node)
 	select {

@@ -50,12 +50,14 @@ func Listen(ctx context.Context, cfg Config) (*Transport, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if cfg.VerifiedAddress == nil {
 		cfg.VerifiedAddress = func(string) (string, bool) { return "", false }
 	}
 	if cfg.Limits.Total == 0 {
 		_, cfg.Limits.Limits = connlimit.Share(connlimit.Enough)
 	}
+
 	layer, err := newStreamLayer(ctx, cfg)
 	if err != nil {
 		return nil, err
