@@ -55,6 +55,7 @@ func (r *run) keepsBlocks(ctx context.Context, v *driverhost.Volume, model []byt
 	if err := r.changeBlocks(ctx, v, model); err != nil {
 		return err
 	}
+
 	err := r.connected(ctx, v, func(info json.RawMessage) error {
 		got, err := r.Lab.read(ctx, info, blocksSpan)
 		if err != nil {
@@ -65,6 +66,8 @@ func (r *run) keepsBlocks(ctx context.Context, v *driverhost.Volume, model []byt
 	if err := ifReachable(err); err != nil {
 		return err
 	}
+
+	// Write data that look like an image header, and the last bytes of the disk. Both must read back unchanged.
 	end := []byte("the last bytes")
 	err = r.withJob(ctx, driverhost.BlocksJob{Volume: *v, Write: true}, func(j *blocksJob) error {
 		copy(model, disguisedImage())
@@ -73,6 +76,7 @@ func (r *run) keepsBlocks(ctx context.Context, v *driverhost.Volume, model []byt
 	if err != nil {
 		return err
 	}
+
 	return r.withJob(ctx, driverhost.BlocksJob{Volume: *v}, func(j *blocksJob) error {
 		return errors.Join(j.holds(ctx, 0, model), j.holds(ctx, j.size-int64(len(end)), end))
 	})
@@ -150,6 +154,7 @@ func (r *run) publishDraft(ctx context.Context, v *driverhost.Volume, offset int
 		if err := errors.Join(j.zero(ctx, model, 0, blocksSpan), j.write(ctx, model, offset, 5000), j.flush(ctx), j.resume(ctx)); err != nil {
 			return err
 		}
+
 		drafter, able := j.driver.(driverhost.Drafter)
 		if !able {
 			return errors.ErrUnsupported
@@ -164,5 +169,6 @@ func (r *run) publishDraft(ctx context.Context, v *driverhost.Volume, offset int
 	if err != nil {
 		return err
 	}
+
 	return r.withJob(ctx, driverhost.BlocksJob{Volume: *v}, func(j *blocksJob) error { return j.holds(ctx, 0, model) })
 }

@@ -50,6 +50,7 @@ func (j *blocksJob) open(ctx context.Context) error {
 	if !able {
 		return errors.ErrUnsupported
 	}
+
 	for range mostOpens {
 		var opened driverhost.OpenedBlocks
 		if err := twice(func() (err error) { opened, err = j.driver.OpenBlocks(ctx, j.BlocksJob); return err }); err != nil {
@@ -60,6 +61,7 @@ func (j *blocksJob) open(ctx context.Context) error {
 		if opened.Again {
 			continue
 		}
+
 		if j.size < j.Volume.SizeGiB<<30 {
 			return fmt.Errorf("a volume of %d GiB has only %d bytes", j.Volume.SizeGiB, j.size)
 		}

@@ -98,15 +98,18 @@ func (r *run) measuresGroup(ctx context.Context) error {
 	if err := errors.Join(err, r.create(ctx, &v), r.synced(ctx, req.Target)); err != nil {
 		return err
 	}
+
 	req.Group, req.Volumes = v.Group, []driverhost.Volume{v}
 	req.Groups = []driverhost.GroupMove{{ID: v.Group, From: req.From, Target: req.Target}}
 	if err := r.switchOver(ctx, req); err != nil {
 		return err
 	}
+
 	r.token, r.groups, r.volumes[len(r.volumes)-1].Site = req.Token, &driverhost.GroupSites{v.Group: req.Target}, req.Target
 	if err := r.switched(ctx); err != nil {
 		return err
 	}
+
 	stats, err := r.driver.Stats(ctx)
 	if slices.ContainsFunc(stats.Groups, func(t driverhost.TargetStats) bool { return t.Group == v.Group && t.BackendID == r.active }) {
 		return r.followed(ctx) // until then, the old copy counts as a volume of the active site

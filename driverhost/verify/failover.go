@@ -23,6 +23,7 @@ func (r *run) failoverChecks() []check {
 	follows := func(after string) check {
 		return check{"the old site is closed and follows again after " + after, r.targeted(can.Reprotect, "reprotect", r.reprotects)}
 	}
+
 	return []check{
 		{"the driver is told the active site, twice", fails(r.told)},
 		{"an unknown target is refused, and the active site still works", fails(r.withFirst(r.refusesTarget))},
@@ -123,11 +124,14 @@ func (r *run) arrive(ctx context.Context, req driverhost.FailoverRequest, before
 	if err := r.switched(ctx); err != nil {
 		return err
 	}
+
 	if len(r.volumes) > 0 && before != "" {
 		if err := ifReachable(r.holds(ctx, &r.volumes[0], before)); err != nil {
 			return err
 		}
 	}
+
+	// Write to every volume at the new site.
 	errs := make([]error, len(r.volumes))
 	turns := make(chan struct{}, 4) // more would only keep a small machine from its other work
 	var servers sync.WaitGroup
@@ -175,6 +179,7 @@ func (r *run) plans(ctx context.Context, v *driverhost.Volume) error {
 	if err := r.prepares(ctx, req); err != nil {
 		return fmt.Errorf("prepare: %w", err)
 	}
+
 	const last = "written right before a planned failover"
 	if err := ifReachable(r.writes(ctx, v, last)); err != nil {
 		return err
@@ -182,12 +187,14 @@ func (r *run) plans(ctx context.Context, v *driverhost.Volume) error {
 	if err := r.followed(ctx); err != nil {
 		return err
 	}
+
 	if err := twice(func() error { return r.driver.Demote(ctx, demotion(req, req.Token)) }); err != nil {
 		return fmt.Errorf("demote: %w", err)
 	}
 	if err := r.closed(ctx, req.From); err != nil {
 		return fmt.Errorf("demote: %w", err)
 	}
+
 	if err := twice(func() error { return r.promote(ctx, req) }); err != nil {
 		return err
 	}
@@ -242,6 +249,7 @@ func (r *run) followed(ctx context.Context) error {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	knows := r.driver.Capabilities().Reprotect
+
 	for {
 		stats, err := r.driver.Stats(ctx)
 		all := slices.Concat(stats.Targets, stats.Groups)
@@ -254,6 +262,7 @@ func (r *run) followed(ctx context.Context) error {
 		if err == nil && behind < 0 {
 			return nil
 		}
+
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
@@ -312,6 +321,7 @@ func (r *run) killed(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	kill := time.AfterFunc(r.took/2, r.driver.Kill)
 	err = r.promote(ctx, req)
 	kill.Stop()
@@ -320,6 +330,8 @@ func (r *run) killed(ctx context.Context) error {
 	if err != nil && !errors.Is(err, driverhost.ErrDriverLost) {
 		return err
 	}
+
+	// Repeat the failover in a new process and under a new claim, as an agent would.
 	if err := r.reopen(ctx); err != nil {
 		return fmt.Errorf("open after the process was killed: %w", err)
 	}
@@ -345,6 +357,7 @@ func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume, 
 	req := driverhost.SiteRequest{
 		Token: r.token, BackendID: r.other(), ActiveBackendID: r.active, Identity: identities[r.other()], Volumes: r.volumes, Others: others,
 	}
+
 	if err := twice(func() error { return r.driver.CloseSite(ctx, req) }); err != nil {
 		return fmt.Errorf("close site %q: %w", req.BackendID, err)
 	}
@@ -352,6 +365,7 @@ func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume, 
 		return fmt.Errorf("close: %w", err)
 	}
 	closed(ctx)
+
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
@@ -384,6 +398,7 @@ func (r *run) flees(ctx context.Context) error {
 	if _, err := r.driver.Stats(ctx); err == nil {
 		return fmt.Errorf("the measurement says that site %q works", r.active)
 	}
+
 	req, err := r.request(ctx)
 	if err != nil {
 		return err
@@ -394,6 +409,8 @@ func (r *run) flees(ctx context.Context) error {
 	if err := r.arrive(ctx, req, ""); err != nil {
 		return err
 	}
+
+	// The new site must also accept new volumes while the former primary is down.
 	v := r.newVolume(1)
 	v.Replicated = false // no site could follow
 	update, err := r.driver.CreateVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v})

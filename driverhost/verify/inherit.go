@@ -18,6 +18,7 @@ func (r *run) inherits(ctx context.Context, inheritor driverhost.Inheritor, v *d
 		larger.SizeGiB++
 		absent.Site, absent.Status = r.active, v.Status
 		sound := driverhost.InheritRequest{Volumes: []driverhost.Volume{*v}, Snapshots: []driverhost.Snapshot{made.Snapshot}}
+
 		judges := func(what string, req driverhost.InheritRequest, want ...driverhost.FlawKind) error {
 			req.Token = r.token
 			flaws, err := inheritor.Inherit(ctx, req)
@@ -26,6 +27,7 @@ func (r *run) inherits(ctx context.Context, inheritor driverhost.Inheritor, v *d
 			}
 			return err
 		}
+
 		return errors.Join(
 			twice(func() error { return judges("a sound volume with its snapshot", sound) }),
 			judges("a volume of another size", driverhost.InheritRequest{Volumes: []driverhost.Volume{larger}}, driverhost.FlawSize),

@@ -94,6 +94,7 @@ func (r *run) rescuesAt(ctx context.Context, site string) error {
 	if err != nil {
 		return err
 	}
+
 	err = fmt.Errorf("site %q lists no copy of volume %s, whose last write the active site lacks", site, r.loss.volume)
 	for _, lost := range copies {
 		err = onScratch(r, func(ctx context.Context, rescuer driverhost.Rescuer, v *driverhost.Volume) error {
@@ -107,6 +108,7 @@ func (r *run) rescuesAt(ctx context.Context, site string) error {
 	if err != nil {
 		return err
 	}
+
 	left, err := r.lostAt(ctx, site)
 	if err == nil && len(left) < len(copies) {
 		err = fmt.Errorf("site %q no longer lists the copy after its rescue", site)

@@ -18,10 +18,13 @@ func (r *run) keepsMissed(ctx context.Context) error {
 	if err := r.miss(ctx, &v); err != nil {
 		return err
 	}
+
 	v.Missed, v.Site = true, r.other()
 	if err := r.recovers(ctx, &v); err != nil {
 		return err
 	}
+
+	// Fail back to the site that has the volume's only copy.
 	req, err := r.request(ctx)
 	if err != nil {
 		return err
@@ -32,6 +35,7 @@ func (r *run) keepsMissed(ctx context.Context) error {
 			return fmt.Errorf("demote: %w", err)
 		}
 	}
+
 	req.Volumes = append(req.Volumes, v)
 	v.Missed, v.Site = false, ""
 	r.volumes = slices.Insert(r.volumes, 0, v)
@@ -67,6 +71,7 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 	if err := r.followed(ctx); err != nil {
 		return err
 	}
+
 	targetUp, err := r.Lab.interrupt(ctx, r.other())
 	if err != nil {
 		return err
@@ -79,6 +84,8 @@ func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
 	if err != nil {
 		return errors.Join(err, targetUp())
 	}
+
+	// Interrupt the active site before the target returns, so that the volume cannot be replicated.
 	oldUp, err := r.Lab.interrupt(ctx, r.active)
 	if err != nil {
 		return errors.Join(err, targetUp())
@@ -96,18 +103,21 @@ func (r *run) finds(ctx context.Context, v *driverhost.Volume) error {
 	if !ok {
 		return errors.New("the driver has the capability find, but no method Find")
 	}
+
 	old, absent := *v, r.newVolume(1)
 	old.Site, old.SizeGiB, old.ProviderLocation, absent.Site = r.active, v.SizeGiB+1, "", r.active
 	res, err := finder.Find(ctx, driverhost.FindRequest{ActiveBackendID: r.active, Volumes: []driverhost.Volume{old, absent}})
 	if err != nil {
 		return err
 	}
+
 	found := map[string]driverhost.FoundVolume{}
 	for _, one := range res.Volumes {
 		found[one.ID] = one
 	}
 	is := found[v.ID]
 	set(&old.ProviderLocation, is.ProviderLocation)
+
 	switch {
 	case found[absent.ID].Site != "":
 		return fmt.Errorf("a volume that was never created is found at site %q", found[absent.ID].Site)

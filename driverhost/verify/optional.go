@@ -77,12 +77,15 @@ func (r *run) adopts(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if err := twice(func() error {
 		return r.driver.UnmanageVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: old})
 	}); err != nil {
 		return err
 	}
 	r.volumes = slices.DeleteFunc(r.volumes, func(v driverhost.Volume) bool { return v.ID == old.ID })
+
+	// Find the reference under which the driver now lists the volume.
 	found, err := r.manageable(ctx)
 	if err != nil {
 		return err
@@ -95,6 +98,7 @@ func (r *run) adopts(ctx context.Context) error {
 	if len(found) != 1 {
 		return fmt.Errorf("after one volume was unmanaged, %d more can be adopted", len(found))
 	}
+
 	v := r.newVolume(0)
 	return twice(func() error {
 		got, err := r.driver.ManageVolume(ctx, driverhost.ManageVolumeRequest{Token: r.token, Volume: v, Reference: found[0].Reference})

@@ -65,6 +65,7 @@ func (r *run) readSites(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	known := map[string]bool{}
 	for _, s := range reports {
 		known[s.BackendID] = true
@@ -75,6 +76,7 @@ func (r *run) readSites(ctx context.Context) error {
 			r.active, r.before = s.BackendID, s.Volumes
 		}
 	}
+
 	for _, site := range []string{primary, r.Target} {
 		if site != "" && !known[site] {
 			return fmt.Errorf("site %q is missing", site)
@@ -91,6 +93,7 @@ func (r *run) keepsIdentity(ctx context.Context) error {
 	if before[r.active] == "" {
 		return fmt.Errorf("the active site %q has no identity", r.active)
 	}
+
 	reports, err := r.driver.Sites(ctx)
 	if err != nil {
 		return err
@@ -176,9 +179,11 @@ func (r *run) endsAfter(ctx context.Context, lease time.Duration, harm func(agen
 		return err
 	}
 	defer a.end()
+
 	if err := harm(a.cmd.Process.Pid, process.Holders(r.Driver.Lock)); err != nil {
 		return err
 	}
+
 	now, err := driverhost.BootTime()
 	if err != nil {
 		return err
@@ -188,6 +193,7 @@ func (r *run) endsAfter(ctx context.Context, lease time.Duration, harm func(agen
 	defer cancel()
 	ticker := time.NewTicker(100 * time.Millisecond)
 	defer ticker.Stop()
+
 	for {
 		left := process.Holders(r.Driver.Lock)
 		if len(left) == 0 {
@@ -228,6 +234,7 @@ func (r *run) startAgent(ctx context.Context, lease time.Duration) (*agent, erro
 	if o.Open.Identities, err = r.identities(ctx); err != nil {
 		return nil, err
 	}
+
 	a := &agent{cmd: exec.CommandContext(ctx, r.Agent[0], r.Agent[1:]...)}
 	var problem bytes.Buffer
 	a.cmd.Stderr = &problem
@@ -240,6 +247,7 @@ func (r *run) startAgent(ctx context.Context, lease time.Duration) (*agent, erro
 	if err != nil {
 		return nil, err
 	}
+
 	if err := a.cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -268,10 +276,12 @@ func Agent(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err := input.Decode(&o); err != nil {
 		return fmt.Errorf("read the order: %w", err)
 	}
+
 	open, err := process.New(o.Driver)
 	if err != nil {
 		return err
 	}
+
 	l := newLease(o.Lease)
 	l.hold()
 	driver, err := open(ctx, driverhost.OpenRequest{
@@ -282,6 +292,7 @@ func Agent(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	until, _ := l.Deadline()
 	_, err = fmt.Fprintln(out, int64(until))
 	if err == nil {

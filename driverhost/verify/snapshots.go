@@ -61,9 +61,11 @@ func (r *run) adoptsSnapshot(ctx context.Context, adopter driverhost.SnapshotAdo
 		if err == nil {
 			return errors.New("an unknown reference was adopted")
 		}
+
 		if adopt.Reference, err = r.releaseSnapshot(ctx, adopter, *req); err != nil {
 			return err
 		}
+
 		return twice(func() error {
 			got, err := adopter.ManageSnapshot(ctx, adopt)
 			if err != nil {
@@ -162,16 +164,19 @@ func (r *run) inGroup(ctx context.Context, v *driverhost.Volume, use func(driver
 		ID: uuid.NewString(), Name: v.Name, ProjectID: "verify", UserID: "verify", CreatedAt: time.Now(), Status: "available", ReplicationStatus: "disabled",
 		Type: driverhost.VolumeType{ID: uuid.NewString(), Name: "verify", ExtraSpecs: map[string]string{"consistent_group_snapshot_enabled": "<is> True"}},
 	}
+
 	keeper, ok := r.driver.(driverhost.GroupKeeper)
 	if !ok || !r.driver.Capabilities().KeepsGroups {
 		return use(group)
 	}
+
 	change := func(req driverhost.ChangeGroupRequest) error {
 		req.Token, req.Group = r.token, group
 		changed, err := keeper.ChangeGroup(ctx, req)
 		set(&group.ProviderData, changed.ProviderData)
 		return err
 	}
+
 	if err := change(driverhost.ChangeGroupRequest{Change: driverhost.GroupCreate}); err != nil {
 		return err
 	}

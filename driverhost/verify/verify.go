@@ -132,12 +132,14 @@ func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([
 	if r.sites, err = process.NewReader(cfg.Driver); err != nil {
 		return nil, err
 	}
+
 	defer r.end()
 	defer r.spy.watch(ctx, cfg.Driver.Lock)()
 	r.group(ctx, "process", r.start())
 	if r.driver == nil {
 		return r.all, nil // every other check would fail for the same reason
 	}
+
 	r.group(ctx, "process", choose(r.opened()))
 	r.group(ctx, "volumes", choose(r.volumeChecks()))
 	r.group(ctx, "volumes", choose(r.optionalChecks()))
@@ -147,6 +149,7 @@ func runChosen(ctx context.Context, cfg Config, choose func([]check) []check) ([
 	if r.driver == nil {
 		return r.all, nil // it has not opened a second time
 	}
+
 	r.group(ctx, "failover", choose(r.reopening(slices.Concat(r.failoverChecks(), r.lossChecks(), r.pointFailoverChecks(), r.extraChecks()))))
 	r.group(ctx, "volumes", choose(r.reopening(r.deletions())))
 	r.group(ctx, "process", choose(r.endings()))
@@ -185,6 +188,7 @@ var errStuck = errors.New("a call does not return although it was cancelled: are
 func (r *run) attempt(ctx context.Context, c check) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+
 	done := make(chan error, 1)
 	go func() { // if it is stuck, it ends with this program
 		err := c.run(ctx)
@@ -198,6 +202,8 @@ func (r *run) attempt(ctx context.Context, c check) error {
 		return err
 	case <-ctx.Done():
 	}
+
+	// The check has been cancelled. Give it time to return before it counts as stuck.
 	grace := time.NewTimer(max(2*r.Driver.Kill, 5*time.Second))
 	defer grace.Stop()
 	select {

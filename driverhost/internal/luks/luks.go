@@ -96,12 +96,16 @@ func Format(passphrase string) ([]byte, error) {
 	for i := range uint32(len(h.Slots)) {
 		h.Slots[i] = slot{Active: slotOff, Sector: 8 + i*slotLength, Stripes: stripes}
 	}
+
+	// Fill the first key slot with random stripes, which define the master key.
 	first, head := &h.Slots[0], make([]byte, HeaderSize)
 	first.Active, first.Iterations = slotOn, iterations
 	material := head[first.Sector*Sector:][:masterSize*stripes]
 	for _, random := range [][]byte{material, first.Salt[:], h.Salt[:]} { // random stripes merge into a random key
 		_, _ = rand.Read(random) // it never fails
 	}
+
+	// Store a digest of the master key, and then encrypt the stripes with the passphrase.
 	digest, err := h.digest(h.merge(material))
 	if err != nil {
 		return nil, err

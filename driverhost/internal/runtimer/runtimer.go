@@ -34,6 +34,7 @@ func Restartable(d time.Duration, restart *atomic.Bool, act func()) (stop func()
 		}
 		act()
 	})
+
 	return func() {
 		close(stopped)
 		wg.Wait()
