@@ -133,7 +133,7 @@ func details() map[string][]string {
 	}
 }
 
-// counterparts returns, for one of Lockstep's own policies, the rules of Cinder for the same deed.
+// counterparts returns, for one of Lockstep's own policies, Cinder's rules for the same action.
 // An administrator needs them too, so that /v1 is no way around a cloud's restriction.
 func counterparts(policy string) []string {
 	const admin, update = "admin_api", "volume_extension:services:update"

@@ -62,6 +62,7 @@ func parseHash(text string) (h parsedHash, err error) {
 	if len(numbers) != 3 {
 		return h, errHash
 	}
+
 	var values [3]uint64
 	for i, limit := range []struct {
 		name string
@@ -74,6 +75,7 @@ func parseHash(text string) (h parsedHash, err error) {
 		}
 	}
 	h.memory, h.time, h.threads = uint32(values[0]), uint32(values[1]), uint8(values[2]) // within range because the limits are smaller
+
 	var errSalt, errSum error
 	h.salt, errSalt = base64.RawStdEncoding.Strict().DecodeString(parts[4])
 	h.sum, errSum = base64.RawStdEncoding.Strict().DecodeString(parts[5])

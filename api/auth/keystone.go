@@ -95,14 +95,17 @@ func (k *Keystone) check(ctx context.Context, q question) answer {
 	if q.token == "" || len(q.token) > maxKeystoneToken || strings.ContainsFunc(q.token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return answer{err: ErrUnauthorized}
 	}
+
 	sum := sha256.Sum256(fmt.Appendf(nil, "%t %s", q.mayBeExpired, q.token)) //mutant:expired-token-from-the-cache
 	if a, ok := k.remembered(sum); ok {
 		return a
 	}
+
 	leave, err := k.asks.enter(ctx, string(sum[:]))
 	if err != nil {
 		return answer{err: err}
 	}
+
 	// The question outlasts a request that gives up, so that its repeat finds the answer. Otherwise
 	// a slow Keystone would never let that caller in. The limiter owns the goroutine.
 	answered := make(chan answer, 1)
@@ -110,6 +113,7 @@ func (k *Keystone) check(ctx context.Context, q question) answer {
 		defer leave()
 		answered <- k.fetch(context.WithoutCancel(ctx), q, sum)
 	}()
+
 	select {
 	case a := <-answered:
 		return a
@@ -208,6 +212,8 @@ func (k *Keystone) read(q question, result tokens.GetResult) (answer, error) {
 	if err := result.ExtractInto(&token); err != nil {
 		return answer{}, fmt.Errorf("read the description of a token: %w", err)
 	}
+
+	// The answer is cached for the TTL, but a valid token never beyond its expiry.
 	now := time.Now()
 	until := now.Add(k.cfg.TTL)
 	expired := !now.Before(token.Expires)
@@ -217,6 +223,7 @@ func (k *Keystone) read(q question, result tokens.GetResult) (answer, error) {
 	if !expired && token.Expires.Before(until) {
 		until = token.Expires
 	}
+
 	a := answer{
 		caller: Caller{User: token.User.ID, Name: token.User.Name, Project: token.Project.ID, Roles: k.rolesOf(&token), Until: token.Expires},
 		rules:  token.Credential.Rules, service: slices.ContainsFunc(k.cfg.ServiceRoles, token.has), until: until,
@@ -257,10 +264,12 @@ func (k *Keystone) login(ctx context.Context) (*gophercloud.ServiceClient, error
 	if service != nil {
 		return service, nil
 	}
+
 	password, err := k.cfg.Password()
 	if err != nil {
 		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), k.accountFailed(err))
 	}
+
 	provider, err := openstack.NewClient(k.cfg.AuthURL)
 	if err != nil {
 		return nil, fmt.Errorf("keystone at %s: %w", k.cfg.AuthURL, err)
@@ -270,12 +279,14 @@ func (k *Keystone) login(ctx context.Context) (*gophercloud.ServiceClient, error
 	if err != nil {
 		return nil, fmt.Errorf("log in as %q: %w", k.cfg.account(), k.classifyFailure(err))
 	}
+
 	service, err = openstack.NewIdentityV3(provider, gophercloud.EndpointOpts{})
 	if err != nil {
 		return nil, fmt.Errorf("keystone at %s: %w", k.cfg.AuthURL, err)
 	}
 	// Use the configured address: this node may not reach the one in the catalog.
 	service.Endpoint = strings.TrimSuffix(strings.TrimRight(k.cfg.AuthURL, "/"), "/v3") + "/v3/"
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.service = service
@@ -323,6 +334,7 @@ func (k *Keystone) remember(sum [sha256.Size]byte, a answer) {
 	if !now.Before(a.until) {
 		return
 	}
+
 	if len(k.cache) >= k.cfg.Size {
 		for other, old := range k.cache {
 			if !now.Before(old.until) || old.err != nil {
@@ -333,6 +345,7 @@ func (k *Keystone) remember(sum [sha256.Size]byte, a answer) {
 	if len(k.cache) >= k.cfg.Size && a.err != nil { //mutant:invented-tokens-evict
 		return
 	}
+
 	for other := range k.cache {
 		if len(k.cache) < k.cfg.Size {
 			break

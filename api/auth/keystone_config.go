@@ -66,6 +66,7 @@ func (c *KeystoneConfig) complete() error {
 	if c.CredentialID == "" && c.CredentialName == "" && c.ProjectID == "" {
 		required["project"], required["project_domain"] = c.Project, cmp.Or(c.ProjectDomainID, c.ProjectDomain)
 	}
+
 	for field, value := range required {
 		if value == "" {
 			errs = append(errs, fmt.Errorf("keystone: %s is missing", field))
@@ -74,6 +75,7 @@ func (c *KeystoneConfig) complete() error {
 	if c.Password == nil {
 		errs = append(errs, errors.New("keystone: password is missing"))
 	}
+
 	if c.PublicURL == "" {
 		c.PublicURL = c.AuthURL
 	}
@@ -107,6 +109,8 @@ func inLowerCase(roles map[string][]string) map[string][]string {
 // together with a name.
 func (c *KeystoneConfig) login(secret string) gophercloud.AuthOptions {
 	o := gophercloud.AuthOptions{IdentityEndpoint: c.AuthURL, AllowReauth: true}
+
+	// Identify the user. The ID of an application credential needs neither a user nor a project.
 	switch {
 	case c.CredentialID != "":
 		o.ApplicationCredentialID, o.ApplicationCredentialSecret = c.CredentialID, secret
@@ -118,6 +122,8 @@ func (c *KeystoneConfig) login(secret string) gophercloud.AuthOptions {
 	default:
 		o.Username, o.DomainName = c.Username, c.UserDomain
 	}
+
+	// Choose the project. An application credential already belongs to one.
 	switch {
 	case c.CredentialName != "":
 		o.ApplicationCredentialName, o.ApplicationCredentialSecret = c.CredentialName, secret

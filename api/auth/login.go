@@ -26,6 +26,7 @@ func (k *Keystone) LogIn(ctx context.Context, l Login) (token string, err error)
 		return "", err
 	}
 	defer leave()
+
 	provider, err := openstack.NewClient(k.cfg.AuthURL)
 	if err != nil {
 		return "", fmt.Errorf("%w: keystone at %s: %w", ErrUnavailable, k.cfg.AuthURL, err)

@@ -53,13 +53,18 @@ func compile(entries []*entry, files PolicyFiles) *Policies {
 	for _, e := range entries {
 		c.set[e.name] = e
 	}
+
 	p := &Policies{byName: map[string]*policy{}, digest: c.digest()}
+
+	// The rules of oslo.policy apply with the old defaults, or if an effective entry is more than a list of roles
+	// for a route's policy. Setting isAdmin makes [Policies.HasRules] true.
 	routed := defaults()
 	if c.oldDefaults || slices.ContainsFunc(entries, func(e *entry) bool {
 		return c.set[e.name] == e && (e.form != formRoles || routed[e.name] == nil)
 	}) {
 		p.isAdmin = c.link(PolicyAllProjects).rule
 	}
+
 	p.byName[PolicyAllProjects] = c.policy(p, PolicyAllProjects) // others may stand for it
 	for _, name := range PolicyNames() {
 		pol := c.policy(p, name)
@@ -68,6 +73,7 @@ func compile(entries []*entry, files PolicyFiles) *Policies {
 		pol.everywhere = p.HasRules() && (own == nil || own.form != formRoles || routed[name] == nil)
 		p.byName[name] = pol
 	}
+
 	c.review(p, entries)
 	p.findings = c.findings
 	return p
@@ -99,6 +105,8 @@ func (c *compiler) entryOf(name string) *entry {
 // policy returns the rule that decides on requests.
 func (c *compiler) policy(p *Policies, name string) *policy {
 	roles := c.roles[name]
+
+	// A rule that a file sets for this policy takes precedence.
 	if e := c.entryOf(name); e != nil {
 		l := c.link(name)
 		pol := &policy{rule: l.rule, text: l.text, from: e}
@@ -107,6 +115,8 @@ func (c *compiler) policy(p *Policies, name string) *policy {
 		}
 		return pol
 	}
+
+	// With the rules of oslo.policy, a file can also change the policy through a rule that it refers to.
 	_, ofCinder := cinderPolicies()[name]
 	switch {
 	case !p.HasRules():
@@ -121,6 +131,8 @@ func (c *compiler) policy(p *Policies, name string) *policy {
 	default:
 		return c.ownPolicy(name, roles)
 	}
+
+	// No file affects the policy, so Lockstep's default applies.
 	if roles == nil {
 		return &policy{rule: p.byName[PolicyAllProjects].rule, text: p.byName[PolicyAllProjects].text}
 	}

@@ -81,6 +81,7 @@ func (f PolicyFiles) Paths() (paths []string, err error) {
 		paths = append(paths, f.File)
 	}
 	paths = append(paths, f.More...)
+
 	for _, dir := range f.Dirs {
 		found, err := os.ReadDir(dir)
 		if err != nil {
@@ -104,6 +105,7 @@ func (f PolicyFiles) entries(read ReadFile) (all []*entry, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, path := range paths {
 		content, err := read(path)
 		if err != nil {
@@ -118,6 +120,7 @@ func (f PolicyFiles) entries(read ReadFile) (all []*entry, err error) {
 			return nil, fmt.Errorf("%s: there are more than %d rules: remove some", all[maxEntries].place(), maxEntries)
 		}
 	}
+
 	for i, e := range all {
 		e.order = i
 	}
@@ -155,6 +158,7 @@ func pairsOf(path string, content []byte) ([]pair, error) {
 	if isJSON {
 		return pairs, nil
 	}
+
 	root, err := yamlfile.ParseRepeating(content)
 	if err != nil {
 		return nil, yamlfile.Locate(path, err)
@@ -166,6 +170,7 @@ func pairsOf(path string, content []byte) ([]pair, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s:%d: the file %s", path, root.GetToken().Position.Line, msgShape)
 	}
+
 	for _, p := range mapping.Values {
 		key := p.Key.GetToken()
 		pairs = append(pairs, pair{key.Value, key.Position.Line, yamlfile.Value(p.Value)})
@@ -202,14 +207,19 @@ func (e *entry) take(value any) bool {
 		e.text = text
 		return true
 	}
+
 	if len(items) == 0 {
 		e.form = formEmpty
 		return isList || value == nil
 	}
+
+	// Plain words, such as [admin, operator], are Lockstep's roles.
 	if words, ok := texts(items); ok && !slices.ContainsFunc(words, isCheck) {
 		e.form, e.roles, e.text = formRoles, words, listed(words)
 		return true
 	}
+
+	// Any other list has oslo.policy's syntax: alternatives, each a list of checks.
 	for _, item := range items {
 		inner, nested := item.([]any)
 		if !nested && item != "" {
@@ -221,6 +231,7 @@ func (e *entry) take(value any) bool {
 		}
 		e.lists = append(e.lists, checks)
 	}
+
 	shown, _ := json.Marshal(e.lists) // texts always encode
 	e.form, e.text = formLists, string(shown)
 	return true

@@ -67,6 +67,7 @@ func (c *compiler) review(p *Policies, entries []*entry) {
 			c.note(Warning, e, `an empty list allows no caller, but in oslo.policy everybody: write "!" to confirm that, or "@" for everybody`)
 		}
 	}
+
 	if p.HasRules() {
 		c.reviewLosses(p, RoleAdmin, "give those who fail over the role operator, or set these policies in a file", func(name string) bool { return strings.HasPrefix(name, ownPrefix) })
 		c.reviewLosses(p, RoleOperator, "add 'or role:lockstep_operator' if operators need that", func(name string) bool {
@@ -74,6 +75,7 @@ func (c *compiler) review(p *Policies, entries []*entry) {
 		})
 		c.reviewFailover(p)
 	}
+
 	slices.SortStableFunc(c.findings, func(a, b Finding) int { return cmp.Compare(a.order, b.order) })
 }
 
@@ -100,6 +102,7 @@ func (c *compiler) reviewLosses(p *Policies, role, advice string, needs func(nam
 			lost[e] = append(lost[e], name)
 		}
 	}
+
 	for e, names := range lost {
 		const failover = "lockstep:failovers:create"
 		what := names[0]

@@ -17,6 +17,8 @@ func (c *compiler) link(name string) *linked {
 	if l == nil {
 		return nil
 	}
+
+	// Resolve the references. The chain lets follow detect cycles and excessive depth.
 	outline := l.rule.Outline()
 	l.size = outline.Size
 	c.chain = append(c.chain, name)
@@ -26,12 +28,15 @@ func (c *compiler) link(name string) *linked {
 		l.rule, l.size = rule.Any(), 1
 	}
 	c.chain = c.chain[:len(c.chain)-1]
+
+	// A check of is_admin depends on the rule that defines administrators, which a file may have changed.
 	if e := c.set[PolicyAllProjects]; outline.IsAdmin && e != nil && e.form != formRoles {
 		l.from = cmp.Or(l.from, e)
 	}
 	if l.own != nil && len(outline.Unknown) > 0 {
 		c.note(Warning, l.own, "its check of %.60s never holds, as Cinder has no such credential", outline.Unknown[0])
 	}
+
 	c.linked[name] = l
 	return l
 }
@@ -77,10 +82,13 @@ func (c *compiler) follow(l *linked, name string) *rule.Rule {
 		c.note(Warning, l.own, "rule:%.80s is not defined, so the rule default stands in for it", name)
 		name = ruleDefault
 	}
+
 	if i := slices.Index(c.chain, name); i >= 0 {
 		c.refuseChain(l.from, "rules refer to each other in a circle (%.200s): remove one reference", strings.Join(append(slices.Clone(c.chain[i:]), name), ", "))
 		return nil
 	}
+
+	// If the chain is already too long, do not descend further: the placeholder fails the depth check.
 	named := &linked{depth: maxReferences}
 	if len(c.chain) <= maxReferences {
 		named = c.link(name)
@@ -89,6 +97,7 @@ func (c *compiler) follow(l *linked, name string) *rule.Rule {
 		c.refuseChain(named.from, "more than %d rules refer to each other in a chain: shorten it", maxReferences)
 		return nil
 	}
+
 	l.size, l.depth = l.size+named.size, max(l.depth, named.depth+1)
 	l.from, l.widened = cmp.Or(l.from, named.from), l.widened || named.widened
 	return named.rule

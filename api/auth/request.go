@@ -17,7 +17,7 @@ type Request struct {
 	// and scope, so a token for a domain or the system is valid without one of Lockstep's roles.
 	ForRules bool
 
-	// Hurried says that the client soon takes a silent node for a dead one, and repeats its request.
+	// Hurried says that the client soon treats a node that has not answered as down, and repeats its request.
 	Hurried bool
 }
 
@@ -47,6 +47,8 @@ func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
+	// Check the service token first: with a valid one, the user's token may have expired.
 	var second answer
 	if r.ServiceToken != "" {
 		second = k.check(ctx, question{token: r.ServiceToken})
@@ -55,12 +57,14 @@ func (k *Keystone) identify(ctx context.Context, r Request) (Caller, error) {
 	if !byService && second.err != nil {
 		return Caller{}, second.err
 	}
+
 	user := k.check(ctx, question{token: r.Token, mayBeExpired: byService})
 	if r.ForRules && user.scoped {
 		claims := user.claims
 		claims.Service = second.claims.Own
 		user.caller.claims, user.err = &claims, nil
 	}
+
 	switch {
 	case user.err != nil:
 		return Caller{}, user.err

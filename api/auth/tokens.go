@@ -68,6 +68,7 @@ func (e Entry) validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
+
 	raw, err := hex.DecodeString(e.ID)
 	check(err == nil && len(raw) == tokenIDSize, "id %q: must be %d hexadecimal digits", shown(e.ID), 2*tokenIDSize)
 	for field, value := range map[string]string{"user": e.User, "project": e.Project} {
@@ -77,6 +78,7 @@ func (e Entry) validate() error {
 	for _, role := range e.Roles {
 		check(slices.Contains(Roles(), role), "roles: %q is not known; there are %s", shown(role), strings.Join(Roles(), ", "))
 	}
+
 	if _, err := parseHash(e.Hash); err != nil {
 		errs = append(errs, fmt.Errorf("hash: %w", err))
 	}
@@ -122,9 +124,11 @@ func ParseTokens(path string, content []byte) ([]Entry, error) {
 		}
 		return nil, fmt.Errorf("%w: must begin with the line \"tokens:\", with the lines of 'lockstep security token create' below it", err)
 	}
+
 	if len(file.Tokens) > maxTokens {
 		return nil, fmt.Errorf("%s: has %d tokens, at most %d are allowed", path, len(file.Tokens), maxTokens)
 	}
+
 	seen := make(map[string]bool)
 	for i, e := range file.Tokens {
 		e.ID = strings.ToLower(e.ID) // as in the token

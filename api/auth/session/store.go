@@ -128,6 +128,7 @@ func (s *Store) Open(ctx context.Context, cookie string) (Session, error) {
 	if k == nil {
 		return Session{}, ErrUnknownKey
 	}
+
 	aead, err := k.aead()
 	if err != nil {
 		return Session{}, fmt.Errorf("open a session: %w", err)
@@ -137,6 +138,7 @@ func (s *Store) Open(ctx context.Context, cookie string) (Session, error) {
 	if err != nil || json.Unmarshal(content, &session) != nil {
 		return Session{}, ErrEnded
 	}
+
 	if s.hasEnded(session) { //mutant:cookie-outlives-its-logout
 		return Session{}, ErrEnded
 	}

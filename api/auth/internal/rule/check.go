@@ -32,6 +32,7 @@ func parseCheck(word string) (*Rule, error) {
 	case kind == "http" || kind == "https": // the address may have a password
 		return nil, fmt.Errorf("an %s: check asks another server, which Lockstep does not do: use roles instead", kind)
 	}
+
 	r := &Rule{op: opCredential, name: kind, credential: credential(kind)}
 	first, _, _ := strings.Cut(kind, ".")
 	switch {
@@ -48,6 +49,7 @@ func parseCheck(word string) (*Rule, error) {
 	default:
 		return nil, fmt.Errorf("%.60q is not a kind of check: write role, rule, a credential such as project_id, or a text in quotes", kind)
 	}
+
 	var err error
 	r.match, err = parseText(match)
 	return r, err
@@ -70,6 +72,8 @@ func credential(name string) func(*Credentials, string) bool {
 	case "system":
 		return func(c *Credentials, want string) bool { return c.System && want == "all" }
 	}
+
+	// The remaining credentials describe the user's token, or with the prefix "service_" the service token.
 	of := func(c *Credentials) *Identity { return &c.Own }
 	name, ofService := strings.CutPrefix(name, "service_")
 	if ofService {
@@ -110,6 +114,7 @@ func parseText(source string) (t text, err error) {
 		if literal != "" {
 			t = append(t, piece{literal: literal})
 		}
+
 		name, after, closed := strings.Cut(strings.TrimPrefix(rest, "("), ")s")
 		switch {
 		case !found:
