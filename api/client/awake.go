@@ -27,6 +27,8 @@ func (c *Client) PreferAwake(ctx context.Context) []string {
 func (c *Client) firstAwake(ctx context.Context) int {
 	ctx, cancel := context.WithTimeout(ctx, awakeWithin)
 	defer cancel()
+
+	// Ask the nodes in turn, each with a head start over the next. The first answer, even a refusal, cancels the rest.
 	var asking sync.WaitGroup
 	var won sync.Once
 	first := c.at(0)
@@ -45,6 +47,7 @@ func (c *Client) firstAwake(ctx context.Context) int {
 		case <-time.After(headStart):
 		}
 	}
+
 	asking.Wait()
 	return first
 }

@@ -88,6 +88,7 @@ func New(addrs []string, opts Options) (*Client, error) {
 	if len(addrs) == 0 {
 		addrs = []string{DefaultAddress}
 	}
+
 	c := &Client{opts: opts}
 	for _, addr := range addrs {
 		base, err := baseURL(addr, opts.TLS)
@@ -96,6 +97,7 @@ func New(addrs []string, opts Options) (*Client, error) {
 		}
 		c.addrs = append(c.addrs, base)
 	}
+
 	c.opts.Project = cmp.Or(c.opts.Project, "admin")
 	c.opts.User = cmp.Or(c.opts.User, "admin")
 	c.opts.Patience = cmp.Or(c.opts.Patience, 10*time.Second)
@@ -185,6 +187,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 	if err != nil {
 		return err
 	}
+
 	r = r.withKey()
 	deadline := time.Now().Add(c.opts.Patience)
 	var last error // the last error that came from a node
@@ -195,10 +198,13 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		if err == nil {
 			return decode(answer, out)
 		}
+
 		sent = sent || lost(err)
 		if errors.Is(err, errNoAnswer) {
 			r.silent++
 		}
+
+		// Decide whether to retry, and after which pause. A negative pause ends the call.
 		rest := time.Duration(-1)
 		refused, ok := errors.AsType[*Error](err)
 		switch {
@@ -214,6 +220,7 @@ func (c *Client) do(ctx context.Context, r request, out any) error {
 		case mayReturn(r, last, life):
 			rest = networkPause
 		}
+
 		if rest < 0 || !time.Now().Add(rest).Before(deadline) || pause(ctx, rest) != nil {
 			return err
 		}
@@ -295,6 +302,7 @@ func (c *Client) round(ctx context.Context, r request, body []byte) ([]byte, err
 		if err == nil || ok {
 			c.answered.Store(true)
 		}
+
 		switch {
 		case err == nil || ok && !refused.Temporary():
 			c.prefer(at)
@@ -308,6 +316,7 @@ func (c *Client) round(ctx context.Context, r request, body []byte) ([]byte, err
 			break
 		}
 	}
+
 	if refusal != nil {
 		return nil, refusal
 	}
@@ -348,6 +357,7 @@ func (c *Client) open(ctx context.Context, base string, body []byte, r request) 
 	if err != nil {
 		return nil, err
 	}
+
 	resp, err := c.opts.HTTP.Do(req)
 	if err != nil {
 		return nil, asked(base, err)
@@ -355,6 +365,7 @@ func (c *Client) open(ctx context.Context, base string, body []byte, r request) 
 	if resp.StatusCode < http.StatusBadRequest {
 		return resp.Body, nil
 	}
+
 	defer resp.Body.Close()
 	if ctx.Err() != nil { // a quick node may answer the hang-up itself, which refuses nothing
 		return nil, asked(base, context.Cause(ctx))
@@ -407,10 +418,12 @@ func (c *Client) newRequest(ctx context.Context, base string, r request, body []
 	if len(query) > 0 {
 		target += "?" + query.Encode()
 	}
+
 	req, err := http.NewRequestWithContext(ctx, r.method, target, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("request: %w", err)
 	}
+
 	maps.Copy(req.Header, r.header)
 	if r.key != "" {
 		req.Header.Set("Idempotency-Key", r.key)

@@ -118,6 +118,8 @@ func newError(resp *http.Response, body []byte) *Error {
 	if resp.Request != nil {
 		e.Request = resp.Request.Method + " " + resp.Request.URL.Path
 	}
+
+	// Try the format of /v1 first.
 	var p problem
 	if json.Unmarshal(body, &p) == nil && (p.Code != "" || p.Detail != "" || p.Title != "") {
 		e.Code, e.Field, e.Allowed, e.Message = p.Code, p.Field, p.Allowed, p.Detail
@@ -129,6 +131,8 @@ func newError(resp *http.Response, body []byte) *Error {
 		e.readCause(resp.Header)
 		return e
 	}
+
+	// Otherwise the body is in Cinder's format, or plain text. The code then follows from the HTTP status.
 	var fault map[string]struct {
 		Message string `json:"message"`
 	}
@@ -139,6 +143,7 @@ func newError(resp *http.Response, body []byte) *Error {
 	} else if text := strings.TrimSpace(string(body)); len(text) < maxText {
 		e.Message = text
 	}
+
 	switch resp.StatusCode {
 	case http.StatusUnauthorized:
 		e.Code = CodeUnauthorized
@@ -153,6 +158,7 @@ func newError(resp *http.Response, body []byte) *Error {
 	case http.StatusServiceUnavailable:
 		e.Code = CodeNoLeader
 	}
+
 	e.readCause(resp.Header)
 	if e.Cause == CodeIdentity || e.Cause == CodeMoving { // a retry would not help, see [Error.Temporary]
 		e.Code = e.Cause

@@ -32,6 +32,7 @@ func (c *Client) Events(ctx context.Context, after uint64) iter.Seq2[Event, erro
 				}
 				return yield(e, nil)
 			})
+
 			refused, ok := errors.AsType[*Error](err)
 			switch {
 			case errors.Is(err, errEnough):
@@ -40,6 +41,8 @@ func (c *Client) Events(ctx context.Context, after uint64) iter.Seq2[Event, erro
 				yield(Event{}, err)
 				return
 			}
+
+			// The stream broke, or the node cannot serve now. Resume at the next node.
 			c.prefer(c.at(1))
 			if pause(ctx, networkPause) != nil {
 				return

@@ -374,11 +374,13 @@ func pages[T any](read func(marker string) (page []T, next string, err error)) i
 				yield(none, err)
 				return
 			}
+
 			for _, item := range page {
 				if !yield(item, nil) {
 					return
 				}
 			}
+
 			switch next {
 			case "":
 				return

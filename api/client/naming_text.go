@@ -11,12 +11,14 @@ func (n Naming) NameSites(message string) string {
 	if !strings.Contains(message, primary) {
 		return message
 	}
+
 	var named []string
 	inCommand := false
 	words := strings.Split(message, " ")
 	for i, word := range words {
 		inCommand = inCommand || strings.TrimLeft(word, "`'\"(") == "lockstep"
 		previous := wordAt(words, i-1)
+
 		switch {
 		case !isPrimaryID(previous, word, wordAt(words, i+1)):
 		case inCommand || strings.Contains(word, `"`) || n.PrimaryName != "":
@@ -27,6 +29,7 @@ func (n Naming) NameSites(message string) string {
 		case slices.Contains([]string{"", "at", "on", "to", "from", "of"}, previous):
 			word = strings.Replace(word, primary, unnamedPrimary, 1)
 		}
+
 		named = append(named, word)
 		inCommand = inCommand && strings.TrimRight(word, "`;,") == word
 	}

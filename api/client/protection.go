@@ -216,6 +216,7 @@ func (c *Client) WholeProtection(ctx context.Context, q ProtectionQuery, wait ti
 	if err != nil {
 		return p, err
 	}
+
 	p.Volumes, err = remaining(p.Volumes, p.NextVolumes, func(marker string) ([]VolumeProtection, string, error) {
 		q.Marker = marker
 		page, err := c.VolumeProtections(ctx, q)
@@ -224,6 +225,7 @@ func (c *Client) WholeProtection(ctx context.Context, q ProtectionQuery, wait ti
 	if err != nil {
 		return p, err
 	}
+
 	p.Servers, err = remaining(p.Servers, p.NextServers, func(marker string) ([]ServerProtection, string, error) {
 		q.Marker = marker
 		page, err := c.Protection(ctx, q, wait)
@@ -232,6 +234,7 @@ func (c *Client) WholeProtection(ctx context.Context, q ProtectionQuery, wait ti
 		}
 		return page.Servers, page.NextServers, err
 	})
+
 	p.NextVolumes, p.NextServers = "", ""
 	return p, err
 }

@@ -26,12 +26,14 @@ func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) error {
 			network = errors.Join(network, err)
 			continue
 		}
+
 		_, err = io.Copy(w, body)
 		if err := errors.Join(err, body.Close()); err != nil {
 			return fmt.Errorf("the snapshot broke off: %w", asked(base, err))
 		}
 		return nil
 	}
+
 	if refused != nil {
 		return refused
 	}
@@ -61,6 +63,7 @@ func (c *Client) RestoreSnapshot(ctx context.Context, backup io.Reader, deployme
 			}
 			size += n
 		}
+
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			break
 		}
@@ -68,6 +71,7 @@ func (c *Client) RestoreSnapshot(ctx context.Context, backup io.Reader, deployme
 			return fmt.Errorf("read the snapshot: %w", err)
 		}
 	}
+
 	body := map[string]any{"confirm": deployment, "size": size, "reason": reason}
 	return c.do(ctx, request{method: http.MethodPost, path: path, body: body, wait: restoreTime}, nil)
 }
