@@ -63,12 +63,14 @@ func (q Query) value(scopes map[string]map[string]any) any {
 	if len(q) == 0 {
 		return true
 	}
+
 	var args []any
 	for _, part := range q[1:] {
 		if arg := argument(part, scopes); arg != nil {
 			args = append(args, arg)
 		}
 	}
+
 	switch operator, _ := q[0].(string); operator {
 	case "not":
 		each := []bool{}

@@ -20,12 +20,14 @@ func (rules *Rules) Weigh(pools []*Pool, r *Request) []Weight {
 	if len(pools) < 2 {
 		return weights
 	}
+
 	for _, name := range rules.Weighers {
 		values, slopes := make([]float64, len(pools)), make([]float64, len(pools))
 		for i, p := range pools {
 			values[i], slopes[i] = rules.measure(name, p, r)
 		}
 		replaceInfinite(values)
+
 		least, span, multiplier := slices.Min(values), slices.Max(values)-slices.Min(values), rules.multiplier(name)
 		for i, v := range values {
 			if span > 0 {

@@ -41,6 +41,7 @@ func (e *evaluation) eval(n *node) any {
 	if e.err != nil {
 		return nil
 	}
+
 	switch n.kind {
 	case constant:
 		return e.checked(n)(fromText(n.text))
@@ -69,6 +70,8 @@ func (e *evaluation) eval(n *node) any {
 		return e.list(n)
 	case power, arithmetic:
 	}
+
+	// Powers and arithmetic remain. Apply their operators from left to right.
 	v := e.eval(n.operands[0])
 	for i, operator := range n.operators {
 		v = e.checked(n.operands[i+1])(calculate(v, operator, e.eval(n.operands[i+1])))
@@ -120,6 +123,7 @@ func apply(function string, argument any) (any, error) {
 	if function == "abs" {
 		return absolute(argument)
 	}
+
 	better, known := map[string]string{"max": ">", "min": "<"}[function]
 	if !known {
 		return nil, errors.New(noFunction(function))
@@ -128,6 +132,7 @@ func apply(function string, argument any) (any, error) {
 	if !several {
 		return nil, mismatch(function+" needs several arguments", argument)
 	}
+
 	best := all[0]
 	for _, v := range all[1:] {
 		switch wins, err := holds(v, better, best); {

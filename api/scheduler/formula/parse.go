@@ -225,6 +225,7 @@ func (p *parser) value() *node {
 		}
 		return inner
 	}
+
 	rest := p.rest()
 	n := &node{at: p.at}
 	n.text = word.FindString(rest)
@@ -232,6 +233,7 @@ func (p *parser) value() *node {
 		p.at += len(n.text)
 		return p.named(n)
 	}
+
 	if open := openText.FindString(rest); open != "" {
 		if !strings.HasPrefix(rest[len(open):], open[:1]) {
 			p.fail("a closing quote is needed for the text")
@@ -241,6 +243,7 @@ func (p *parser) value() *node {
 	} else if n.text = number.FindString(rest); n.text == "" {
 		p.fail("a number, a name, a text or '(' is needed")
 	}
+
 	p.at += len(n.text)
 	return n
 }

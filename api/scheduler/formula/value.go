@@ -190,6 +190,8 @@ func calculateReal(x float64, operator string, y float64) (any, error) {
 		}
 		return x / y, nil
 	}
+
+	// The remaining operator is "^". Fail in the cases in which Python has no real result.
 	result, finite := math.Pow(x, y), !math.IsInf(x, 0) && !math.IsInf(y, 0) && !math.IsNaN(x) && !math.IsNaN(y)
 	switch {
 	case finite && x == 0 && y < 0:
@@ -208,6 +210,7 @@ func holds(a any, operator string, b any) (bool, error) {
 	x, numberA := asFloat(a)
 	y, numberB := asFloat(b)
 	unequal := operator == "!=" || operator == "<>"
+
 	var order int
 	switch {
 	case !textA && !numberA || !textB && !numberB:
@@ -221,6 +224,8 @@ func holds(a any, operator string, b any) (bool, error) {
 	default:
 		order = exact(a).Cmp(exact(b))
 	}
+
+	// An operator such as "<=" holds if it contains the sign for the order.
 	if unequal {
 		return order != 0, nil
 	}
