@@ -9,19 +9,21 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// backupHealthWarnings reports unavailable stores, and the volumes that lack a good backup. That changes no
-// verdict, which is about failover.
+// backupHealthWarnings reports unavailable stores, and the volumes that lack a good backup. These warnings do not
+// affect the protection verdict, which concerns only failover.
 func (c *Census) backupHealthWarnings() (warnings []string) {
 	for _, store := range UnavailableStores(c.State) {
 		warnings = append(warnings, fmt.Sprintf(
 			"Backup store %s is unavailable, so its backups may be out of reach; to see why, type: lockstep volume backup store list", store))
 	}
+
 	include := func(v *fsm.Volume) bool { return c.Covers[clusterOf(v)] != nil && c.counts(v.ProjectID) }
 	if failing := preflight.CountFailingBackups(c.State, include); failing > 0 {
 		warnings = append(warnings, fmt.Sprintf(
 			"The newest backup of %s has failed or is not restorable; to see why, type: lockstep volume backup list --all-projects",
 			explain.Count(failing, "volume")))
 	}
+
 	for _, health := range preflight.CheckSchedules(c.State, fsm.TimeOf(time.Now()), include) {
 		if health.Overdue > 0 {
 			warnings = append(warnings, fmt.Sprintf(

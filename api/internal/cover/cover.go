@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// Census is one look at a deployment.
+// Census evaluates the protection of a deployment's volumes and instances at one moment.
 type Census struct {
 	State  *fsm.State
 	Covers map[string]*preflight.Cover // of the clusters to judge, by name
@@ -41,12 +41,15 @@ func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protec
 	p.Warnings = append(p.Warnings, c.storageWarnings()...)
 	p.Warnings = append(p.Warnings, c.backupHealthWarnings()...)
 	c.addVerifications(&p)
+
 	for v, e := range c.volumes(0) {
 		verdict := verdictOf(e.Cause)
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
 			t.addVolume(clusterOf(v), e)
 		}
 	}
+
+	// An empty result must not read as "protected" if the node may be out of date, or the project ID may be wrong.
 	switch none := (client.ProtectionCount{}); {
 	case p.VolumeCounts != none || p.ServerCounts != none:
 	case !c.Led:
@@ -54,6 +57,8 @@ func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protec
 	case c.Query.Project != "":
 		t.of(doubt(client.CauseEmptyProject, "no volume or server of this project was found"))
 	}
+
+	// The causes are sorted with the worst first, so the first one gives the overall verdict.
 	p.VolumeProtections, p.Causes, p.Verdict = c.Volumes(0), t.sorted(), client.Protected
 	for i, shared := range p.Causes {
 		p.Causes[i].Cause = c.named(shared.Cause)
@@ -64,7 +69,7 @@ func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protec
 	return p
 }
 
-// storageWarnings returns the setup faults, and the groups that demand more than their driver delivers.
+// storageWarnings returns the setup faults, and the groups that require a consistency that their driver lacks.
 func (c *Census) storageWarnings() []string {
 	var warnings []string
 	for _, name := range slices.Sorted(maps.Keys(c.Covers)) {
@@ -79,6 +84,7 @@ func (c *Census) storageWarnings() []string {
 			}
 			warnings = append(warnings, step.Problem)
 		}
+
 		groups := slices.DeleteFunc(c.State.InconsistentGroups(name, ""), func(g fsm.Group) bool { return !c.counts(g.ProjectID) })
 		for i, g := range groups {
 			if !c.Sees(g.ProjectID) {
@@ -156,7 +162,8 @@ func (t tally) of(c client.Cause) *talliedCause {
 	return t[kindOf(c)]
 }
 
-// addVolume words a cause only for the volume with the longest lag so far, since that costs more than to judge it.
+// addVolume counts a volume under its cause. It builds the cause's message only for the volume with the longest lag
+// so far, because that costs more than evaluating the volume.
 func (t tally) addVolume(cluster string, e preflight.Exposure) {
 	shared := t[kind{string(e.Cause), verdictOf(e.Cause), cluster, e.Site}]
 	if shared == nil || e.Lag > shared.longestLag {

@@ -23,6 +23,7 @@ func DiskReplication(state *fsm.State, cluster string) client.DiskReplication {
 		client.DisksLeftBehind, client.DisksPending, client.DisksNotReprotected,
 		client.DisksWaiting, client.DisksFlattening, client.DisksCopying, client.DisksReplicated,
 	}
+
 	inStage := map[string]int{}
 	for _, in := range view.Instances {
 		inStage[in.Stage]++
@@ -35,6 +36,7 @@ func DiskReplication(state *fsm.State, cluster string) client.DiskReplication {
 			view.SharedBytes += d.SharedBytes
 		}
 	}
+
 	view.LeftBehind = inStage[client.DisksLeftBehind]
 	view.Pending = inStage[client.DisksPending]
 	view.NotReprotected = inStage[client.DisksNotReprotected]
@@ -43,6 +45,7 @@ func DiskReplication(state *fsm.State, cluster string) client.DiskReplication {
 	view.Copying = inStage[client.DisksCopying]
 	view.Replicated = inStage[client.DisksReplicated]
 
+	// List the instances with a problem first, then by stage, so that the limit cuts off the least urgent ones.
 	place := func(in client.InstanceDisks) int {
 		if in.Problem != "" {
 			return -1
@@ -73,18 +76,22 @@ func DiskOwners(state *fsm.State, cluster string) []client.InstanceDisks {
 		if clusterOf(&v) != cluster {
 			continue
 		}
+
+		// The disks of one instance are adjacent, so a new owner begins a new entry.
 		owner := &v.Disk.Owner
 		if len(all) == 0 || all[len(all)-1].ID != owner.ID {
 			all = append(all, client.InstanceDisks{
 				ID: owner.ID, Name: owner.Name, Project: owner.Project, Host: owner.Host, Stage: string(owner.Stage), Problem: diskProblem(state, &cl, owner),
 			})
 		}
+
 		in := &all[len(all)-1]
 		addFailoverEffect(in, state, &cl, &v)
 		in.Disks = append(in.Disks, client.InstanceDisk{
 			ID: v.ID, Name: v.Name, DisplayName: explain.VolumeName(&v), Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes,
 		})
 	}
+
 	for _, in := range all {
 		slices.SortFunc(in.Disks, func(a, b client.InstanceDisk) int { return cmp.Compare(a.Name, b.Name) })
 	}
@@ -156,6 +163,7 @@ func (c *Census) novaDiskCauses(cl *fsm.Cluster, v *fsm.Volume, e preflight.Expo
 	owner := &v.Disk.Owner
 	problem := diskProblem(c.State, cl, owner)
 	cause := client.Cause{Verdict: client.Unprotected, Cluster: cl.Name}
+
 	switch {
 	case e.Cause == preflight.LeftBehind:
 		cause.Code = client.CauseDisksLeftBehind
@@ -188,6 +196,7 @@ func (c *Census) novaDiskCauses(cl *fsm.Cluster, v *fsm.Volume, e preflight.Expo
 		cause.Code = client.CauseDisksCopying
 		cause.Message = "the first copy of the disks has not ended"
 	}
+
 	return []client.Cause{cause}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
-// forecast is what would become of Nova's servers in the forced failover of each site.
+// forecast is a dry run of what would happen to Nova's servers in a forced failover to each target.
 type forecast struct {
 	servers    map[string]*instances.Server // by id
 	verdicts   map[trip]*instances.Verdict
@@ -72,13 +72,14 @@ func doubt(code, message string) client.Cause {
 	return client.Cause{Code: code, Verdict: client.ProtectionUnknown, Message: message}
 }
 
-// ask surveys the cloud once for all clusters.
+// ask reads Nova once, and plans the forced failover of each cluster to each of its targets.
 func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, error) {
 	f := forecast{verdicts: map[trip]*instances.Verdict{}}
 	survey, err := instances.Ask(ctx, nova)
 	if err != nil {
 		return f, err
 	}
+
 	for _, cluster := range slices.Sorted(maps.Keys(c.Covers)) {
 		for _, target := range c.targets(cluster) {
 			plan, err := survey.Look(ctx, c.State, instances.Question{Cluster: cluster, Target: target, Forced: true, SiteLost: true})
@@ -88,6 +89,7 @@ func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, err
 			f.add(cluster, target, plan)
 		}
 	}
+
 	if locator, ok := nova.(instances.DiskLocator); ok {
 		f.novaDisks = locator.NovaDisks()
 	}
@@ -131,7 +133,7 @@ func unselectedDisks() client.Cause {
 	return client.Cause{Code: client.CauseDisksUnselected, Verdict: client.Unprotected, Message: "the disks in Nova's pool are not replicated"}
 }
 
-// causes returns the obstacles and doubts of a trip. It omits obstacles about a volume if ofVolumes,
+// causes returns the blockers and uncertainties of a server's recovery. It omits blockers about a volume if ofVolumes,
 // the causes of the server's volumes, already make the server unprotected. Likewise for Nova's own disks.
 func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause) {
 	v := f.verdicts[t]
@@ -146,6 +148,7 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 	case v == nil:
 		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
 	}
+
 	add := func(n instances.Note, verdict string) {
 		switch {
 		case lacksReplicas && n.AboutNovaDisk():
@@ -155,6 +158,7 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 			all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
 		}
 	}
+
 	for _, n := range v.Obstacles {
 		switch {
 		case n.Code == instances.Unknown: // Nova does not answer for it, so its other obstacles are guesses
@@ -165,6 +169,7 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 			add(n, client.Unprotected)
 		}
 	}
+
 	if v.Deletes() {
 		add(v.Losses[0], client.Unprotected)
 	}

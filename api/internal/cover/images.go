@@ -95,6 +95,7 @@ func (c *Census) imageWarnings(f *forecast) (warnings []string) {
 	if all.err != nil && f.missing.Code == "" {
 		return []string{fmt.Sprintf("the stores of Glance's images were not checked: %.400v", all.err)}
 	}
+
 	for _, store := range all.Stores {
 		var names []string
 		for _, image := range all.Images {

@@ -148,6 +148,7 @@ func (c *Census) setsOf(cluster string) *clusterSets {
 	if found := c.sets[cluster]; found != nil {
 		return found
 	}
+
 	found := &clusterSets{byInstance: map[string]*fsm.PointSet{}}
 	switch {
 	case c.WithoutDrivers || !preflight.HasPoints(c.State):
@@ -161,6 +162,7 @@ func (c *Census) setsOf(cluster string) *clusterSets {
 			found.byInstance[id] = &found.all[i]
 		}
 	}
+
 	if c.sets == nil {
 		c.sets = map[string]*clusterSets{}
 	}

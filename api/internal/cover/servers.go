@@ -31,9 +31,12 @@ func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tal
 	if !p.NovaAnswered && (nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)) {
 		t.of(f.missing) // Nova may have servers that no attachment names
 	}
+
 	p.Inventory = inventoryView(nova)
 	p.Warnings = append(p.Warnings, c.orphanedDiskWarnings()...)
 	p.Warnings = append(p.Warnings, c.imageWarnings(&f)...)
+
+	// Every server counts in the totals, but only those that the caller may see are named and listed.
 	disks := c.disks(&f)
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
 		s := c.judgeServer(&f, id, disks[id])
@@ -49,6 +52,7 @@ func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tal
 			p.Servers = append(p.Servers, s)
 		}
 	}
+
 	slices.SortStableFunc(p.Servers, func(a, b client.ServerProtection) int { return rank(a.Verdict) - rank(b.Verdict) })
 	p.TotalServers = len(p.Servers)
 	if limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers); !c.Unpaged && len(p.Servers) > limit {
@@ -141,6 +145,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	for _, d := range disks {
 		s.Project, byCluster[d.cluster] = d.project, append(byCluster[d.cluster], d)
 	}
+
 	if records := c.State.DisksOf(id); len(records) > 0 {
 		s.Name = records[0].Disk.Owner.Name
 	}
@@ -148,10 +153,13 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	if known != nil {
 		s.Name, s.Project = known.Name, cmp.Or(known.Project, s.Project)
 	}
+
+	// A server is exempt only if all its volumes opt out.
 	if len(disks) > 0 && !slices.ContainsFunc(disks, func(d disk) bool { return !d.optedOut }) {
 		s.Verdict = client.ProtectionExempt
 		return s
 	}
+
 	if known != nil && c.ServerCauses != nil {
 		s.Causes = c.ServerCauses(known)
 	}
@@ -160,6 +168,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	} else if len(disks) == 0 && len(s.Causes) == 0 {
 		s.Causes = []client.Cause{f.causeWithoutVolumes(known)}
 	}
+
 	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {
 		for _, cause := range c.bestTrip(f, trip{server: id, cluster: cluster}, byCluster[cluster]) {
 			if !slices.ContainsFunc(s.Causes, func(has client.Cause) bool { return kindOf(has) == kindOf(cause) }) {
@@ -167,6 +176,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 			}
 		}
 	}
+
 	if known != nil && f.isHostDown(known.Host) {
 		s.Causes = append(s.Causes, client.Cause{
 			Code:    client.CauseComputeHostDown,
@@ -175,6 +185,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 			Detail:  "host " + known.Host,
 		})
 	}
+
 	for i, cause := range s.Causes {
 		s.Causes[i] = c.named(cause)
 	}
@@ -182,8 +193,8 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	return s
 }
 
-// bestTrip returns the causes at the target that suits a server best. Its replicas and a host for it
-// must be at the same one.
+// bestTrip returns the causes at the best target for a server. Its replicas and a compute host for it
+// must be at the same target.
 func (c *Census) bestTrip(f *forecast, t trip, disks []disk) (best []client.Cause) {
 	targets := c.targets(t.cluster)
 	if len(targets) == 0 {
@@ -205,6 +216,7 @@ func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
 	for _, d := range disks {
 		v, _ := c.State.Volume(d.volume)
 		e := c.Covers[t.cluster].At(&v, t.target)
+
 		if v.Disk != nil {
 			all = append(all, c.novaDiskCauses(&cl, &v, e)...)
 		}
@@ -214,6 +226,7 @@ func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
 		if v.Disk == nil && atRisk(verdictOf(e.Cause)) {
 			all = append(all, causeOf(t.cluster, e))
 		}
+
 		if d.stale {
 			all = append(all, client.Cause{
 				Code: client.CauseOldConnection, Verdict: client.Unprotected, Cluster: t.cluster, Message: "still connected to a site that a failover has left",

@@ -22,6 +22,7 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 	load := v.Load()
 	policy := state.VerificationPolicyFor(cluster, load)
 	passTime := policy.TimeFor(load.Allocated)
+
 	view := client.Verification{
 		Naming:  client.Naming{PrimaryName: state.PrimaryName(cluster)},
 		Cluster: cluster, State: string(v.State), Period: v.Policy.Period.String(), Rate: policy.Rate,
@@ -39,6 +40,7 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 
 		Changes: comparedChanges(state, v, load, include),
 	}
+
 	for disk := range state.Disks() {
 		if clusterOf(&disk) != cluster || !include(&disk) {
 			continue
@@ -51,6 +53,7 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 			view.OverdueDisks++
 		}
 	}
+
 	for _, r := range sum.Problems {
 		view.Problems = append(view.Problems, client.VerifiedReplica{
 			VolumeID: r.VolumeID, Site: r.Site, Result: string(r.Result), VerifiedAt: r.VerifiedAt.Time(), Detail: r.Detail,
@@ -85,6 +88,7 @@ func comparedChanges(state *fsm.State, v *preflight.Verification, load fsm.Verif
 	if sum.Compared+sum.Pending+sum.Late == 0 {
 		return nil
 	}
+
 	view := &client.ComparedChanges{
 		State: string(v.ChangesState()), Compared: sum.Compared, Pending: sum.Pending, Late: sum.Late,
 		ComparedAt: sum.OldestAt.Time(), Age: ageOf(sum.OldestAt), Interval: v.Policy.ChangeInterval(load).String(),
@@ -94,6 +98,7 @@ func comparedChanges(state *fsm.State, v *preflight.Verification, load fsm.Verif
 	if sum.AtRisk > 0 {
 		view.AtRiskInterval = v.Policy.AtRiskInterval().String()
 	}
+
 	for _, r := range sum.LateReplicas {
 		view.LateReplicas = append(view.LateReplicas, client.LateReplica{
 			VolumeID: r.VolumeID, Site: r.Site, ComparedAt: r.ComparedAt.Time(), Disk: explain.DiskName(state, r.VolumeID),

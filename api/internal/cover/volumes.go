@@ -61,16 +61,19 @@ func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtectio
 		ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: cl.Name, Type: v.VolumeType, Size: v.Size, Status: string(v.Status),
 		Verdict: verdictOf(e.Cause), CreatedAt: v.CreatedAt.Time(), DrilledAt: preflight.DrilledAt(c.State, &cl, v.ID).Time(),
 	}
+
 	backups := preflight.BackupStatusOf(c.State, v)
 	row.BackupAt = backups.DataAt.Time()
 	row.BackupFailed = backups.LastFailed
 	row.OffSiteBackupAt = backups.OffSiteDataAt.Time()
 	row.BackupUnscheduled = backups.Unscheduled
+
 	verification := preflight.NewVerification(c.State, row.Cluster, time.Now())
 	replica := verification.Of(v)
 	row.ChangesComparedAt = verification.ChangesComparedAt(v).Time()
 	row.Verification = string(replica.Result)
 	row.VerifiedAt = replica.VerifiedAt.Time()
+
 	if !e.RecoveryPoint.IsZero() {
 		row.RecoveryPoint = e.RecoveryPoint.UTC()
 		row.Lag = explain.LagBound(e.Lag)
