@@ -38,6 +38,7 @@ func proposeBackupRescue(ctx context.Context, c *client.Client, t advice.Task) (
 		Verb:   "Restore the backups",
 		Back:   rescuesPath(t.Cluster),
 	}
+
 	if len(due) > maxBackupRescues {
 		p.Stakes = append(p.Stakes, fmt.Sprintf("These are the first of %d. Open this form again for the others.", len(due)))
 		due = due[:maxBackupRescues]
@@ -45,10 +46,12 @@ func proposeBackupRescue(ctx context.Context, c *client.Client, t advice.Task) (
 	if without := len(slices.DeleteFunc(all, func(f client.Fallback) bool { return f.BackupID != "" })); without > 0 {
 		p.Stakes = append(p.Stakes, "No restorable backup is known for "+explain.Count(without, "further volume")+".")
 	}
+
 	for _, f := range due {
 		p.Items = append(p.Items, fmt.Sprintf("%s, with the data of %s UTC", cmp.Or(f.VolumeName, f.VolumeID), f.DataAt.UTC().Format(time.DateTime)))
 	}
 	p.Question = fmt.Sprintf("Restore the backups of %s of %s?", explain.Count(len(due), "volume"), t.Cluster)
+
 	p.do = func(s submission) error {
 		return s.x.Outlast(backupRescueTime, func(func() bool) error { return rescueBackups(s.x.Context(), s, t.Cluster, due) })
 	}

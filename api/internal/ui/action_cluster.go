@@ -57,6 +57,7 @@ func proposeAdoption(ctx context.Context, c *client.Client, t advice.Task) (prop
 		Back:     clusterPath(cl.Name),
 		unseen:   cl.Shown,
 	}
+
 	for _, s := range cl.Sites {
 		item := fmt.Sprintf("Site %s: storage %s, epoch %d", cl.SiteLabel(s.BackendID), s.Identity, s.Epoch)
 		if s.InUse {
@@ -67,6 +68,7 @@ func proposeAdoption(ctx context.Context, c *client.Client, t advice.Task) (prop
 		}
 		p.Items = append(p.Items, item)
 	}
+
 	if warning := advice.BeforeAdoption(cl); warning != "" {
 		p.Stakes = append(p.Stakes, "Warning: "+warning+".")
 	}
@@ -131,12 +133,14 @@ func proposeCompletion(ctx context.Context, c *client.Client, t advice.Task) (pr
 		Back:     clusterPath(cl.Name),
 		unseen:   cl.Epoch,
 	}
+
 	for _, v := range pending.Volumes {
 		p.Items = append(p.Items, cmp.Or(v.Name, v.ID))
 	}
 	if cl.Nova {
 		p.Stakes = append(p.Stakes, "Afterwards, the page of the cluster offers to recover their instances.")
 	}
+
 	p.do = func(s submission) error {
 		// The plan's version keeps the request from moving a cluster that has just left the site.
 		plan, err := s.api.PlanRun(ctx, asked)
@@ -146,6 +150,7 @@ func proposeCompletion(ctx context.Context, c *client.Client, t advice.Task) (pr
 		if !plan.Completes {
 			return objection(http.StatusConflict, "The volumes are not pending any more, so nothing was done.")
 		}
+
 		asked.PlanVersion = plan.Version
 		asked.Reason = s.Text("reason")
 		asked.Situation = plan.Situation
@@ -165,6 +170,7 @@ func proposePointSettings(ctx context.Context, c *client.Client, t advice.Task) 
 	if err != nil {
 		return proposal{}, err
 	}
+
 	now := status.Policy
 	return proposal{
 		Question: "Change the recovery points of " + t.Cluster + "?",

@@ -43,6 +43,7 @@ func proposeConfirmation(ctx context.Context, c *client.Client, _ advice.Task) (
 	if err != nil {
 		return proposal{}, err
 	}
+
 	var ids, items []string
 	for _, v := range closed.Volumes {
 		if v.UsedBy == "" && v.NovaInstance == "" {
@@ -50,6 +51,7 @@ func proposeConfirmation(ctx context.Context, c *client.Client, _ advice.Task) (
 			items = append(items, fmt.Sprintf("%s, of project %s, attached to %s", cmp.Or(v.Name, v.ID), v.ProjectID, cmp.Or(strings.Join(v.Instances, ", "), "nothing")))
 		}
 	}
+
 	const decide = "To decide about those that Nova contradicts, type: lockstep state confirm"
 	switch {
 	case closed.Count == 0:
@@ -71,19 +73,21 @@ func proposeConfirmation(ctx context.Context, c *client.Client, _ advice.Task) (
 		unseen:  ids,
 		do:      func(s submission) error { return s.api.ConfirmVolumes(ctx, client.Confirmation{Volumes: ids}) },
 	}
+
 	if others := closed.Count - len(ids); others > 0 {
 		p.Stakes = append(p.Stakes, "This leaves "+explain.Count(others, "volume")+" closed. "+decide)
 	}
 	return p, nil
 }
 
-// proposeReadmission is the readmission of hosts whose queues an operator has emptied. The other way takes
-// minutes of waiting for each host, so it belongs to the command line.
+// proposeReadmission readmits hosts whose message queues an operator has emptied. Letting the guards drain the queues
+// takes minutes for each host, so only the command line offers that.
 func proposeReadmission(ctx context.Context, c *client.Client, _ advice.Task) (proposal, error) {
 	list, err := c.Guards(ctx)
 	if err != nil {
 		return proposal{}, err
 	}
+
 	var hosts []string
 	for _, g := range list.Guards {
 		if fsm.GuardMode(g.Mode) == fsm.GuardFenced {
@@ -107,7 +111,7 @@ func proposeReadmission(ctx context.Context, c *client.Client, _ advice.Task) (p
 		Back:    root,
 		unseen:  hosts,
 		do: func(s submission) error {
-			// One dead host must not keep the order from the others.
+			// A failure for one host must not prevent the readmission of the others.
 			var first error
 			for _, host := range s.Values["host"] {
 				c, err := s.apiFor(host)
@@ -127,6 +131,7 @@ func proposeRemoval(ctx context.Context, c *client.Client, t advice.Task) (propo
 	if err != nil {
 		return proposal{}, err
 	}
+
 	i := slices.IndexFunc(peers, func(p client.Peer) bool { return p.ID == t.ID })
 	if i < 0 {
 		return nothingToDo(back, "There is no node %s.", web.Cut(t.ID))
@@ -134,6 +139,7 @@ func proposeRemoval(ctx context.Context, c *client.Client, t advice.Task) (propo
 	if peers[i].Alive {
 		return nothingToDo(back, "Node %s still answers. Restart its machine, or power it off, and open this page again.", t.ID)
 	}
+
 	return proposal{
 		Question: "Remove node " + t.ID + " for good?",
 		Stakes: []string{

@@ -133,6 +133,7 @@ func pageButton(t advice.Task) *button {
 		advice.TaskShowStatus:     {"Show the overview", root},
 		advice.TaskShowVolume:     {"Show the volume", pathOfVolume(t.ID)},
 	}[t.Kind]
+
 	if !found {
 		return nil
 	}
@@ -149,7 +150,7 @@ func (l *look) leaveButton(site string) *button {
 }
 
 // failoverButton returns the button for a failover, or nil. The form moves a whole cluster to another
-// site, or ends a hold.
+// site, or unblocks a cluster that is held.
 func (l *look) failoverButton(f *client.FailoverRequest) *button {
 	if f == nil {
 		return nil
@@ -158,6 +159,7 @@ func (l *look) failoverButton(f *client.FailoverRequest) *button {
 	if f.Group != cl.HeldGroup.ID {
 		return nil
 	}
+
 	for _, s := range advice.Sites(cl) {
 		if s.Name == f.BackendID && (!s.InUse || cl.Held) {
 			if cl.Held {

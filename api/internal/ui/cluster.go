@@ -75,21 +75,25 @@ func showCluster(x *web.Exchange, l *look) (sheet, error) {
 	if err != nil {
 		return sheet{}, err
 	}
+
 	c := l.card(cl)
 	if c.Charts, err = l.allCharts(x.Context(), cl.Name); err != nil {
 		return sheet{}, err
 	}
+
 	say := c.Say
 	if !l.led {
 		say = l.withoutLeader()
 	}
 	s := sheet{Title: cl.Name, Here: root, Say: say, Next: l.next(cl), Body: c}
+
 	if c.Failover == nil && len(c.Map.Targets) > 0 {
 		s.offer(l.button("Fail over", mayFailOver, clusterPath(cl.Name)+"/failover"))
 		for _, t := range tasksOf(cl) {
 			s.offer(l.taskButton(t))
 		}
 	}
+
 	l.offerMoves(&s, cl)
 	return l.asSummary(s), nil
 }

@@ -97,6 +97,7 @@ func forecastSections(r client.Run) []section {
 		}
 		twins = append(twins, row)
 	}
+
 	stragglers := func(id, title, word string, all client.Stragglers, pathOf func(string) string) section {
 		var rows []item
 		for _, s := range all.Named {
@@ -104,6 +105,7 @@ func forecastSections(r client.Run) []section {
 		}
 		return section{ID: id, Title: title, Total: all.Count, Beyond: wholeReport(r)}.filled(rows, openStragglers)
 	}
+
 	return []section{
 		section{ID: "twins", Title: "Test instances"}.filled(urgentItemsFirst(twins), openRows),
 		stragglers("stay", "Volumes that would stay behind", "stays", d.StayingVolumes, volumePath),

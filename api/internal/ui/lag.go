@@ -185,12 +185,15 @@ func (p lagPlot) depth(lag time.Duration) float64 {
 func (p lagPlot) area(steps []lagStep, includes func(lagStep) bool) string {
 	var path []byte
 	draw := func(command byte, to int) { path = strconv.AppendInt(append(path, command), int64(to), 10) }
+
+	// Trace the outline from left to right in SVG commands. The extra step without a lag returns it to the baseline.
 	depth := chartHeight
 	for step, s := range append(slices.Clip(steps), lagStep{lag: -1}) {
 		next := chartHeight
 		if s.lag >= 0 && includes(s) {
 			next = int(math.Round(chartHeight * p.depth(s.lag)))
 		}
+
 		switch {
 		case next == depth:
 			continue

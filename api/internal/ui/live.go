@@ -28,13 +28,16 @@ func (h *Handlers) follow(x *web.Exchange, v view) error {
 	if err := x.Hold(h.live); err != nil { //mutant:live-pages-without-bound
 		return err
 	}
+
 	end := time.NewTimer(lifetime)
 	defer end.Stop()
 	for begun := false; ; begun = true {
+		// Take the channel before reading the state, so that no change is missed.
 		changed := h.Changed()
 		if v.costly {
 			changed = nil
 		}
+
 		text, tick, err := h.fragment(x, v)
 		if err != nil && !begun {
 			return err
@@ -73,6 +76,8 @@ func await(x *web.Exchange, changed <-chan struct{}, tick time.Duration, end <-c
 	rest, next := time.NewTimer(pause), time.NewTimer(tick)
 	defer rest.Stop()
 	defer next.Stop()
+
+	// Changes count only after the pause, which limits how often a stream reads the state.
 	for ready := (<-chan struct{})(nil); ; {
 		select {
 		case <-rest.C:

@@ -56,6 +56,7 @@ func (h *Handlers) look(x *web.Exchange) (*look, error) {
 		l.led = true // it may not ask, and each verdict says if the leader is missing
 		return l, nil
 	}
+
 	if l.status, err = l.api.Status(ctx); err != nil {
 		return nil, faultOf(err)
 	}
@@ -66,6 +67,8 @@ func (h *Handlers) look(x *web.Exchange) (*look, error) {
 	if l.clusters, err = l.api.AllClusters(ctx, client.Stale); err != nil {
 		return nil, faultOf(err)
 	}
+
+	// If the leader is only slow, show the last view that it has answered instead of a warning.
 	l.quorum, l.led = advice.QuorumOf(l.status, l.peers), advice.Led(l.status, l.clusters)
 	if l.led {
 		h.keepGoodView(x, &goodView{at: l.at, clusters: l.clusters})
@@ -75,6 +78,7 @@ func (h *Handlers) look(x *web.Exchange) (*look, error) {
 		l.led = true
 		l.slow = true
 	}
+
 	if err := l.lookAtFailovers(x); err != nil {
 		return nil, err
 	}
@@ -102,10 +106,12 @@ func (l *look) lookAtFailovers(x *web.Exchange) error {
 		l.note(f)
 		return faultOf(err)
 	}
+
 	missing := len(ids)
 	if missing == 0 {
 		return nil
 	}
+
 	for f, err := range l.api.Failovers(x.Context(), "") {
 		if err != nil || missing == 0 {
 			return faultOf(err)

@@ -149,6 +149,7 @@ func showRescue(x *web.Exchange, l *look) (sheet, error) {
 	if err != nil {
 		return sheet{}, faultOf(err)
 	}
+
 	s := sheet{Title: "Rescue of " + v.Name, Here: root, Body: v, Say: advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("Volume %s is %s.", v.Name, v.Status)}}
 	switch v.Status {
 	case "creating":
@@ -162,6 +163,7 @@ func showRescue(x *web.Exchange, l *look) (sheet, error) {
 			s.Say.More += " " + capital(advice.UnreplicatedRescue(v))
 		}
 	}
+
 	s.offer(l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name}))
 	s.offer(l.taskButton(advice.Task{Kind: advice.TaskGuide, Cluster: cl.Name}))
 	return s, nil

@@ -39,6 +39,7 @@ func showNodes(_ *web.Exchange, l *look) (sheet, error) {
 			fatal = append(fatal, loss.SiteName(loss.Site))
 		}
 	}
+
 	say := advice.Sentence{Level: advice.Good, Text: "The deployment survives the loss of any one site."}
 	if len(fatal) > 0 {
 		say = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("Not everything survives the loss of %s.", strings.Join(fatal, " or "))}

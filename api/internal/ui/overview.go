@@ -49,6 +49,7 @@ func showOverview(x *web.Exchange, l *look) (sheet, error) {
 		o.Cards = append(o.Cards, l.card(cl))
 	}
 	slices.SortStableFunc(o.Cards, func(a, b card) int { return advice.CompareUrgency(a.urgency(), b.urgency()) })
+
 	s := sheet{Title: "Overview", Here: root, Say: l.summary(o.Cards), Next: l.next(l.clusters...)}
 	for _, site := range departure.Sites(l.clusters) {
 		if len(l.clustersAt(site)) > 1 && len(l.running) == 0 {
@@ -56,6 +57,7 @@ func showOverview(x *web.Exchange, l *look) (sheet, error) {
 		}
 	}
 	l.offerMoves(&s, l.clusters...)
+
 	o.divide()
 	for i := range o.Cards {
 		chart, err := l.widestChart(x.Context(), o.Cards[i].Name)
@@ -64,6 +66,7 @@ func showOverview(x *web.Exchange, l *look) (sheet, error) {
 		}
 		o.Cards[i].Charts = chart
 	}
+
 	s.Body = o
 	return l.asSummary(s), nil
 }
@@ -73,6 +76,7 @@ func (l *look) summary(cards []card) advice.Sentence {
 	if !l.led {
 		return l.withoutLeader()
 	}
+
 	var states, running []advice.Sentence
 	troubled := 0
 	for _, c := range cards {
@@ -84,9 +88,11 @@ func (l *look) summary(cards []card) advice.Sentence {
 			running = append(running, c.Say)
 		}
 	}
+
 	if len(running) != 1 || troubled <= 1 {
 		return advice.Summary(l.clusters, states)
 	}
+
 	s := running[0]
 	others := troubled - 1
 	s.More = fmt.Sprintf("%s of %d %s a look, too.", explain.Count(others, "other cluster"), len(cards), verb(others, "needs", "need"))

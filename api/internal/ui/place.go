@@ -78,12 +78,14 @@ func (l *look) mapOf(cl client.Cluster) siteMap {
 			p.Nodes = nodes[location]
 			delete(nodes, location)
 		}
+
 		if p.Title != p.Label() && p.Title != unnamedTitle {
 			p.Details = slices.Insert(p.Details, 0, "backend "+p.Label())
 		}
 		if p.Name == fsm.DefaultBackendID && p.Title != unnamedTitle {
 			p.Details = slices.Insert(p.Details, 0, "primary site")
 		}
+
 		if f, running := l.running[cl.Name]; running {
 			p.during(f)
 		}

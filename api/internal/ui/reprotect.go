@@ -33,6 +33,7 @@ func askReprotect(ctx context.Context, l *look, e *entry) sheet {
 	if !slices.Contains(due, site) {
 		return question("Reprotect "+cl.Name, "%s is not known to have anything to discard at %s.", cl.Name, cmp.Or(cl.SiteName(web.Cut(site)), "any site"))
 	}
+
 	d := discarding{Discard: advice.DiscardAt(cl, site), Site: site, Wait: advice.WhyNotReprotect(cl, site)}
 	d.Mark = d.AsideMark()
 	if e.Problem != "" && !e.outdated {
@@ -42,6 +43,7 @@ func askReprotect(ctx context.Context, l *look, e *entry) sheet {
 		d.Lost = l.lostAt(ctx, cl.Name, []string{cl.SiteLabel(site)}, "")
 		d.Rescue = l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name, Site: site})
 	}
+
 	s := question("Reprotect "+cl.Name, "Discard what only %s of %s has?", cl.SitePhrase(site), cl.Name)
 	s.Say.Level, s.Body = advice.Warn, d
 	return s

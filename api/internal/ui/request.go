@@ -54,8 +54,11 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	if err != nil {
 		return err
 	}
+
 	r.card = l.card(cl)
 	r.Situation = cmp.Or(r.Situation, cl.Situation)
+
+	// Fill in what the user has not chosen.
 	isNew := status == http.StatusOK && !x.Query.Has("chosen")
 	if r.outdated {
 		r.forgetChoices()
@@ -69,6 +72,7 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		r.Asked.Servers = needed.Servers
 		r.Asked.Enable = needed.Enable
 	}
+
 	r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode)
 	if err == nil {
 		r.Plan, err = h.plan(x, l, r.Asked)
@@ -79,6 +83,7 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 	if err != nil && r.Problem == "" {
 		r.NoPlan = errorInForm(err)
 	}
+
 	s := sheet{Title: "Fail over " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("Where should %s work?", r.Subject()), More: r.Say.Text}, Body: r}
 	return h.renderForm(x, l, status, "request", s)
 }
@@ -94,7 +99,7 @@ func (r request) Subject() string {
 // From returns the site that the failover leaves.
 func (r request) From() string { return cmp.Or(r.HeldGroup.Site, r.ActiveBackendID) }
 
-// Targets returns the sites that the form offers. A failover to the active site ends a hold, and
+// Targets returns the sites that the form offers. A failover to the active site unblocks a held cluster, and
 // promotes pending volumes.
 func (r request) Targets() []place {
 	if r.Held || len(r.Pending) > 0 {
@@ -189,10 +194,12 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	if isDestructive && !r.confirmed(form, r.Asked.Cluster) { //mutant:forced-without-confirmation
 		return h.askRequest(x, r, http.StatusBadRequest)
 	}
+
 	c, _, err := h.connect(x)
 	if err != nil {
 		return err
 	}
+
 	var f client.Failover
 	r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode)
 	if err == nil && isDestructive {
@@ -201,6 +208,7 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	if err == nil {
 		f, err = c.RequestRun(x.Context(), r.Asked, r.Key)
 	}
+
 	switch {
 	case err == nil && f.Run != "":
 		return redirect(x, root+"/runs/"+url.PathEscape(f.Run))

@@ -60,6 +60,7 @@ func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referenc
 	if e.Text("name")+e.Text("project") != "" {
 		return "", objection(http.StatusBadRequest, "A name or a project is for one copy, so nothing was rescued. Choose one copy, or empty these fields.")
 	}
+
 	begun := 0
 	others := map[string]string{}
 	for _, site := range slices.Sorted(maps.Keys(copies)) {
@@ -67,6 +68,7 @@ func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referenc
 		if err != nil {
 			return "", err
 		}
+
 		for _, outcome := range outcomes {
 			value := copyValue(client.LostCopy{BackendID: site, Reference: outcome.Reference})
 			switch {

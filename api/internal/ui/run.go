@@ -27,11 +27,13 @@ func showRun(x *web.Exchange, l *look) (sheet, error) {
 	if err != nil {
 		return sheet{}, faultOf(err)
 	}
+
 	p := progress{Run: r, Rows: movedRows(r), Switched: advice.Switched(r), MaySteer: !r.Finished() && x.Allowed("lockstep:runs:update") == nil}
 	failed, _ := advice.Culprit(r)
 	if r.State == client.RunStopped || (failed.WaitsFor != "" && failed.Stage != client.StageFailover) {
 		p.Failed = failed
 	}
+
 	s := sheet{Title: "Run of " + r.Cluster, Here: root + "/failovers", Say: advice.Run(r)}
 	if f, ok := l.running[r.Cluster]; ok && f.ID == r.Failover && f.Phase != client.PhasePreparing {
 		say := advice.Failover(f)
@@ -40,12 +42,14 @@ func showRun(x *web.Exchange, l *look) (sheet, error) {
 			s.Say.More += " The last attempt has failed: " + why
 		}
 	}
+
 	if cl, err := l.cluster(r.Cluster); err == nil && r.Finished() && cl.Run != nil && cl.Run.ID == r.ID {
 		s.Next = l.next(cl)
 	}
 	if !r.Finished() && !l.led {
 		s.Say, s.Next = l.withoutLeader(), l.next()
 	}
+
 	s.Body = p
 	return s, nil
 }
@@ -61,10 +65,12 @@ func (h *Handlers) steer(do func(*client.Client, context.Context, string) (clien
 		if err != nil {
 			return faultOf(err)
 		}
+
 		// A form that is old, or sent again, would skip a step that its user has not seen.
 		if now := strconv.FormatUint(r.Index, 10); cmp.Or(form.Get("index"), now) != now {
 			return web.NewFault(http.StatusConflict, "The run has changed since the page showed it, so nothing was done. Look at it again.")
 		}
+
 		if _, err := do(c, x.Context(), r.ID); err != nil {
 			return faultOf(err)
 		}

@@ -116,11 +116,13 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 	if err != nil {
 		return err
 	}
+
 	f.Situation = cmp.Or(f.Situation, cl.Situation)
 	if f.outdated { // they were said of another site
 		f.Asked.HostsOff = false
 		f.Asked.LostHosts = nil
 	}
+
 	target := ""
 	question := fmt.Sprintf("Which instances of %s must still be recovered at %s?", cl.Name, cl.SiteName(cl.ActiveBackendID))
 	if f.Mode != "" {
@@ -130,10 +132,12 @@ func (h *Handlers) askFollow(x *web.Exchange, f following, status int) error {
 		target = r.Asked.BackendID
 		question = fmt.Sprintf("Which instances of %s would be recovered in a failover to %s?", cl.Name, cl.SiteName(target))
 	}
+
 	if f.Plan, err = l.api.PlanServers(x.Context(), f.Asked, target, f.Mode); err != nil {
 		f.NoPlan = errorInForm(err)
 	}
 	f.MayFollow = f.Mode == "" && x.Allowed(mayFollow) == nil
+
 	s := sheet{Title: "Instances of " + cl.Name, Say: advice.Sentence{Level: advice.Busy, Text: question}, Body: f}
 	return h.renderForm(x, l, status, "servers", s)
 }

@@ -141,12 +141,14 @@ func (h *Handlers) logIn(x *web.Exchange, form url.Values) error {
 			return web.NewFault(http.StatusServiceUnavailable, "Keystone does not answer. Log in with an emergency token.")
 		}
 	}
+
 	switch {
 	case token == "":
 		return web.BadRequest("Nothing was filled in.")
 	case len(token) > maxCookie:
 		return web.BadRequest("This token is too long for a browser: it has %d bytes, and %d fit.", len(token), maxCookie)
 	}
+
 	x.Request.Header.Set(headerToken, token)
 	if x.TrustsClients() {
 		x.User, x.Project, _ = strings.Cut(token, ":")

@@ -73,6 +73,7 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 	if err != nil {
 		return sheet{}, err
 	}
+
 	var rows []departed
 	for _, cl := range l.clusters {
 		if d := departureOf(cl, site, last[cl.Name]); d.Link != "" {
@@ -80,6 +81,7 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b departed) int { return advice.CompareUrgency(a.Say.Level, b.Say.Level) })
+
 	staying := len(l.clustersAt(site))
 	naming := advice.CommonNaming(l.clusters)
 	s := sheet{Title: capital(naming.SitePhrase(site)), Here: root + "/failovers", Say: departures(naming.SiteName(site), rows, staying), Next: l.next(l.clusters...), Body: rows}

@@ -110,6 +110,7 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	if err != nil {
 		return err
 	}
+
 	isNew := status == http.StatusOK && !x.Query.Has("chosen")
 	if f.outdated {
 		f.forgetChoices()
@@ -117,12 +118,15 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	if isNew && f.Asked.Mode == client.Forced && l.isHealthyAt(site) { // the link is from an outage that has ended
 		f.Asked.Mode = ""
 	}
+
+	// Keep the situation that the user first saw for each cluster, so that a change since then is noticed.
 	shownBefore := f.Situations
 	f.Situations = departure.Situations(l.clusters)
 	maps.Copy(f.Situations, shownBefore)
 	if proposed := f.survey(l); isNew {
 		f.preselect(l, proposed)
 	}
+
 	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err == nil {
 		f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters)
 	}
@@ -130,6 +134,7 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 		f.NoPlan = errorInForm(err)
 	}
 	f.check(x.Context(), c, l)
+
 	s := question("Fail over "+f.SiteName(site), "Where should the clusters of %s fail over to?", f.SitePhrase(site))
 	s.Say.More, s.Body = advice.LostSite(f.Clusters).Text, f
 	return h.renderForm(x, l, status, "forms/site", s)
@@ -157,9 +162,11 @@ func (f *leaving) survey(l *look) (target string) {
 		return cl.Nova && (cl.ActiveBackendID == cl.SiteID(site) || cl.PreviousSite == cl.SiteID(site))
 	})
 	f.Targets = otherSites(f.Clusters, site)
+
 	if f.Asked.Mode != client.Planned && f.Asked.Mode != client.Forced {
 		f.Asked.Mode = advice.LeavingMode(l.clusters, site)
 	}
+
 	switch groups := slices.ContainsFunc(f.Clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID != cl.SiteID(site) }); {
 	case len(f.Targets) == 1:
 		target = f.Targets[0]
@@ -192,10 +199,13 @@ func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
 		f.Moves.Check(ctx, c)
 		return !overdue(ctx)
 	}
+
 	limit := siteGlance
 	if !l.led {
 		limit = planGlance
 	}
+
+	// Try with the instances first. If that times out, check again without them.
 	if f.Asked.Servers {
 		if f.NoServers = !within(limit); !f.NoServers {
 			return
@@ -204,6 +214,7 @@ func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
 			m.Options, m.Checked = client.RunOptions{}, nil
 		}
 	}
+
 	if l.led && f.Asked.Mode == client.Planned {
 		limit = planPatience
 	}
@@ -233,7 +244,7 @@ func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
 	})
 }
 
-// agree finds the moves, and makes sure that they are those that the user has seen and confirmed.
+// agree finds the moves, and makes sure that they are the ones that the user has seen and confirmed.
 func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) (err error) {
 	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err != nil {
 		return err
@@ -245,6 +256,7 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 	if err := confirm(form, o.Site); err != nil && (o.Mode == client.Forced || o.Servers || o.AllowAttached) { //mutant:site-without-confirmation
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime+patience)
 	defer cancel()
 	clusters, err := c.AllClusters(ctx, client.Linearizable)
@@ -254,6 +266,8 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 	if f.Moves, err = o.Moves(ctx, c, clusters); err != nil {
 		return objection(http.StatusBadRequest, "Nothing was done: %s.", err)
 	}
+
+	// Each move must be one that the form has shown, and no change since may have outdated that plan.
 	for _, m := range f.Moves {
 		if m.Due() && !slices.Contains(form["seen"], f.Seen(m)) { //mutant:old-form-moves-a-site
 			return outdatedObjection("%s is not as the plan showed it; read the plan again.", m.Subject())
@@ -262,6 +276,7 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 	if err := f.Moves.Consent(f.Situations, clusters); err != nil {
 		return err
 	}
+
 	if o.Mode == client.Planned && o.Servers { // nothing else gets a veto, and a forced failover must not wait for Nova
 		f.Moves.Check(ctx, c)
 	}
@@ -275,6 +290,7 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 func (f *leaving) request(ctx context.Context, c *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, siteTime)
 	defer cancel()
+
 	status := http.StatusConflict
 	if f.Moves.Request(ctx, c) != nil {
 		status = http.StatusServiceUnavailable
@@ -287,6 +303,8 @@ func (f *leaving) request(ctx context.Context, c *client.Client) error {
 			m.Begun.Phase = now.Phase
 		}
 	})
+
+	// Collect the refusals. A cluster that is already at its target counts as begun.
 	begun := len(f.Moves)
 	for _, m := range f.Moves {
 		if m.Err == nil || hasLeft(ctx, c, m) {
@@ -299,6 +317,7 @@ func (f *leaving) request(ctx context.Context, c *client.Client) error {
 			f.forgetChoices()
 		}
 	}
+
 	if len(f.Refusals) == 0 {
 		return nil
 	}

@@ -130,6 +130,7 @@ func (s scale) phases(f client.Failover) (all []phase) {
 	if f.Phase == client.PhasePreparing {
 		return nil
 	}
+
 	begun := []struct {
 		name string
 		at   time.Time
@@ -138,6 +139,7 @@ func (s scale) phases(f client.Failover) (all []phase) {
 		{client.PhasePromoting, f.PromotingAt},
 		{client.PhaseSwitching, f.SwitchedAt},
 	}
+
 	for i, b := range begun {
 		if b.at.IsZero() {
 			continue

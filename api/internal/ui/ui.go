@@ -122,6 +122,7 @@ func (h *Handlers) Routes() []web.Route {
 	look := lookPolicies()
 	with := func(more ...string) web.Access { return web.Needs(slices.Concat(look, more)...) }
 	request, steer := with(mayFailOver), web.Needs("lockstep:runs:get", "lockstep:runs:update")
+
 	routes := []web.Route{
 		{Method: get, Path: root + "/assets/:file", Access: web.Anyone(), Handle: h.showAsset},
 		{Method: get, Path: root + "/login", Access: web.Anyone(), Handle: h.showLogin},
@@ -147,6 +148,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: root + "/runs/:id/skip", Access: steer, Handle: h.steer((*client.Client).SkipStep)},
 		{Method: post, Path: root + "/runs/:id/cancel", Access: steer, Handle: h.steer((*client.Client).CancelRun)},
 	}
+
 	for _, f := range forms() {
 		path := root + "/clusters/:name/" + f.name
 		routes = append(routes,
@@ -157,6 +159,7 @@ func (h *Handlers) Routes() []web.Route {
 	for _, a := range actions() {
 		routes = append(routes, a.routes(h, look)...)
 	}
+
 	for _, v := range views() {
 		v = v.equipped()
 		access := with(v.policies...)

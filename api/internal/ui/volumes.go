@@ -44,6 +44,7 @@ func (h *Handlers) showVolumes(x *web.Exchange) error {
 		if err != nil {
 			return err
 		}
+
 		f := filterOf(x, l, "volumes")
 		var page client.VolumeProtections
 		err = l.patiently(func(api *client.Client) (err error) {
@@ -53,6 +54,7 @@ func (h *Handlers) showVolumes(x *web.Exchange) error {
 		if err != nil {
 			return err
 		}
+
 		s := sheet{Title: "Volumes", Here: root + "/volumes", Body: volumeTableOf(f, page)}
 		s.Say = advice.Sentence{Level: advice.Busy, Text: "How is each volume protected?"}
 		if !l.led {
@@ -77,6 +79,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		if err != nil {
 			return err
 		}
+
 		var found client.VolumeReport
 		err = l.patiently(func(api *client.Client) (err error) {
 			found, err = api.VolumeReport(x.Context(), x.Param("id"))
@@ -88,6 +91,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		if err != nil {
 			return err
 		}
+
 		if found.Instance != "" {
 			return redirect(x, instancePath(found.Instance))
 		}
