@@ -47,6 +47,7 @@ func Build(src Source) (map[string]any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	schemas, err := section(doc, "components", "schemas")
 	if err != nil {
 		return nil, err
@@ -56,6 +57,8 @@ func Build(src Source) (map[string]any, error) {
 			return nil, err
 		}
 	}
+
+	// Expand the short notation, first in the components and then in the paths.
 	e := expander{schemas: schemas}
 	for name, schema := range schemas {
 		schemas[name] = e.schema(schema)
@@ -66,6 +69,7 @@ func Build(src Source) (map[string]any, error) {
 	for _, parameter := range asNode(lookup(doc, "components", "parameters")) {
 		asNode(parameter)["schema"] = e.schema(asNode(parameter)["schema"])
 	}
+
 	paths, err := section(doc, "paths")
 	if err != nil {
 		return nil, err
@@ -76,6 +80,7 @@ func Build(src Source) (map[string]any, error) {
 		}
 		addProject(doc, paths, at)
 	}
+
 	if err := dangling(doc); err != nil {
 		return nil, err
 	}
@@ -189,6 +194,7 @@ func addRequests(schemas node, requests fs.FS) error {
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		content, err := fs.ReadFile(requests, name)
 		if err != nil {
@@ -198,6 +204,8 @@ func addRequests(schemas node, requests fs.FS) error {
 		if err := json.Unmarshal(content, &schema); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
+
+		// Each definition within the file becomes a schema of its own, see defs.
 		id := requestPrefix + strings.TrimSuffix(name, ".json")
 		schemas[id] = moved(schema, name)
 		for def, schema := range asNode(asNode(schema)[defs]) {
@@ -226,6 +234,7 @@ func moved(schema any, file string) any {
 				v[key] = moved(value, file)
 				continue
 			}
+
 			other, fragment, _ := strings.Cut(ref, "#")
 			if other == "" {
 				other = file
@@ -249,6 +258,7 @@ func addProject(doc, paths node, at string) {
 	if !ok || rest == "" {
 		return
 	}
+
 	item := node{}
 	for method, v := range asNode(paths[at]) {
 		op := asNode(v)
@@ -260,12 +270,15 @@ func addProject(doc, paths node, at string) {
 		for code, response := range responses {
 			responses[code] = component(doc, "responses", id+"_"+code, asNode(response))
 		}
+
+		// The variant needs its own operation ID, and the project as its first parameter.
 		in := maps.Clone(op)
 		in["operationId"] = id + "_in_project"
 		params, _ := op["parameters"].([]any)
 		in["parameters"] = slices.Concat([]any{refTo("parameters", "path_project_id")}, params)
 		item[method] = in
 	}
+
 	paths[v3+"{project_id}/"+rest] = item
 }
 

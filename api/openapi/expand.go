@@ -55,6 +55,7 @@ func (e expander) object(v node) node {
 			out[key] = value
 		}
 	}
+
 	if fields, ok := v["record"].(node); ok {
 		e.record(out, e.inherited(v, fields))
 	}
@@ -169,6 +170,8 @@ func (e expander) operation(method, at string, v any, facts Facts) (node, error)
 	if !ok || short["summary"] == nil {
 		return nil, errors.New("a summary is required")
 	}
+
+	// Copy the ordinary keys. Those of the short notation are expanded below.
 	op := node{"operationId": operationID(method, at)}
 	for key, value := range short {
 		switch key {
@@ -177,6 +180,7 @@ func (e expander) operation(method, at string, v any, facts Facts) (node, error)
 			op[key] = value
 		}
 	}
+
 	if body, ok := short["body"]; ok {
 		op["requestBody"] = node{"required": true, "content": node{"application/json": node{"schema": e.body(body)}}}
 	}
@@ -186,6 +190,7 @@ func (e expander) operation(method, at string, v any, facts Facts) (node, error)
 	if params := parameters(method, at, short["query"]); params != nil {
 		op["parameters"] = params
 	}
+
 	var err error
 	if op["responses"], err = e.responses(method, at, short); err != nil {
 		return nil, err
@@ -246,12 +251,15 @@ func (e expander) responses(method, at string, short node) (node, error) {
 		}
 		all[code] = response
 	}
+
 	for code, response := range asNode(short["responses"]) {
 		all[code] = e.content(response)
 	}
 	if len(all) == 0 {
 		return nil, errors.New("answers are required")
 	}
+
+	// Add the API's common errors, unless the operation describes that status itself.
 	surface, codes := refusals(method, at)
 	if short["body"] != nil && surface != "" {
 		codes = append(codes, "415")
@@ -279,6 +287,7 @@ func refusals(method, at string) (surface string, codes []string) {
 	default:
 		return "", nil
 	}
+
 	if changes(method) {
 		codes = append(codes, "409", "413")
 		if surface == "v3" {
@@ -297,10 +306,12 @@ func addFacts(op node, facts Facts) {
 		op["x-openstack"] = node{"min-ver": since}
 		delete(op, "since")
 	}
+
 	if facts.Public {
 		op["security"] = []any{}
 		return
 	}
+
 	if len(facts.Policies) > 0 {
 		op["x-lockstep-policies"] = each(facts.Policies, func(name any) any { return name })
 	}
