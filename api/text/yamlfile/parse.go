@@ -52,6 +52,7 @@ func parse(content []byte, r *resolver, options ...parser.Option) (ast.Node, err
 	if err != nil {
 		return nil, &Error{Message: err.Error()}
 	}
+
 	tokens, err := scan(text)
 	if err != nil {
 		return nil, err
@@ -63,6 +64,7 @@ func parse(content []byte, r *resolver, options ...parser.Option) (ast.Node, err
 	if err := checkLimits(tokens); err != nil {
 		return nil, err
 	}
+
 	tree, err := parser.Parse(tokens, 0, options...)
 	if err != nil {
 		return nil, explain(err)
@@ -70,6 +72,7 @@ func parse(content []byte, r *resolver, options ...parser.Option) (ast.Node, err
 	if len(tree.Docs) == 0 || tree.Docs[0].Body == nil {
 		return ast.Null(token.New("null", "null", &token.Position{})), nil
 	}
+
 	r.anchors = map[string]ast.Node{}
 	return r.resolve(tree.Docs[0].Body, 0)
 }

@@ -28,6 +28,7 @@ func (r *resolver) resolve(node ast.Node, depth int) (ast.Node, error) {
 	if depth > maxDepth {
 		return nil, tooDeep(at)
 	}
+
 	switch n := node.(type) {
 	case *ast.AnchorNode:
 		value, err := r.resolve(n.Value, depth)
@@ -72,6 +73,8 @@ func (r *resolver) mapping(n *ast.MappingNode, depth int) (ast.Node, error) {
 		}
 		merged = append(merged, more...)
 	}
+
+	// The mapping's own keys come first, so they hide merged keys of the same name.
 	copied, seen := *n, map[string]bool{}
 	copied.Values = nil
 	for i, pair := range append(own, merged...) {
