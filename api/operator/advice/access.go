@@ -10,6 +10,7 @@ import (
 // Access returns the steps for nodes that cannot use Keystone, or that would let no operator in without it.
 func Access(peers []client.Peer) []Step {
 	steps := keystoneOutageSteps(peers)
+
 	var rejected, withoutToken []string
 	var accountError string
 	for _, p := range peers {
@@ -24,6 +25,7 @@ func Access(peers []client.Peer) []Step {
 			withoutToken = append(withoutToken, p.ID)
 		}
 	}
+
 	if len(rejected) > 0 {
 		steps = append(steps, Step{
 			Level:   Bad,

@@ -118,6 +118,7 @@ func AutoSteps(p client.AutoPolicy) []Step {
 		Action:  "see its checks",
 		Command: "lockstep auto show " + p.Name,
 	}
+
 	state := fsm.AutoState(p.State)
 	switch {
 	case p.Fence == client.FenceFailed:
@@ -153,6 +154,7 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	case state == fsm.AutoReady, p.JudgedAt.IsZero():
 		return nil
 	}
+
 	return []Step{step}
 }
 

@@ -78,17 +78,20 @@ func Acceptance(b client.VolumeBlock) []string {
 			fmt.Sprintf("This gives that up, and lets project %s use it as it is. It may hold a mixture of two moments.", b.ProjectID),
 		}
 	}
+
 	lines := []string{fmt.Sprintf("Volume %s is blocked, because %s.", b.ID, explain.BlockCauses(b.Causes))}
 	if slices.Contains(b.Causes, "storage_transfer") {
 		return append(lines, fmt.Sprintf("This stops the attempts, and lets project %s attach it. If the storage has an account for each project, "+
 			"its connections show the former project's password, which opens that project's other volumes.", b.ProjectID))
 	}
+
 	if b.Recipient == b.ProjectID {
 		lines = append(lines, fmt.Sprintf("This lets project %s use it as it is.", b.ProjectID))
 	} else {
 		lines = append(lines, fmt.Sprintf("This takes it and its snapshots from project %s, and returns them to project %s as they are.",
 			b.ProjectID, b.Recipient))
 	}
+
 	if slices.Contains(b.Causes, "superseded") {
 		return append(lines, "The rescued volume stays. Neither volume gets what was written to the other.")
 	}

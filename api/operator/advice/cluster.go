@@ -16,6 +16,7 @@ func Cluster(cl client.Cluster) Sentence {
 	all := len(cl.Members)
 	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.InUse })
 	site := cl.SiteName(cl.ActiveBackendID)
+
 	switch {
 	case cl.Move != "":
 		return say(Busy, "%s.", cinderMigrationStep(cl).Problem)

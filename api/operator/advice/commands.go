@@ -105,6 +105,7 @@ func (f commandForm) match(words []string) (Task, bool) {
 	if f.flag != "" && !slices.Contains(words, f.flag) {
 		return Task{}, false
 	}
+
 	t := Task{Kind: f.kind}
 	fields := map[string]*string{"CLUSTER": &t.Cluster, "SITE": &t.Site, "ID": &t.ID}
 	for i, expected := range strings.Fields(f.words) {
@@ -112,6 +113,7 @@ func (f commandForm) match(words []string) (Task, bool) {
 		if i < len(words) {
 			word = words[i]
 		}
+
 		field, isArgument := fields[expected]
 		switch {
 		case !isArgument && word != expected:

@@ -78,12 +78,14 @@ func DiskPlan(p client.DiskPlan) (sentences []string) {
 				Bytes(p.Cost.FlattenBytes), p.Cost.FlattenTime, Bytes(p.Selection.Rate)),
 			"The replicas take "+Bytes(p.Cost.TargetBytes)+" at the target. Both figures are before Ceph's own redundancy.")
 	}
+
 	if p.Keep > 0 {
 		sentences = append(sentences, "Replication would continue for "+explain.Count(p.Keep, "instance")+".")
 	}
 	if p.Stop > 0 {
 		sentences = append(sentences, "Replication would stop for "+explain.Count(p.Stop, "instance")+", whose replicas would be deleted.")
 	}
+
 	if len(sentences) == 0 && p.Selection.SelectsAny() {
 		return []string{"No selected instance has a disk in Nova's pool at the active site. Instances that get one later would be replicated."}
 	}

@@ -178,6 +178,7 @@ func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 
 // drillSteps is [RunSteps] for a drill.
 func drillSteps(r client.Run) []Step {
 	name := "a drill of " + r.Cluster
+
 	switch {
 	case r.Finished():
 		return nil

@@ -10,6 +10,7 @@ import (
 // Failover says how far a failover is, or how it has ended.
 func Failover(f client.Failover) Sentence {
 	took := Duration(f.FinishedAt.Sub(f.RequestedAt))
+
 	switch {
 	case f.Completes:
 		return completion(f, took)

@@ -15,11 +15,13 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 	if len(targets) == 0 {
 		return Fact{Name: FactLag, Sentence: Sentence{Text: "no replication target"}}
 	}
+
 	best := targets[0]
 	maxLoss := objectivesOf(cl).MaxLoss
 	fact := Fact{Name: FactLag, Sentence: Sentence{Text: lagWords(best), More: "the RPO target is " + maxLoss}}
 	replicaLag := cmp.Or(best.Measured, &client.Replication{}).ReplicaLag
 	lag, unmeasured := time.ParseDuration(cmp.Or(replicaLag, best.Lag))
+
 	switch {
 	case best.State == client.SiteUnknown:
 	case best.State != client.SiteFollowing:
@@ -34,6 +36,7 @@ func lagFact(cl client.Cluster, targets []Site) Fact {
 		fact.Level = Good
 		fact.More = "within the RPO target of " + maxLoss
 	}
+
 	if maxLoss == "" {
 		fact.More = "no RPO target is set"
 	}
@@ -82,6 +85,7 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 	if len(targets) == 0 {
 		return fact
 	}
+
 	site := targets[0]
 	standing := standingOf(cl, site.Name)
 	fact.ID = cmp.Or(standing.Failed, standing.Passed)
@@ -108,6 +112,7 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 		fact.More += "; the next is overdue"
 		fact.concern = "a drill of " + site.InProse() + " is overdue"
 	}
+
 	canDrill := site.State == client.SiteFollowing && site.outlook(cl).Drillable && isStable(cl)
 	switch {
 	case fact.concern == concernDrillCaveat && hasUnprotected(cl): // another drill would have the same caveat

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Stage is a part of the way from the loss of a primary site to renewed protection.
+// Stage is one part of the procedure from the loss of a primary site to renewed protection.
 type Stage struct {
 	Title   string
 	Done    bool
@@ -136,6 +136,7 @@ func drillStages(cl client.Cluster) []Stage {
 	if IsAway(cl) {
 		return []Stage{stage}
 	}
+
 	for _, o := range cl.Outlook {
 		hasPassed := slices.ContainsFunc(objectivesOf(cl).Sites, func(s client.Standing) bool {
 			return s.BackendID == o.BackendID && s.Passed != ""
@@ -151,6 +152,7 @@ func drillStages(cl client.Cluster) []Stage {
 			return []Stage{{Title: stage.Title, Step: undrilled.withDrillCommand(cl, o.BackendID)}}
 		}
 	}
+
 	if !stage.Done {
 		return nil
 	}

@@ -17,6 +17,7 @@ func Notifications(n *client.Notifications, now time.Time) (steps []Step) {
 	if n == nil {
 		return nil
 	}
+
 	if n.Lost > 0 && now.Sub(n.LostAt) < lostNotificationWindow {
 		steps = append(steps, Step{
 			Level: Bad,
@@ -25,6 +26,7 @@ func Notifications(n *client.Notifications, now time.Time) (steps []Step) {
 			Action: "check the bills of that time: see docs/runbooks.md#notifications-are-not-sent",
 		})
 	}
+
 	age := now.Sub(n.Oldest)
 	switch {
 	case n.Waiting > 0 && age > maxNotificationDelay:

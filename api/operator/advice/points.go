@@ -104,6 +104,7 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 			Command: "lockstep points set " + s.Cluster + " --rate N",
 		})
 	}
+
 	if s.Misses != "" {
 		steps = append(steps, Step{
 			Level:   Warn,
@@ -112,6 +113,7 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 			Command: "lockstep points set " + s.Cluster + " --interval " + client.PointIntervalAuto,
 		})
 	}
+
 	if s.LowSpace && s.Policy.History != client.PointHistoryOff {
 		steps = append(steps, Step{
 			Level:   Warn,

@@ -13,6 +13,7 @@ import (
 func Policies(peers []client.Peer) (steps []Step) {
 	var digests []string
 	nodes := map[string][]string{}
+
 	for _, p := range peers {
 		if p.Upkeep == nil || !p.Alive {
 			continue
@@ -24,12 +25,14 @@ func Policies(peers []client.Peer) (steps []Step) {
 				Action:  "fix the file, or the agent will not start again",
 			})
 		}
+
 		digest := cmp.Or(p.Upkeep.Policies.Digest, "the defaults")
 		if nodes[digest] == nil {
 			digests = append(digests, digest)
 		}
 		nodes[digest] = append(nodes[digest], p.ID)
 	}
+
 	if len(digests) < 2 {
 		return steps
 	}

@@ -140,6 +140,7 @@ func volumeRemedy(c client.Cause) Step {
 	fixDriverError := Step{Action: "fix what the driver reports, and check", Command: show}
 	status := Step{Action: "take the next step of", Command: "lockstep status"}
 	failOver := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
+
 	return map[preflight.Cause]Step{
 		preflight.NoTarget: {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; " +
 			"or move each with `lockstep volume retype --migrate`"},

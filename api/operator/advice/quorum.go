@@ -135,6 +135,7 @@ func (q Quorum) NoLeader() Sentence {
 	node := q.status.Node
 	votes := q.Count()
 	leader := slices.IndexFunc(q.peers, q.isRemoteLeader)
+
 	switch {
 	case q.status.Expelled:
 		return say(Bad, "The other nodes refuse %s.", node).with("They may have a leader: ask another node.")

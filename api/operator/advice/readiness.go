@@ -89,11 +89,13 @@ func readinessSteps(cl client.Cluster) []Step {
 		"held", "not_reprotected", "request_refused", "wrong_storage", "no_live_member", "stuck_member",
 		"not_replicating", "target_unreachable", "broken_replicas", "target_full",
 	}
+
 	var steps []Step
 	for _, o := range cl.Outlook {
 		if o.Readiness.State != client.TargetNotReady || slices.Contains(covered, o.Readiness.Code) {
 			continue
 		}
+
 		if o.Readiness.Code == preflight.CodeNoSurvivingQuorum { // one step serves all clusters and targets
 			steps = append(steps, Step{
 				Level:   Warn,

@@ -139,12 +139,14 @@ func quarantineNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
 		if site.Aside.Copies == 0 {
 			continue
 		}
+
 		name := site.BackendID
 		problem := fmt.Sprintf("has quarantined data that no other site has (copies: %d, %s)",
 			site.Aside.Copies, site.Aside.Where)
 		if former, ok := findFormerPrimary(cl, name); ok && former.State != client.OldSiteResyncing {
 			problem += ", and its other volumes may have unreplicated writes too"
 		}
+
 		steps := reprotectSteps(cl, name, problem)
 		switch {
 		case site.Aside.Discarding:

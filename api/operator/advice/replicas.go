@@ -118,6 +118,7 @@ func (s Site) Replicas() string {
 func RecoveryNotes(f client.Failover) []string {
 	r := f.Recovery
 	notes := append(blockedNotes(f), changedSnapshotNotes(f)...)
+
 	if warning := damageWarning(f.DamageRisk); warning != "" {
 		notes = append(notes, warning)
 	}
@@ -128,14 +129,18 @@ func RecoveryNotes(f client.Failover) []string {
 		notes = append(notes, fmt.Sprintf("%s kept running, and may have lost the last writes; to list stale attachments, "+
 			"type: lockstep volume attachment list --stale", explain.Count(f.AttachedClients, "attached client")))
 	}
+
+	// The remaining notes need the recovery record, which only a forced failover has.
 	if r == nil {
 		return notes
 	}
+
 	notes = append(notes, pointNotes(f)...)
 	lost := " may have lost more"
 	if f.Completes { // it has no lag to compare with
 		lost = " may have lost writes that had not been replicated"
 	}
+
 	for _, e := range r.Exceptions {
 		notes = append(notes, explain.Replica(e.ID, fsm.RecoveryCause(e.Cause), e.RecoveryPoint)+lost)
 	}

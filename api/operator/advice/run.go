@@ -15,6 +15,7 @@ func Run(r client.Run) Sentence {
 	if r.Drill != nil {
 		return describeDrill(r)
 	}
+
 	name := runSubject(r)
 	switch r.State {
 	case client.RunRunning:
@@ -31,6 +32,7 @@ func Run(r client.Run) Sentence {
 	case client.RunSuperseded:
 		return say(Warn, "%s was replaced by a later request.", name)
 	}
+
 	took := Duration(r.FinishedAt.Sub(r.RequestedAt))
 	if n := Unfollowed(r); n > 0 {
 		return say(Warn, "%s finished in %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
@@ -101,6 +103,7 @@ func RunStep(s client.RunStep) Sentence {
 	if s.SkippedBy != "" {
 		where = "by " + s.SkippedBy
 	}
+
 	levels := map[string]Level{
 		client.StepRunning: Busy,
 		client.StepDone:    Good,
@@ -114,6 +117,7 @@ func RunStep(s client.RunStep) Sentence {
 func RunSteps(r client.Run) []Step {
 	n := Unfollowed(r)
 	step, waiting := waitingStep(r)
+
 	switch {
 	case r.Drill != nil:
 		return drillSteps(r)

@@ -61,9 +61,11 @@ func Server(s client.RunServer) Sentence {
 	case client.ServerBlocked, client.ServerFailed:
 		level = Bad
 	}
+
 	if s.Problem != "" {
 		more = s.Problem
 	}
+
 	switch {
 	case s.Unreachable:
 		return Sentence{Level: Bad, Text: "unreachable", More: more}
@@ -99,6 +101,7 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	if len(p.Servers) == 0 {
 		return say(Good, "No Nova instance uses %s.", p.Cluster)
 	}
+
 	n := countByReadiness(p)
 	level := Good
 	total := explain.Count(len(p.Servers), "instance")
@@ -111,10 +114,12 @@ func ServerPlan(p client.ServerPlan) Sentence {
 	if n[client.ServerUnknown]+n[client.ServerLeft]+n[client.ServerBlocked]+len(p.Warnings) > 0 {
 		level = Warn
 	}
+
 	text := strings.Join(parts, ", ") + "."
 	if p.Target != "" {
 		text = fmt.Sprintf("In a %s failover to %s, %s", p.Mode, p.SiteName(p.Target), text)
 	}
+
 	more := describeAssumptions(p)
 	if p.Age != "" {
 		more = join(" ", "This uses data from the node's inventory that is up to "+p.Age+" old.", more)

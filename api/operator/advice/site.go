@@ -158,6 +158,7 @@ func (s Site) hasBrokenReplicas() bool { return s.Measured != nil && s.Measured.
 // asTarget adds whether a failover to the site can work, and what it would lose.
 func (s Site) asTarget(o client.Outlook) Site {
 	level := Warn // a failover can start, but the copy may be old
+
 	// A standby is never ready, because it has no source to replicate. Only its replicas count.
 	impaired := o.Readiness.State == client.TargetNotReady
 	if o.State == client.SiteStandby {
@@ -166,6 +167,7 @@ func (s Site) asTarget(o client.Outlook) Site {
 	if s.Level == Good && !impaired {
 		level = Good
 	}
+
 	switch {
 	case o.Planned.Possible:
 		s.Mode = client.Planned

@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// situation holds the facts about a cluster on which a consent rests. It has nothing that changes by the second,
-// such as the lag, because an operator in an outage must not be refused for nothing.
+// situation holds the facts about a cluster on which an operator's confirmation is based. It has nothing that changes
+// by the second, such as the lag, because an operator in an outage must not be refused without need.
 type situation struct {
 	Epoch  uint64 `json:"e"`
 	Active string `json:"a"`
@@ -91,7 +91,7 @@ func isKnownToWork(o client.Outlook) bool {
 	return slices.Contains(answering, o.State) && o.SilentFor == ""
 }
 
-// Route is the way of a failover. It is zero for a request that switches no site.
+// Route is the source, target and mode of a failover. It is zero for a request that switches no site.
 type Route struct{ From, To, Mode string }
 
 // WhyOutdated says why a consent that was given in the situation shown does not cover a request now. It is empty if

@@ -174,6 +174,7 @@ func failoverStep(cl client.Cluster) Step {
 	if startingMember(cl) != "" {
 		remedy = "wait for the driver"
 	}
+
 	to, ok := Target(cl)
 	if !ok {
 		s.Action = remedy
@@ -189,6 +190,8 @@ func failoverStep(cl client.Cluster) Step {
 		}
 		return s
 	}
+
+	// A target can take over. Advise a switchover if one is possible, because it loses no data.
 	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Label()) + workingCloudFlags(cl)
 	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
 	switch {
@@ -265,6 +268,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 			clause:  cl.Name + " is frozen",
 		})
 	}
+
 	enable := Step{
 		Level:   Warn,
 		Command: "lockstep cluster enable " + cl.Name,
@@ -272,6 +276,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 		Task:    Task{Kind: TaskEnable, Cluster: cl.Name},
 		clause:  "new volumes are not allowed yet",
 	}
+
 	runWillEnable := cl.Run != nil && cl.Run.State == client.RunRunning && cl.Run.Asked.Enable
 	thawWillEnable := cl.Frozen && cl.DisabledReason == disabledByFreeze
 	switch {
@@ -291,6 +296,7 @@ func downMemberSteps(cl client.Cluster, peers []client.Peer) (steps []Step) {
 		vote := votes.Of(m.Node)
 		isMissingVoter := vote != "" && vote != preflight.CanVote
 		s := Step{Level: Warn}
+
 		switch {
 		case m.Outside(peers):
 			s.Action = fmt.Sprintf("empty the data directory of %s, then start its agent; the deployment continued without it",

@@ -56,11 +56,13 @@ func Certificates(peers []client.Peer) (steps []Step) {
 		{"node", "the certificate", Step{Command: renew, Note: folder}},
 		{"api", "the API's certificate", Step{Action: "replace the file that api.cert names, which needs no restart"}},
 	}
+
 	for _, kind := range kinds {
 		nodes, first := firstToExpire(peers, kind.use)
 		if nodes == nil {
 			continue
 		}
+
 		s := kind.remedy
 		s.Level = Warn
 		s.Problem = fmt.Sprintf("%s %s, at %s", kind.name, describeExpiry(first), strings.Join(nodes, ", "))
@@ -130,6 +132,7 @@ func Backups(peers []client.Peer) (steps []Step) {
 			}
 		}
 	}
+
 	if anyDisabled && !anyEnabled && !anyUnknown {
 		steps = append(steps, Step{
 			Level:   Warn,

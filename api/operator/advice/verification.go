@@ -22,10 +22,12 @@ func Verification(v client.Verification) Sentence {
 		return say(Warn, "%s: the results of replica verification are not recorded until the upgrade is finalized", v.Cluster)
 	case preflight.VerificationOn:
 	}
+
 	total := v.Verified + v.Pending + v.Overdue + v.Differing
 	if total == 0 {
 		return say(Unknown, "%s: no volume has a replica to verify; a former primary is verified once it is reprotected", v.Cluster)
 	}
+
 	replicated := VolumesAndDisks(total, v.Disks, "replicated")
 	parts := []string{fmt.Sprintf("%s: %d of %s verified within %s", v.Cluster, v.Verified, replicated, LongSpan(v.Period))}
 	level := Good
@@ -41,6 +43,7 @@ func Verification(v client.Verification) Sentence {
 		level = Bad
 		parts = append(parts, fmt.Sprint(v.Differing, " with a replica that differs"))
 	}
+
 	s := Sentence{Level: level, Text: strings.Join(parts, ", ")}
 	if v.Changes != nil {
 		changes := changesClause(*v.Changes)
@@ -76,6 +79,7 @@ func VerificationWarnings(v client.Verification) (warnings []string) {
 	if v.TooLarge {
 		warnings = append(warnings, TooLargeToVerify(v))
 	}
+
 	if v.ChangedSnapshotCount == 0 {
 		return warnings
 	}

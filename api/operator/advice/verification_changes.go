@@ -26,6 +26,7 @@ func Changes(c client.ComparedChanges) Sentence {
 	if c.Age == "" {
 		s.Text = "changes not compared yet"
 	}
+
 	var details []string
 	if c.AtRiskAge != "" && c.AtRiskAge != c.Age {
 		details = append(details, "with snapshot mirroring "+c.AtRiskAge+" ago")
@@ -40,6 +41,7 @@ func Changes(c client.ComparedChanges) Sentence {
 		details = append(details, "late for "+explain.Count(c.Late, "replica"))
 	}
 	s.More = strings.Join(details, "; ")
+
 	switch {
 	case c.Late > 0, c.LateSnapshots > 0:
 		s.Level = Warn

@@ -115,6 +115,7 @@ func (o Order) groupMoves(clusters []client.Cluster, whole Moves) (moves Moves) 
 		if o.leavesAlone(cl) || movesWhole {
 			continue
 		}
+
 		for _, g := range cl.Groups {
 			if g.Site == cl.SiteID(o.Site) { //mutant:site-failover-overlooks-groups
 				moves = append(moves, &Move{

@@ -83,6 +83,7 @@ func unfinishedFailover(cl client.Cluster) string {
 func targetOf(cl client.Cluster, to string) (string, error) {
 	others := slices.DeleteFunc(advice.SiteNames(cl), func(site string) bool { return site == cl.ActiveBackendID })
 	list := strings.Join(cl.SiteLabels(others), ", ")
+
 	var problem string
 	switch {
 	case len(others) == 0:

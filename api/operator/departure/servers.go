@@ -94,6 +94,7 @@ func (m *Move) differsFromOpenRun() bool {
 func (moves Moves) Servers() (all client.ServerPlan) {
 	seen := map[string]bool{}
 	isMeasured := true
+
 	for _, m := range moves {
 		if !m.Options.Servers || m.Err != nil {
 			continue
@@ -101,6 +102,8 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 		if m.Checked == nil || m.Checked.Servers == nil {
 			return client.ServerPlan{}
 		}
+
+		// Take the assumptions from a plan that presumes compute hosts lost.
 		if p := m.Checked.Servers; len(p.AssumedLost) > 0 {
 			all.Naming = p.Naming
 			all.Cluster = p.Cluster
@@ -110,9 +113,11 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			all.With = p.With
 			all.AssumedLost = p.AssumedLost
 		}
+
 		all.Age = cmp.Or(all.Age, m.Checked.Servers.Age) // the clusters share one inventory
 		all.RecoveryTime = longer(all.RecoveryTime, m.Checked.Servers.RecoveryTime)
 		isMeasured = isMeasured && (m.Checked.Servers.RecoveryTime != nil || !advice.MovesServers(*m.Checked.Servers))
+
 		for _, s := range m.plannedServers() {
 			if !seen[s.ID] {
 				all.Servers = append(all.Servers, s)
@@ -120,9 +125,12 @@ func (moves Moves) Servers() (all client.ServerPlan) {
 			}
 		}
 	}
+
 	slices.SortStableFunc(all.Servers, func(a, b client.PlannedServer) int {
 		return cmp.Compare(b.Priority, a.Priority)
 	})
+
+	// The estimate is known only if every cluster that recovers instances has one.
 	if !isMeasured {
 		all.RecoveryTime = nil
 	}

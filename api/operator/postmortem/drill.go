@@ -93,11 +93,13 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 	d := r.Drill.Drill
 	fmt.Fprintf(&page, "# %s\n\n%s\n", plain(r.Title), plain(strings.Join(r.Summary, " ")))
 	writeList(&page, "Warnings", d.Warnings)
+
 	page.WriteString("\n## Steps\n\n| step | state | took | details |\n|---|---|---:|---|\n")
 	for _, s := range r.Drill.Steps {
 		writeRow(&page, s.Name, s.State, advice.Took(s), advice.RunStep(s).More)
 	}
 	writeTwins(&page, d.Twins)
+
 	if len(d.Volumes) > 0 {
 		page.WriteString("\n## Volumes\n\n| volume | name | follows | copied | writable | equal | bytes compared | age | problem |\n|---|---|---|---|---|---|---:|---:|---|\n")
 	}
@@ -108,12 +110,14 @@ func (r DrillReport) WriteMarkdown(w io.Writer) error {
 		writeRow(&page, v.ID, v.Name, yesOrNo(v.Follows), yesOrNo(v.Copied), yesOrNo(v.Writable), yesOrNo(v.Equal),
 			fmt.Sprint(v.Compared), v.Age, v.Problem)
 	}
+
 	writeStragglers(&page, "Volumes that would stay behind", d.StayingVolumes)
 	writeStragglers(&page, "Instances that would stay behind", d.StayingServers)
 	writeStragglers(&page, "Instances whose readiness is unknown", d.UnknownServers)
 	writeList(&page, "What a drill does not prove", r.NotProved)
 	fmt.Fprintf(&page, "\nDrill `%s`.\n", r.Drill.ID)
 	writeRecords(&page, block(runFence, r.Drill.Record))
+
 	_, err := io.WriteString(w, page.String())
 	return err
 }

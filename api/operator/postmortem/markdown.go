@@ -69,11 +69,13 @@ func (r Report) members(page *strings.Builder) {
 		page.WriteString("No member took part.\n")
 		return
 	}
+
 	state := "state"
 	if r.Failover.Finished() {
 		state = "state at the end"
 	}
 	fmt.Fprintf(page, "| member | %s | since, ms | since then |\n|---|---|---:|---|\n", state)
+
 	for _, m := range r.Failover.Members {
 		since, later := "", ""
 		if n := len(m.Reports); n > 0 {
@@ -82,6 +84,7 @@ func (r Report) members(page *strings.Builder) {
 		if m.State == client.MemberSwitched && stateOf(m) != m.State {
 			later = "switched at " + m.At.UTC().Format(time.DateTime+" UTC")
 		}
+
 		state := stateOf(m)
 		if len(m.Reports) == 0 && r.Failover.Finished() {
 			state = "did not answer"

@@ -35,12 +35,14 @@ func NewPeriod(q client.DrillQuery, drills []client.Run) PeriodReport {
 	if !q.Before.IsZero() {
 		p.Title += " until " + date(q.Before.Add(-time.Nanosecond))
 	}
+
 	slices.SortStableFunc(p.Drills, func(a, b client.Run) int { return a.RequestedAt.Compare(b.RequestedAt) })
 	sites := map[string][]client.Run{}
 	for _, r := range p.Drills {
 		site := r.Cluster + " at " + r.SiteName(r.Target)
 		sites[site] = append(sites[site], r)
 	}
+
 	for _, site := range slices.Sorted(maps.Keys(sites)) {
 		p.Summary = append(p.Summary, site+" had "+tally(sites[site]))
 	}

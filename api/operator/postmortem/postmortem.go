@@ -82,12 +82,14 @@ func (r record) followed() string {
 	case r.Phase == client.PhaseFailed, r.Phase == client.PhaseAborted:
 		return fmt.Sprintf("%s stayed at %s.", r.Subject(), r.SiteName(r.From))
 	}
+
 	switched := 0
 	for _, m := range r.Members {
 		if stateOf(m) == client.MemberSwitched {
 			switched++
 		}
 	}
+
 	text := fmt.Sprintf("%d of %s switched", switched, explain.Count(len(r.Members), "member"))
 	if r.SwitchedAt.IsZero() {
 		return text + " so far."
@@ -111,7 +113,7 @@ func (r record) countLeftBehind(n uint64) string {
 	return fmt.Sprintf("%d volumes or disks", n)
 }
 
-// unneeded reports whether the target was in use already, with open gates.
+// unneeded reports whether the target was already the active site, and the cluster was not held.
 func (r record) unneeded() bool {
 	return r.Phase == client.PhaseDone && r.From == r.Target && r.Attempt == 0
 }
@@ -141,6 +143,7 @@ func (r record) lost(servers []client.RunServer) []string {
 		lost = append(lost, fmt.Sprintf("The writes that %s had not replicated to %s. This record does not know how many: "+
 			"the metric lockstep_replication_lag_seconds before the request shows how old they can be.", r.SiteName(r.From), r.SiteName(r.Target)))
 	}
+
 	for _, note := range advice.RecoveryNotes(r.Failover) {
 		lost = append(lost, strings.ToUpper(note[:1])+note[1:]+".")
 	}
@@ -150,6 +153,7 @@ func (r record) lost(servers []client.RunServer) []string {
 	if r.Results.Unreplicated > 0 {
 		lost = append(lost, fmt.Sprintf("%s without replication stayed at another site.", r.countLeftBehind(r.Results.Unreplicated)))
 	}
+
 	if r.Contact.Down {
 		lost = append(lost, fmt.Sprintf("Time: the cluster had been down since %s UTC, for %s before the request.",
 			r.Contact.At.UTC().Format(time.DateTime), max(-r.offset(r.Contact.At), 0).Round(time.Second)))

@@ -64,6 +64,7 @@ func records(written []byte, mark string, pick func(export) [][]byte) (all [][]b
 			found = append(found, line)
 		}
 	}
+
 	for _, record := range found {
 		if len(record) == 0 {
 			continue

@@ -78,6 +78,7 @@ func (r record) downtime(servers []client.RunServer) []string {
 	if last.IsZero() {
 		return nil
 	}
+
 	since := func(from time.Time) time.Duration { return last.Sub(from).Round(time.Millisecond) }
 	text := fmt.Sprintf("%s ran %s after the request", subject, since(r.began()))
 	switch {
@@ -143,16 +144,19 @@ func writeRun(page *strings.Builder, run client.Run) {
 			sentences = append(sentences, fmt.Sprintf("%s: %s.", named.as, strings.Join(named.names, ", ")))
 		}
 	}
+
 	fmt.Fprintf(page, "%s\n\n| step | stage | state | details |\n|---|---|---|---|\n", plain(strings.Join(sentences, " ")))
 	for _, s := range run.Steps {
 		writeRow(page, s.Name, s.Stage, s.State, advice.RunStep(s).More)
 	}
+
 	if run.Policy != "" {
 		page.WriteString("\n| check of the policy | what the leader knew before the fence |\n|---|---|\n")
 	}
 	for _, c := range run.Evidence {
 		writeRow(page, c.Name, c.Message)
 	}
+
 	gap := "\n"
 	for _, s := range run.Servers {
 		if s.State == client.ServerBlocked || s.State == client.ServerFailed || s.Unreachable { // the table of servers has only their last state

@@ -17,12 +17,14 @@ func (r record) timeline() []Event {
 			events = append(events, Event{OffsetMS: r.offset(at).Milliseconds(), At: at, Event: fmt.Sprintf(format, args...)})
 		}
 	}
+
 	add(r.began(), "%s requests the failover", cmp.Or(r.RequestedBy, "a user"))
 	for _, m := range r.Members {
 		for _, report := range m.Reports {
 			add(report.At, "%s", reported(r.SiteName(r.Target), m.Host, report))
 		}
 	}
+
 	for _, a := range r.Attempts {
 		add(a.AssignedAt, "attempt %d: %s is to promote %s", a.Number, a.Executor, r.SiteName(r.Target))
 		add(a.ClaimedAt, "attempt %d: %s calls its driver", a.Number, a.Executor)
@@ -32,12 +34,14 @@ func (r record) timeline() []Event {
 	}
 	add(r.SwitchedAt, "the switch is committed: %s is in use, with epoch %d", r.SiteName(r.Target), r.Epoch)
 	add(r.FinishedAt, "%s", because("the failover is "+r.Phase, r.Error))
+
 	for _, run := range r.Runs {
 		if run.Kind == client.KindFollow {
 			add(run.RequestedAt, "%s", because(cmp.Or(run.RequestedBy, "a user")+" requests instance recovery", run.Reason))
 		}
 		adder(add).run(run)
 	}
+
 	slices.SortStableFunc(events, func(a, b Event) int { return a.At.Compare(b.At) })
 	return events
 }
