@@ -77,11 +77,13 @@ func (s *Server) whyNotReady() error {
 // backends. The format is that of oslo.middleware, which Cinder uses and load balancers expect.
 func (s *Server) healthcheck(x *web.Exchange) error {
 	x.Header().Set(web.HeaderRequestID, "req-"+x.ID)
+
 	status, reason := http.StatusOK, healthyReason
 	servesUsers := s.cfg.ServesUsers != nil && s.cfg.ServesUsers()
 	if err := s.whyNotReady(); err != nil && !servesUsers {
 		status, reason = http.StatusServiceUnavailable, publicReason(x, err)
 	}
+
 	if x.Request.Method == http.MethodHead {
 		if status == http.StatusOK {
 			status = http.StatusNoContent
@@ -89,6 +91,7 @@ func (s *Server) healthcheck(x *web.Exchange) error {
 		x.Bytes(status, web.TypeText, nil)
 		return nil
 	}
+
 	switch prefer(x.Request.Header.Values("Accept"), mediaText, mediaHTML, web.TypeJSON) {
 	case mediaHTML:
 		x.Bytes(status, web.TypeHTML, []byte(healthPage(reason)))

@@ -96,24 +96,29 @@ func (c *snapshotCollector) Describe(chan<- *prometheus.Desc) {}
 func (c *snapshotCollector) Collect(out chan<- prometheus.Metric) {
 	st := c.server.node.Status()
 	gauge(out, "lockstep_build_info", "Always 1; the version is a label.", 1, "version", c.server.cfg.Version)
+
 	gauge(out, "lockstep_raft_applied_index", "Index of the last log entry applied here.", float64(st.AppliedIndex))
 	gauge(out, "lockstep_raft_commit_index", "Index of the last log entry known to be committed.", float64(st.CommitIndex))
 	gauge(out, "lockstep_raft_term", "Term of Raft; it grows with each election.", float64(st.Term))
 	gauge(out, "lockstep_raft_leading", "1 if this node leads.", oneIf(st.Leader == st.Node))
 	gauge(out, "lockstep_raft_leader_known", "1 if this node knows a leader.", oneIf(st.Leader != ""))
 	gauge(out, "lockstep_raft_failure_tolerance", "Voters that may still be lost; -1 if there is no majority.", float64(st.Tolerance))
+
 	gauge(out, "lockstep_disk_stalled", "1 while the disk under the data directory does not answer.", oneIf(!st.Disk.StalledSince.IsZero()))
 	gauge(out, "lockstep_disk_free_bytes", "Free space under the data directory.", float64(st.Disk.FreeBytes))
 	gauge(out, "lockstep_disk_reserve_bytes", "With less free space than this, the node accepts nothing new.", float64(st.Disk.ReserveBytes))
+
 	gauge(out, "lockstep_ready", "1 if the node is ready to serve.", oneIf(c.server.whyNotReady() == nil))
 	gauge(out, "lockstep_event_streams", "Event streams that are open.", float64(c.server.v1.Streams()))
 	c.votes(out)
+
 	state := c.server.node.Known() // a view would delay commits, and the drivers' locks could block it
 	gauge(out, "lockstep_volumes", "Volumes in the deployment.", float64(state.VolumeCount()))
 	collectRetained(out, state)
 	for _, phase := range []fsm.MovePhase{fsm.MoveImporting, fsm.MoveChecking, fsm.MoveExporting, fsm.MoveExported} {
 		gauge(out, "lockstep_move", "1 during that phase of a move from Cinder or back, in which users cannot write.", oneIf(state.Move().Phase == phase), "phase", string(phase))
 	}
+
 	c.clusters(out, state)
 	c.sites(out, state)
 	c.failovers(out, state)
@@ -185,13 +190,16 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 		gauge(out, "lockstep_cluster_held", "1 if a failed failover keeps the gates closed.", oneIf(cl.Held), "cluster", cl.Name)
 		gauge(out, "lockstep_cluster_replication_status", "Always 1; the status is a label.", 1,
 			"cluster", cl.Name, "status", string(cl.ReplicationStatus), "active_backend_id", cl.ActiveBackendID)
+
 		for old := range state.OldSites(cl.Name) {
 			gauge(out, "lockstep_cluster_old_site", "Always 1, for each former primary that is not replicating yet; the state is a label.", 1,
 				"cluster", cl.Name, "backend_id", old.BackendID, "state", string(old.State))
 		}
+
 		c.protection(out, state, &cl)
 		c.lastRun(out, state, cl.Name)
 		c.promise(out, state, &cl)
+
 		counts := map[preflight.Condition]int{}
 		for svc := range state.Members(cl.Name) {
 			if svc.Node == c.node && svc.Reported.ActiveBackendID != "" {
@@ -200,13 +208,15 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 			}
 			counts[preflight.ConditionOf(state, &cl, &svc, c.live)]++
 		}
+
 		if c.live == nil {
 			continue // only a leader knows which services are up
 		}
 		for _, m := range []preflight.Condition{preflight.Current, preflight.Behind, preflight.Failing, preflight.Down, preflight.Stuck} {
 			gauge(out, "lockstep_cluster_members", "Members of a cluster by state.", float64(counts[m]), "cluster", cl.Name, "state", string(m))
 		}
-		// This is no state of the metric above, because installed alert rules take every other state for a fault.
+		// Standby members have their own metric, because installed alert rules would treat one more state of the
+		// metric above as a fault.
 		gauge(out, "lockstep_cluster_standby_members", "Members that are ready to take over the driver of a cluster.",
 			float64(counts[preflight.Standby]), "cluster", cl.Name)
 	}
@@ -219,6 +229,7 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, cl *fsm.Cluste
 		if !r.By(c.node) {
 			continue // its own node exports it
 		}
+
 		labels := []string{"cluster", cl.Name, "host", r.Host, "backend_id", r.BackendID}
 		gauge(out, "lockstep_replication_target_ready", "1 if the target is ready for the loss of the active site. At 0 it is not ready, although a failover may still work.",
 			oneIf(ready[r.BackendID]), labels...)
@@ -226,12 +237,14 @@ func (c *snapshotCollector) targets(out chan<- prometheus.Metric, cl *fsm.Cluste
 			oneIf(r.Healthy), labels...)
 		gauge(out, "lockstep_replication_measured_timestamp_seconds", "Unix time at which the storage last reported the target's replication status.",
 			float64(r.ObservedAt.UnixMilli())/1000, labels...)
+
 		if r.Lag >= 0 {
 			gauge(out, "lockstep_replication_lag_seconds", "Age of the oldest write that the target may lack; absent if unknown.",
 				r.Lag.Seconds(), labels...)
 			gauge(out, "lockstep_replication_loss_seconds", "Span of writes that a forced failover would lose: the lag, or the age of the oldest recovery point that it would use; absent if unknown.",
 				preflight.Measurement(r).LossLag().Seconds(), labels...)
 		}
+
 		report := cmp.Or(r.Replicas, &preflight.ReplicaReport{})
 		gauge(out, "lockstep_replication_replicating_volumes", "Volumes whose replica receives writes. Like the syncing and the broken ones, 0 unless the driver measures single volumes.",
 			float64(report.Replicating), labels...)
@@ -302,7 +315,7 @@ func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.Sta
 	}
 }
 
-// promise sends whether the sites of a cluster keep its promise, and what its drills have shown.
+// promise sends whether the sites of a cluster meet its RPO target and drill schedule, and the results of its drills.
 func (c *snapshotCollector) promise(out chan<- prometheus.Metric, state *fsm.State, cl *fsm.Cluster) {
 	failing := slices.ContainsFunc(state.OpenDrills(cl.Name), func(r fsm.Run) bool { return r.CleanUpError() != nil })
 	gauge(out, "lockstep_drill_clean_up_failing", "1 while a drill of the cluster cannot remove its copies.", oneIf(failing), "cluster", cl.Name)

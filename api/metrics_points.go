@@ -19,12 +19,14 @@ func collectPoints(out chan<- prometheus.Metric, state *fsm.State) {
 			sets = state.PointSets(cl.Name)
 		}
 		status := cover.PointStatus(state, cl.Name, sets, time.Now())
+
 		stuck := 0
 		for h := range state.PointHistories(cl.Name) {
 			if h.Rollback.IsOpen() && h.Rollback.Problem != "" {
 				stuck++
 			}
 		}
+
 		gauge(out, "lockstep_points_kept", "Recovery points that hold the writes from before a rollback, until an operator discards them.",
 			float64(status.Kept.Count), "cluster", cl.Name)
 		gauge(out, "lockstep_points_stuck_rollbacks", "Rollbacks to a recovery point whose last try has failed. Their volumes are blocked.",

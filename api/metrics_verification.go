@@ -17,12 +17,14 @@ func collectVerification(out chan<- prometheus.Metric, state *fsm.State) {
 		sum := v.Summary(func(*fsm.Volume) bool { return true })
 		load := v.Load()
 		collectChanges(out, v, load)
+
 		for _, result := range []preflight.VerificationResult{
 			preflight.Verified, preflight.Pending, preflight.Unverified, preflight.Overdue, preflight.Differs,
 		} {
 			gauge(out, "lockstep_verification_volumes", "Replicated volumes by their worst replica: verified, pending, unverified, overdue or differs.",
 				float64(sum.Volumes[result]), "cluster", cl.Name, "result", string(result))
 		}
+
 		gauge(out, "lockstep_verification_enabled", "1 if the cluster verifies its replicas, and records the results.",
 			oneIf(v.State == preflight.VerificationOn), "cluster", cl.Name)
 		gauge(out, "lockstep_verification_period_seconds", "Time within which every replica should be verified.",

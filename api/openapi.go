@@ -65,10 +65,12 @@ func (s *Server) facts(method, path string) (openapi.Facts, bool) {
 	if !ok {
 		return openapi.Facts{}, false
 	}
+
 	f := openapi.Facts{Public: rt.Public, Policies: rt.Policies}
 	if rt.Since > 0 {
 		f.Since = fmt.Sprintf("3.%d", rt.Since)
 	}
+
 	switch {
 	case rt.List != nil && slices.Contains(slices.Collect(maps.Values(params)), "detail"):
 		f.Policies = rt.List
@@ -80,6 +82,8 @@ func (s *Server) facts(method, path string) (openapi.Facts, bool) {
 		f.Actions = rt.InBody
 		return f, true
 	}
+
+	// List the roles that satisfy all of the operation's policies by default.
 	rules := auth.DefaultPolicies()
 	for _, role := range auth.Roles() {
 		if !slices.ContainsFunc(f.Policies, func(policy string) bool { return !rules.Allows(policy, []string{role}) }) {

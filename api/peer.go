@@ -37,12 +37,14 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 	if x.Param("method") == guardMethod && s.cfg.AnswerGuard != nil {
 		return s.answerGuard(x)
 	}
+
 	from, err := s.peerOf(x.Request)
 	if err != nil {
 		s.log.Debug("rejected request from non-member", "peer", x.Request.RemoteAddr, "error", err)
 		return web.NewFault(http.StatusForbidden, "Only nodes of the deployment may ask this, and say who they are.")
 	}
 	x.FromNode = true
+
 	if theirs := x.Request.Header.Get(client.HeaderDeployment); theirs != s.cfg.Deployment {
 		s.answerRefusal(x, http.StatusMisdirectedRequest, &fsm.Refusal{
 			Code: fsm.ErrInvalid, Field: "deployment", Value: theirs, Allowed: []string{s.cfg.Deployment},
@@ -50,9 +52,12 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 		})
 		return nil
 	}
+
+	// The caller is a node of this deployment. Its body counts against the budget for nodes, not that for users.
 	x.Conn().ProveNode(from)
 	x.MaxBody = maxPeerBody
 	x.ChargeBodyTo(s.asked) //mutant:bodies-of-users-hold-up-nodes
+
 	body, err := x.Read()
 	if err == nil {
 		var answer []byte
@@ -61,6 +66,8 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 			return nil
 		}
 	}
+
+	// Reading or answering has failed. Send a refusal from which the peer can restore the error.
 	f := web.FaultOf(err)
 	refusal := fsm.Refusal{Code: f.Code, Field: f.Field, Value: f.Value, Allowed: f.Allowed}
 	if r, ok := errors.AsType[*fsm.Refusal](err); ok {
@@ -173,6 +180,7 @@ func forwards(method string) bool {
 func (c *PeerClient) client(node, method string) *http.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	use := peerUse{node: node, users: forwards(method), loans: strings.HasPrefix(method, "loan_")}
 	httpClient, ok := c.nodes[use]
 	if !ok {
@@ -180,6 +188,7 @@ func (c *PeerClient) client(node, method string) *http.Client {
 		if use.users {
 			most = maxForwarding
 		}
+
 		// No proxy: leases and failovers must not depend on one.
 		transport := &http.Transport{
 			DialContext:         c.dial,
@@ -191,6 +200,7 @@ func (c *PeerClient) client(node, method string) *http.Client {
 		if c.certificates != nil {
 			transport.TLSClientConfig = c.certificates.Dial(node)
 		}
+
 		httpClient = &http.Client{Transport: transport}
 		c.nodes[use] = httpClient
 	}
@@ -249,11 +259,13 @@ func (c *PeerClient) ask(ctx context.Context, node, address, method string, body
 	req.Header.Set(client.HeaderDeployment, c.deployment)
 	req.Header.Set(headerNode, c.node)
 	req.Header.Set("Content-Type", typeBinary)
+
 	resp, err := c.client(node, method).Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
+
 	if err := c.isNode(node, resp); err != nil {
 		return nil, fmt.Errorf("%w: %s at %s: %w", ErrUnreachable, node, address, err)
 	}
@@ -264,6 +276,7 @@ func (c *PeerClient) ask(ctx context.Context, node, address, method string, body
 	if len(answer) > maxPeerBody {
 		return nil, fmt.Errorf("the answer of %s has more than %d bytes: %w", url, maxPeerBody, fsm.ErrTooLarge)
 	}
+
 	if resp.StatusCode == http.StatusOK {
 		return answer, nil
 	}

@@ -25,11 +25,13 @@ func ReadinessChanges(private *fsm.State, member *fsm.Service, e preflight.Evide
 		if i < 0 || site.ID == cl.ActiveBackendID {
 			continue
 		}
+
 		problem := site.NotReady()
 		ready := problem.Err == nil
 		if ready == cl.Ready(site.ID) {
 			continue
 		}
+
 		reason := []rune(explain.Unready(problem.Err, e.Measured[i])) // this also replaces invalid bytes
 		changes = append(changes, fsm.ReportTarget{
 			Host:      member.Host,
@@ -41,7 +43,7 @@ func ReadinessChanges(private *fsm.State, member *fsm.Service, e preflight.Evide
 	return changes
 }
 
-// knownNodes returns the nodes as this one sees them. It asks no other.
+// knownNodes returns the nodes as this node sees them, without asking another node.
 func (s *Server) knownNodes(ctx context.Context) []preflight.Node {
 	peers, _ := s.node.Peers(ctx) // only a node that is stopping knows none
 	return v1.Nodes(peers)

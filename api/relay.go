@@ -18,10 +18,10 @@ import (
 // headerRelayed names the node that has passed a user's request on.
 const headerRelayed = "X-Lockstep-Relayed"
 
-// relay passes a user's request for a change on to the leader if an operator has taken this
-// node's vote. The leader does not believe such a node when it says what a user wants. So
-// the leader gets the request itself, with the user's token. The pages under /ui send
-// requests of their own, which come here, too.
+// relay forwards a user's change request to the leader if an operator has demoted this node.
+// The leader rejects commands that a demoted node proposes for users, so it must get the
+// original request, with the user's token. A request under /ui is not relayed, but the API
+// requests that the web UI makes for it are.
 func (s *Server) relay(x *web.Exchange) (relayed bool, err error) {
 	if s.cfg.Peers == nil || ui.Owns(x.Request.URL.Path) {
 		return false, nil
@@ -30,9 +30,12 @@ func (s *Server) relay(x *web.Exchange) (relayed bool, err error) {
 	if err == nil || s.node.Status().Leader == s.cfg.Peers.node { // a recovery can make such a node lead //mutant:demoted-leader-locks-users-out
 		return false, nil
 	}
+
+	// A request is relayed at most once, so that it cannot loop between nodes.
 	if from := x.Request.Header.Get(headerRelayed); from != "" {
 		return true, fmt.Errorf("node %s took this node for the leader: %w", from, fsm.ErrNoLeader)
 	}
+
 	if err := s.node.Linearize(x.Context()); err != nil { // waits for a leader
 		return true, err
 	}
@@ -40,6 +43,7 @@ func (s *Server) relay(x *web.Exchange) (relayed bool, err error) {
 	if err != nil {
 		return true, err
 	}
+
 	var leader fsm.Node
 	name := s.node.Status().Leader
 	s.node.View(func(state *fsm.State) { leader, _ = state.Node(name) })
@@ -48,6 +52,7 @@ func (s *Server) relay(x *web.Exchange) (relayed bool, err error) {
 		return true, fmt.Errorf("%w: %w", fsm.ErrNoLeader, err)
 	}
 	defer func() { _ = answer.Body.Close() }()
+
 	maps.Copy(x.Header(), withoutHops(answer.Header))
 	x.LimitWrite()
 	x.WriteHeader(answer.StatusCode)
@@ -66,6 +71,7 @@ func (c *PeerClient) relay(ctx context.Context, to fsm.Node, x *web.Exchange, bo
 	if err != nil {
 		return nil, fmt.Errorf("relay to %s: %w", to.ID, err)
 	}
+
 	req.Host = x.Request.Host // the links in the answer begin with it
 	req.Header = withoutHops(x.Request.Header)
 	req.Header.Del("Authorization")
@@ -74,6 +80,7 @@ func (c *PeerClient) relay(ctx context.Context, to fsm.Node, x *web.Exchange, bo
 	req.Header.Set(headerRelayed, c.node)
 	req.Header.Set(headerNode, c.node)
 	x.Forward(req.Header)
+
 	answer, err := c.client(to.ID, "apply").Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("relay to %s: %w", to.ID, err)

@@ -32,11 +32,13 @@ func (s *Server) newRouter() *httprouter.Router {
 	router.GlobalOPTIONS = s.unrouted(s.cinder.Options)
 	router.MethodNotAllowed = s.unrouted(s.methodNotAllowed)
 	router.NotFound = s.unrouted(s.notFound)
+
 	for _, rt := range s.routes {
 		serve := rt.Serve
 		if serve == nil {
 			serve = func(x *web.Exchange) error { return x.Serve(rt) }
 		}
+
 		handle := func(w http.ResponseWriter, _ *http.Request, params httprouter.Params) {
 			s.answer(w, func(x *web.Exchange) error {
 				x.Params, x.Route = params, rt.Path

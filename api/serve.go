@@ -32,6 +32,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 			s.record(x)
 		}
 	}()
+
 	if r.ContentLength != 0 {
 		// The read deadline keeps a slow client from holding a handler or the connection
 		// forever, even if the handler ignores the body. After the handler returns,
@@ -40,12 +41,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		_ = rc.SetReadDeadline(time.Now().Add(s.cfg.RequestTimeout))
 		defer func() { _ = rc.SetReadDeadline(time.Now().Add(restTimeout)) }()
 	}
+
 	if s.wasRelayed(r) {
 		x.Relayed()
 	}
 	s.ui.TakeSession(x)
 	cinder.Normalise(x)
 	s.confirmDeployment(x)
+
 	if cinder.Owns(x.Request.URL.Path) && r.ContentLength > x.MaxBody { // even if the handler ignores the body //mutant:long-bodies-of-cinder
 		s.refuse(x, &http.MaxBytesError{Limit: x.MaxBody})
 		return
@@ -54,6 +57,8 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		s.refuse(x, x.Unauthorized())
 		return
 	}
+
+	// Without an authenticator, the token has the form "user:project", as with Cinder's noauth.
 	if s.cfg.Authenticator == nil {
 		x.User, x.Project, _ = strings.Cut(r.Header.Get("X-Auth-Token"), ":")
 	}
@@ -94,10 +99,12 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 	if f.Code == web.CodeTooMany {
 		s.metrics.tooMany.Inc()
 	}
+
 	if f.Status == 0 && errors.Is(x.Context().Err(), context.Canceled) {
 		x.WriteHeader(statusClientGone) // if the client is still there, it must not read a success
 		return
 	}
+
 	path := x.Request.URL.Path
 	inCinder := path == "/" || cinder.Owns(path)
 	switch {
@@ -107,6 +114,7 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 	default:
 		f.Status = web.StatusOf(f.Code)
 	}
+
 	if f.Status >= http.StatusInternalServerError && path != "/readyz" { // a node that is not ready is no failure
 		s.log.Warn("request failed", "method", x.Request.Method, "path", path, "status", f.Status, "request", x.ID, "error", err)
 	}
@@ -114,6 +122,7 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 		x.Header().Set("Retry-After", "1") // in seconds
 	}
 	f.SetCauseHeaders(x.Header())
+
 	if inCinder {
 		cinder.Refuse(x, &f)
 		return

@@ -266,9 +266,11 @@ func New(cfg Config) (*Server, error) {
 	if cfg.RequestTimeout < 0 {
 		return nil, fmt.Errorf("api: RequestTimeout %s must not be negative", cfg.RequestTimeout)
 	}
+
 	cfg.setDefaults()
 	s := &Server{cfg: cfg, node: cfg.Node, log: cfg.Logger.Named("api"), asked: web.BodyShares("questions of nodes"), decisions: web.NewDecisions()}
 	s.guardBodies = web.BodyShares("requests of guards")
+
 	var err error
 	if s.metrics, err = newMetrics(cfg.Metrics); err != nil {
 		return nil, fmt.Errorf("api: register metrics: %w", err)
@@ -276,6 +278,7 @@ func New(cfg Config) (*Server, error) {
 	if err := s.addSurfaces(); err != nil {
 		return nil, fmt.Errorf("api: %w", err)
 	}
+
 	s.described = sync.OnceValues(s.describe)
 	s.router = s.newRouter()
 	return s, nil
@@ -297,6 +300,7 @@ func (s *Server) addSurfaces() error {
 		WritesPerSecond: s.cfg.WritesPerSecond, WriteBurst: s.cfg.WriteBurst, Connections: s.cfg.Connections,
 		Measured: s.measured, KnownNodes: s.knownNodes, Prepare: s.cfg.Prepare, Proxies: s.cfg.Proxies, FromItself: s.fromItself,
 	})
+
 	var unseal func(context.Context, string) (string, error)
 	if s.cfg.Sealer != nil {
 		unseal = s.cfg.Sealer.Unseal
@@ -317,6 +321,7 @@ func (s *Server) addSurfaces() error {
 	}); err != nil {
 		return err
 	}
+
 	if s.v1, err = v1.New(v1.Config{
 		CheckBackup: s.cfg.CheckBackup, CheckKey: s.cfg.checkKey, RestoreForOwner: s.cfg.restoreForOwner, Disks: s.cfg.Disks,
 		Node: s.node, Log: s.log, Deployment: s.cfg.Deployment, Version: s.cfg.Version, Timeout: s.cfg.RequestTimeout, Compute: s.cfg.Compute,
@@ -328,9 +333,11 @@ func (s *Server) addSurfaces() error {
 	}); err != nil {
 		return err
 	}
+
 	if s.ui, err = ui.New(ui.Config{Inside: s.inside, Changed: s.changed, LogIn: logIn(s.cfg.Authenticator), Sessions: s.cfg.Sessions}); err != nil {
 		return err
 	}
+
 	s.routes = slices.Concat(s.plainRoutes(), s.v1.Routes(), s.cinder.Routes(), s.ui.Routes())
 	return web.CheckAccess(s.routes)
 }
@@ -339,10 +346,12 @@ func (s *Server) addSurfaces() error {
 func (cfg *Config) setDefaults() {
 	cfg.RequestTimeout = cmp.Or(cfg.RequestTimeout, defaultRequestTimeout)
 	cfg.Connections = cmp.Or(cfg.Connections, defaultConnections)
+
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
 	cfg.setDriverDefaults()
+
 	if cfg.Audit == nil {
 		cfg.Audit = func(Decision) {}
 	}
@@ -360,7 +369,7 @@ func (cfg *Config) setDefaults() {
 	}
 }
 
-// setDriverDefaults gives the answers of a node without drivers.
+// setDriverDefaults sets each missing callback to one that answers like a node without drivers.
 func (cfg *Config) setDriverDefaults() {
 	if cfg.Local == nil {
 		cfg.Local = func(string) string { return "" }
@@ -495,6 +504,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			silent.note(c, state)
 		},
 	}
+
 	var counting sync.WaitGroup
 	defer counting.Wait()
 	whileServing, stopCounting := context.WithCancel(ctx)
@@ -512,6 +522,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		return fmt.Errorf("serve %s: %w", l.Addr(), serveErr)
 	case <-ctx.Done():
 	}
+
 	grace, cancel := context.WithTimeout(base, shutdownGrace)
 	defer cancel()
 	defer time.AfterFunc(silentGrace, silent.close).Stop() //mutant:silent-connections-hold-up-the-stop
