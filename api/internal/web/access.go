@@ -70,8 +70,8 @@ func (a Access) policies() []string {
 	return all
 }
 
-// unnamedAction returns the policies for an action that the table lacks. The handler
-// should reject such an action. If it does not, only an administrator gets through.
+// unnamedAction returns the policies for an action that the route does not list. The handler should reject such an
+// action. If it does not, only an administrator is allowed.
 func unnamedAction() []string { return []string{auth.PolicyAllProjects} }
 
 // Authenticate identifies the caller, once per request.
@@ -83,10 +83,12 @@ func (x *Exchange) Authenticate() error {
 		x.believe()
 		return nil
 	}
+
 	token := x.Request.Header.Get("X-Auth-Token")
 	if bearer, ok := bearerOf(x.Request); ok && token == "" {
 		token = bearer
 	}
+
 	// Access rules see the path without the prefix of a proxy, which a client may have chosen.
 	policies := x.mw.Policies()
 	shown := auth.Request{
@@ -102,12 +104,15 @@ func (x *Exchange) Authenticate() error {
 	if err != nil {
 		return x.Unauthorized()
 	}
+
 	x.User, x.UserName, x.Project = caller.User, caller.Name, caller.Project
 	if !caller.ByService { //mutant:unproven-service-counts
 		shown.ServiceToken = ""
 	}
 	x.shown, x.until = shown, caller.Until
 	x.is(caller, policies)
+
+	// Operators have no limit on concurrent requests, so that users cannot lock them out.
 	if x.operates() {
 		return nil
 	}
@@ -116,8 +121,8 @@ func (x *Exchange) Authenticate() error {
 	return err
 }
 
-// callerOf returns whose token a request shows. But the holder of this node's key may read
-// /v1, as it can read the data directory. So lockstep doctor needs neither a token nor Keystone.
+// callerOf returns the caller that the token of a request identifies. The holder of this node's key may read /v1
+// without a token, because it can read the data directory anyway. So diagnostics work without Keystone.
 func (x *Exchange) callerOf(shown auth.Request) (auth.Caller, error) {
 	switch {
 	case x.reads() && strings.HasPrefix(x.Path, "/v1/") && x.mw.FromItself != nil && x.mw.FromItself(x.Request):
@@ -185,9 +190,8 @@ func (x *Exchange) is(caller auth.Caller, policies *auth.Policies) {
 	x.Admin = x.rights.Allows(auth.PolicyAllProjects, x.rights.Own())
 }
 
-// believe accepts the caller's claimed identity, as noauth does. Without an Admin
-// function every caller may do everything that no rule of oslo.policy forbids an administrator.
-// With one, users who are not administrators are members.
+// believe accepts the identity that the caller claims, as noauth does. Without an Admin function, every caller counts
+// as an administrator. With one, users who are not administrators get the role member.
 func (x *Exchange) believe() {
 	policies, caller := x.mw.Policies(), auth.Caller{User: x.User, Project: x.Project, Roles: []string{auth.RoleMember}}
 	switch {
@@ -238,6 +242,8 @@ func (x *Exchange) authorize(a Access) (policies []string, err error) {
 	if x.rights == nil { // without policies every caller may do everything
 		return nil, nil
 	}
+
+	// Choose the policies that apply: some routes have others for a detailed list, or for each action.
 	policies = a.Policies
 	id := x.Param("id") + x.Param("name")
 	switch {
@@ -258,6 +264,7 @@ func (x *Exchange) authorize(a Access) (policies []string, err error) {
 	case len(policies) == 0: // an unknown route
 		policies = []string{auth.PolicyAny}
 	}
+
 	err = x.judge(a, policies)
 	if err != nil && !x.reads() {
 		_, _ = x.Read() // the record of the refusal says what the caller wanted

@@ -18,12 +18,14 @@ func (x *Exchange) Read() ([]byte, error) {
 	if x.content != nil {
 		return x.content, nil
 	}
+
 	x.chooseBudget()
 	rc := http.NewResponseController(x.ResponseWriter)
 	_ = rc.SetReadDeadline(time.Now().Add(x.mw.Timeout))
 	if x.Request.ContentLength > x.MaxBody {
 		return nil, &http.MaxBytesError{Limit: x.MaxBody}
 	}
+
 	raw, err := x.readShared(http.MaxBytesReader(x.ResponseWriter, x.Request.Body, x.MaxBody))
 	if f, ok := errors.AsType[*Fault](err); ok {
 		return nil, f
@@ -74,12 +76,14 @@ func (x *Exchange) Body() (Object, error) {
 	if err := x.checkType(); err != nil {
 		return nil, err
 	}
+
 	if x.object != nil {
 		return x.object, nil
 	}
 	if !utf8.Valid(raw) {
 		return nil, BadRequest(msgBody)
 	}
+
 	x.raw = bytes.TrimSpace(raw)
 	switch err := json.Unmarshal(raw, &x.object); {
 	case err == nil && x.object != nil:

@@ -36,7 +36,8 @@ func (f *Fault) SetCauseHeaders(header http.Header) {
 	}
 }
 
-// subjectOfRefusal omits a frozen cluster, whose name Cinder's message does not reveal to users.
+// subjectOfRefusal returns the object or the kind of object that a refusal is about, or "". It omits a frozen
+// cluster, whose name Cinder's message does not reveal to users.
 func subjectOfRefusal(r *fsm.Refusal) string {
 	if r.Reason == fsm.ClusterDisabled {
 		return r.Value
@@ -47,6 +48,7 @@ func subjectOfRefusal(r *fsm.Refusal) string {
 	if r.Code == fsm.ErrNotFound && r.Field == "node" { // the leader refuses some of these without a reason
 		return client.SubjectNode
 	}
+
 	missingKinds := map[fsm.Reason]string{
 		fsm.AutoNotFound:         client.SubjectAutoPolicy,
 		fsm.BackupNotRetained:    client.SubjectDeleted,

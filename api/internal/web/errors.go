@@ -118,6 +118,8 @@ func FaultOf(err error) Fault {
 			Cause: Cause{Subject: subjectOfRefusal(r)},
 		}
 	}
+
+	// Any other error has only a code and a text. The text of an internal error is hidden from the client.
 	code, message := fsm.CodeOf(err), err.Error()
 	if code == fsm.ErrInternal && errors.Is(err, context.DeadlineExceeded) {
 		code = fsm.ErrNoLeader

@@ -56,8 +56,8 @@ type Config struct {
 type Middleware struct {
 	Config
 
-	// The bytes of bodies have three budgets, so that neither strangers nor users can keep an
-	// operator from asking for a failover.
+	// Request bodies have three separate byte budgets, so that neither unauthenticated clients nor users can keep an
+	// operator from requesting a failover.
 	ofStrangers, ofUsers, ofOperators *Shares
 
 	waiting *Shares // event streams and blocking reads
@@ -107,11 +107,13 @@ func (x *Exchange) Serve(rt Route) error {
 	if err != nil {
 		return err
 	}
+
 	if !x.reads() {
 		if err := fsm.CheckText("reason", x.Query.Get("reason")); err != nil {
 			return err
 		}
 	}
+
 	if rt.Waits {
 		return x.whileAllowed(policies, func() error { return rt.Handle(x) })
 	}
@@ -129,7 +131,8 @@ func (x *Exchange) Serve(rt Route) error {
 	})
 }
 
-// change calls the handler of a route, unless the leader answers a change instead of this node.
+// change calls the handler of a route that changes something. A demoted node relays the request to the leader
+// instead, also if it learns of its demotion only from the refusal of the change.
 func (x *Exchange) change(rt Route) error {
 	if relayed, err := x.mw.Relay(x); relayed || err != nil {
 		return err

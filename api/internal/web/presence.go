@@ -15,16 +15,16 @@ const (
 	stalePresenceTimeout = 500 * time.Millisecond
 )
 
-// earlyPresence is the question of [Exchange.AskPresence].
+// earlyPresence is the background query that [Exchange.AskPresence] has started.
 type earlyPresence struct {
 	answered chan struct{} // closed once the other fields are set
 	up       map[string]Presence
 	until    time.Time // the end of its use; zero after an error
 }
 
-// AskPresence asks the question of [Exchange.Presence] in the background, so that it shares a round
-// trip with what the request does next. The answer is used for twice as long as it took. So it is
-// not much older than a new one would be on arrival.
+// AskPresence starts the query of [Exchange.Presence] in the background, so that it overlaps with what the request
+// does next. The result stays valid for twice as long as the query took, so it is not much older than the result of a
+// new query would be.
 func (x *Exchange) AskPresence() {
 	if x.stale() {
 		return
@@ -53,6 +53,8 @@ func (x *Exchange) Presence() (up map[string]Presence, known bool, err error) {
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), timeout)
 	defer cancel()
+
+	// Use the result of AskPresence if it is still recent.
 	if early := x.presence; early != nil {
 		wanted := time.Now()
 		<-early.answered
@@ -60,6 +62,7 @@ func (x *Exchange) Presence() (up map[string]Presence, known bool, err error) {
 			return early.up, true, nil
 		}
 	}
+
 	up, err = x.mw.Node.Presence(ctx)
 	switch {
 	case err == nil:

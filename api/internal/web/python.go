@@ -38,10 +38,12 @@ func (p *pyPrinter) value() {
 	if p.out.Len() > maxShown {
 		return
 	}
+
 	token, err := p.dec.Token()
 	if err != nil {
 		return
 	}
+
 	switch t := token.(type) {
 	case json.Delim:
 		p.compound(t)
@@ -84,6 +86,7 @@ func PyQuote(text string) string {
 	if strings.ContainsRune(text, '\'') && !strings.ContainsRune(text, '"') {
 		quote = '"'
 	}
+
 	var b strings.Builder
 	b.WriteRune(quote)
 	for _, r := range text {

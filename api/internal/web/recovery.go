@@ -14,6 +14,7 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 	if r == nil {
 		return nil
 	}
+
 	v := &client.FailoverRecovery{
 		MeasuredAt:          r.MeasuredAt.Time(),
 		RecoveryPoint:       r.RecoveryPoint.Time(),
@@ -22,11 +23,15 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 		InconsistentServers: r.InconsistentServers,
 		InconsistentGroups:  r.InconsistentGroups,
 	}
+
 	p := r.Points
 	v.Points = client.FailoverPoints{
 		Returned: p.Returned, OldestAt: p.OldestAt.Time(), Complete: p.Complete, OneChanged: p.OneChanged, Newest: p.Newest,
 		Uncovered: p.Uncovered, Unfinished: p.Unfinished, Before: f.Moment.Before.Time(), NotEarlier: p.NotEarlier,
 	}
+
+	// Without a reported recovery point, estimate it from the lag at the last contact. Disks that were rolled back
+	// may be older still.
 	if r.RecoveryPoint == 0 && f.Contact.LagKnown {
 		v.MeasuredAt = f.Contact.At.Time()
 		v.RecoveryPoint = v.MeasuredAt.Add(-time.Duration(f.Contact.LagMS) * time.Millisecond)
@@ -37,6 +42,7 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 	if !v.RecoveryPoint.IsZero() {
 		v.Lag = explain.LagBound(v.MeasuredAt.Sub(v.RecoveryPoint))
 	}
+
 	for _, e := range r.Exceptions {
 		v.Exceptions = append(v.Exceptions, client.RecoveryException{ID: e.VolumeID, Cause: string(e.Cause), RecoveryPoint: e.RecoveryPoint.Time()})
 	}

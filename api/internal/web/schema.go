@@ -169,8 +169,8 @@ func (p problemAt) fault(raw json.RawMessage) error {
 	return SchemaFault(field, value, p.message, p.allowed...)
 }
 
-// anyOfFirst ends the comment of a schema of which Cinder checks the alternatives before it
-// looks for unexpected fields. Cinder goes by the order in its source.
+// anyOfFirst ends the $comment of a schema for which Cinder checks the alternatives before it looks for unexpected
+// fields. Cinder checks the keywords in the order of its source code.
 const anyOfFirst = "anyOf first"
 
 // problemsOf returns the violations in an error. Failed alternatives count as one
@@ -182,6 +182,8 @@ func (all *Schemas) problemsOf(err *jsonschema.ValidationError, raw json.RawMess
 	if badNames {
 		err.InstanceLocation = holding(raw, len(err.InstanceLocation), names.Property)
 	}
+
+	// This error is a single violation. Give it the message that Python's jsonschema would.
 	if len(err.Causes) == 0 || anyOf || oneOf || badNames {
 		value := valueAt(raw, err.InstanceLocation)
 		problem := problemAt{at: err.InstanceLocation}
@@ -205,6 +207,7 @@ func (all *Schemas) problemsOf(err *jsonschema.ValidationError, raw json.RawMess
 		}
 		return []problemAt{problem}
 	}
+
 	var found []problemAt
 	for _, cause := range err.Causes {
 		found = append(found, all.problemsOf(cause, raw)...)

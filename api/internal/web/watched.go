@@ -51,6 +51,8 @@ func (m *Middleware) awaitRefusal(ctx context.Context, shown auth.Request, until
 			timer.Stop()
 			return nil
 		}
+
+		// Check the token and the policies again: either may have changed since the request began.
 		rules := m.Policies()
 		shown.ForRules = rules.HasRules()
 		caller, err := auth.Identify(ctx, m.Authenticator, shown)
@@ -63,6 +65,7 @@ func (m *Middleware) awaitRefusal(ctx context.Context, shown auth.Request, until
 		if err := permitted(rules.RightsOf(caller), nil, policies); err != nil {
 			return err
 		}
+
 		until = caller.Until
 	}
 }
