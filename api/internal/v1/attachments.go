@@ -21,6 +21,7 @@ func (h *Handlers) listAttachments(x *web.Exchange) error {
 	if only != "" && only != "true" && only != "false" {
 		return web.FieldFault("stale", only, fmt.Sprintf("stale %q must be true or false.", web.Cut(only)), "true", "false")
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
@@ -32,6 +33,7 @@ func (h *Handlers) listAttachments(x *web.Exchange) error {
 		}
 		before = last.Index
 	}
+
 	rows, next := attachments(x.State, before, only, min(limit, web.MaxLimit))
 	return x.JSON(http.StatusOK, map[string]any{"attachments": rows, "next": next})
 }

@@ -57,7 +57,7 @@ func autoSummaries(state *fsm.State, leader string) []client.AutoPolicy {
 	return all
 }
 
-// currentAutoView is [AutoView] with what the rest of the state and the clock tell.
+// currentAutoView is [AutoView] with the fields that depend on the rest of the state or on the current time.
 func currentAutoView(state *fsm.State, p *fsm.AutoPolicy) client.AutoPolicy {
 	v := AutoView(p)
 	v.Site = state.SiteToFence(&p.Terms)
@@ -70,7 +70,8 @@ func currentAutoView(state *fsm.State, p *fsm.AutoPolicy) client.AutoPolicy {
 	return v
 }
 
-// restOfTimeout counts from the site's last response. A policy needs some seconds more to confirm the loss.
+// restOfTimeout returns what remains of the detection timeout, counted from the site's last response. A policy needs
+// some seconds more to confirm the loss.
 func restOfTimeout(p *fsm.AutoPolicy) time.Duration {
 	var lastResponse fsm.Time
 	for _, contact := range p.Verdict.Contacts {
@@ -101,6 +102,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	v.Disarmed = p.Disarmed
 	v.AcceptedClusters = t.AcceptedClusters
 	v.UndrilledClusters = t.UndrilledClusters
+
 	switch {
 	case t.Mode == fsm.AutoOff:
 		v.State = v.Mode
@@ -112,6 +114,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	if v.State == string(fsm.AutoPaused) && p.Disarmed { // the end of its pause changes nothing
 		v.State = string(fsm.AutoDisarmed)
 	}
+
 	for _, past := range p.History {
 		v.History = append(v.History, verdictView(&past))
 	}
@@ -149,6 +152,7 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "auto_set", &asked); err != nil {
 		return err
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
@@ -159,6 +163,7 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	cmd := fsm.SetAuto{Name: x.Param("name"), By: x.User, Terms: terms}
 	if err := cmp.Or(x.State.Supports(cmd), x.State.CheckAuto(cmd)); err != nil {
 		return err
@@ -167,7 +172,8 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 	return h.commitIfFit(x, p, cmd, h.scopeFailures(x, p, &asked)...)
 }
 
-// scopeFailures returns what an operator must still say about the fence of a policy before it is turned on.
+// scopeFailures returns what an operator must still specify or accept about a policy's fencing before the policy can
+// be turned on.
 func (h *Handlers) scopeFailures(x *web.Exchange, p *fsm.AutoPolicy, asked *client.AutoTerms) []string {
 	first, _ := x.State.Cluster(p.Terms.Clusters[0])
 	if p.Terms.Mode != fsm.AutoOn || first.ActiveBackendID == p.Terms.Target {
@@ -201,17 +207,20 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 	if p.Terms.Mode != fsm.AutoOn {
 		return commitAuto(x, cmd)
 	}
+
 	t, err := h.fresh(x)
 	peers, noPeers := h.Node.Peers(x.Context())
 	if err := cmp.Or(err, noPeers); err != nil {
 		return err
 	}
+
 	var causes []string
 	for _, r := range preflight.ArmingFailures(t.State, p, &preflight.PolicyInputs{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
 		causes = append(causes, explain.PolicyCheck(p, r))
 	}
 	causes = slices.Compact(causes) // some are about the whole site
 	causes = append(causes, otherCauses...)
+
 	for i, cause := range causes {
 		causes[i] = fmt.Sprintf("(%d) %s", i+1, cause)
 	}
@@ -229,6 +238,7 @@ func (h *Handlers) pauseAuto(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "auto_pause", &asked); err != nil {
 		return err
 	}
+
 	span, err := spanOf("duration", asked.Duration)
 	if err != nil {
 		return err
@@ -236,6 +246,7 @@ func (h *Handlers) pauseAuto(x *web.Exchange) error {
 	if span == 0 {
 		return web.FieldFault("duration", asked.Duration, "a pause needs a duration, such as 2h: to end one, arm the policy")
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
@@ -245,8 +256,8 @@ func (h *Handlers) pauseAuto(x *web.Exchange) error {
 	return commitAuto(x, fsm.ArmAuto{Name: x.Param("name"), Pause: span, By: x.User})
 }
 
-// isSpent reports whether a policy has nothing left that a pause could stop. After its failover, it still
-// promotes pending volumes.
+// isSpent reports whether a policy has nothing left to do that a pause could stop. A policy that has failed over may
+// still have to promote pending volumes.
 func isSpent(state *fsm.State, p *fsm.AutoPolicy) bool {
 	hasPending := func(cluster string) bool { return len(state.PendingVolumes(cluster)) > 0 }
 	return p.Disarmed && state.AutoStage(p.Name) == fsm.AutoIdle && !slices.ContainsFunc(p.Terms.Clusters, hasPending)

@@ -29,6 +29,7 @@ func (h *Handlers) setAutopilot(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "autopilot_set", &asked); err != nil {
 		return err
 	}
+
 	cmd := fsm.SetAutopilot{Rules: fsm.Autopilot{Voters: asked.Voters}, Unset: asked.Unset}
 	var err error
 	if cmd.Rules.ReplaceVoterAfter, err = durationOf(fsm.RuleReplaceVoterAfter, asked.ReplaceVoterAfter); err != nil {
@@ -40,6 +41,7 @@ func (h *Handlers) setAutopilot(x *web.Exchange) error {
 	if cmd.Rules == (fsm.Autopilot{}) && len(cmd.Unset) == 0 {
 		return web.BadRequest("The request changes nothing: give voters, replace_voter_after, remove_node_after or unset.")
 	}
+
 	node, configured, err := h.Node.ConfiguredAutopilot(x.Context())
 	if err != nil {
 		return err
@@ -63,8 +65,8 @@ func durationOf(field, text string) (*time.Duration, error) {
 	return &d, nil
 }
 
-// autopilotOf returns the rules in force. Set are the rules of the whole deployment, and
-// configured those of the node that gives the others.
+// autopilotOf returns the rules in force. The rules in set apply to the whole deployment. Any others come from
+// configured, which is the configuration of the named node.
 func autopilotOf(set fsm.Autopilot, node string, configured fsm.Autopilot) client.Autopilot {
 	return client.Autopilot{
 		AutopilotRules: rulesOf(set.Over(configured)), Set: set.Set(), Node: node, Configured: rulesOf(configured),

@@ -20,7 +20,8 @@ import (
 // backupCheckTimeout bounds the check of one candidate for a rescue.
 const backupCheckTimeout = 15 * time.Second
 
-// backupRescue is a request to list or to restore the fallbacks of a cluster.
+// backupRescue is a request to list or to restore the fallbacks of a cluster: the volume backups that can replace its
+// lost volumes.
 type backupRescue struct {
 	client.BackupRescue
 
@@ -169,6 +170,7 @@ func (h *Handlers) chooseByCheck(r *backupRescue, f *preflight.Fallback, rescues
 		if err := cmp.Or(f.CheckOwner(state, b), corruption, outages[b.Store]); err != nil {
 			return err
 		}
+
 		ctx, cancel := context.WithTimeout(all, backupCheckTimeout)
 		defer cancel()
 		fault, err := h.CheckBackup(ctx, r.destination(), b.ID)

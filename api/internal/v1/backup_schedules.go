@@ -42,6 +42,7 @@ func backupScheduleView(state *fsm.State, health *preflight.ScheduleHealth) clie
 			Keep: schedule.Keep, FullEvery: schedule.FullEvery, ExpireOrphaned: &schedule.ExpireOrphaned,
 		},
 	}
+
 	if len(health.Followed) > 0 {
 		view.FollowedExample = health.Followed[0]
 	}

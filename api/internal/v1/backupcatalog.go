@@ -53,12 +53,14 @@ func (h *Handlers) listCatalog(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(x.Context(), client.CatalogTime)
 	defer cancel()
 	ids, err := h.BackupCatalogs.ListCatalog(ctx, store.Name)
 	if err != nil {
 		return nil, storeFault(store, err)
 	}
+
 	marker := x.Request.URL.Query().Get("marker")
 	ids = slices.DeleteFunc(ids, func(id string) bool { return id <= marker })
 	next := ""
@@ -162,12 +164,14 @@ func (h *Handlers) checkCatalogEntry(x *web.Exchange) (any, error) {
 	if err := x.Within(h.Timeout, func() error { return knownCluster(x, cluster) }); err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(x.Context(), client.CatalogTime)
 	defer cancel()
 	entry, err := h.BackupCatalogs.ReadCatalog(ctx, store.Name, x.Param("id"))
 	if err != nil {
 		return nil, storeFault(store, err)
 	}
+
 	entry.Backup.Store = store.Name
 	if _, err := volumeForEntry(x.State, &entry); err != nil {
 		return nil, err
@@ -179,7 +183,8 @@ func (h *Handlers) checkCatalogEntry(x *web.Exchange) (any, error) {
 	return check, nil
 }
 
-// checkImportedBackup makes the quick check, and relies on earlier findings for what that cannot tell.
+// checkImportedBackup runs the quick check of a backup. Earlier findings decide if that check times out, and they add
+// the corruption that it cannot detect.
 func (h *Handlers) checkImportedBackup(ctx context.Context, state *fsm.State, cluster, id string) (client.CatalogCheck, error) {
 	if b, _ := state.VolumeBackup(id); b.Status == fsm.StatusError {
 		return client.CatalogCheck{Fault: "the backup is in status error: " + explain.Refusal(b.Problem)}, nil

@@ -37,6 +37,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 	if err := x.EnsureFresh(); err != nil {
 		return nil, err
 	}
+
 	stores := x.State.BackupStores()
 	views := []client.BackupStore{}
 	for _, store := range stores {
@@ -48,6 +49,8 @@ func listBackupStores(x *web.Exchange) (any, error) {
 			Outages: cover.CurrentOutages(x.State, store.Name),
 		})
 	}
+
+	// Count the usable backups of each store. Those with a known fault are left out of the total.
 	for b := range x.State.StoredBackups() {
 		store, isConfigured := b.StoreAmong(stores)
 		if !isConfigured || !b.Usable() {
@@ -65,6 +68,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 			view.SameSiteBackups++
 		}
 	}
+
 	return map[string]any{"stores": views}, nil
 }
 

@@ -152,6 +152,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held, Error: explain.Refusal(t.AheadReason(cl.Name)),
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
+
 	v.Disks = t.DisksIn(cl.Name)
 	if v.OutOfReach > 0 && v.Disks > 0 {
 		v.DisksOutOfReach = cover.DisksOutOfReach(t.State, cl)
@@ -160,46 +161,56 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 	if v.Nova {
 		v.SiteHosts, v.PreviousSite = t.SitesHaveHosts(cl.Name), t.PreviousSite(cl.Name)
 	}
+
 	v.Rescuable = countRescuable(t.State, cl)
 	v.Pending = pendingOf(t.State, cl)
 	v.Blocked = blockedIn(t.State, cl.Name)
 	v.ChangedSnapshotCount = preflight.NewVerification(t.State, cl.Name, t.now).ChangedSnapshotCount()
+
 	v.Promise, v.Drill = t.promise(cl), t.lastDrill(cl.Name)
 	for _, r := range t.OpenDrills(cl.Name) {
 		if r.ID != v.Drill.ID {
 			v.Cleaning = append(v.Cleaning, t.audience().view(&r))
 		}
 	}
+
 	v.Strays, v.GroupReplication = t.strays(cl.Name), t.groupReplication(cl)
 	v.SetupFaults = t.setupFaults(cl.Name)
 	v.Journals = t.journals(cl.Name)
+
 	if r, ok := t.LastRun(cl.Name); ok {
 		v.Run = new(runView(t.State, &r))
 	}
 	for _, st := range t.MissingSteps(cl.Name) {
 		v.MissingSteps = append(v.MissingSteps, explain.MissingStep(st))
 	}
+
 	v.HeldTarget = t.heldTarget(cl)
 	if g, ok := t.Group(cl.HeldGroup); ok {
 		for at := range t.Moves(cl.Name, g.ID) {
 			v.HeldGroup = client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From}
 		}
 	}
+
+	// If the storage has seen newer failovers than the state, show what an adoption needs.
 	if most, ahead := t.Ahead(cl.Name); ahead {
 		active, _ := t.InUse(cl.Name)
 		v.SiteUnknown = t.AwaitsSiteName(cl.Name)
 		v.Shown = fmt.Sprintf("%s %d %d", active.BackendID, most.Seen.Epoch, most.Seen.Claim)
 		v.Unreached = t.unreached(cl.Name)
 	}
+
 	if f, ok := t.Failover(cl.Failover); ok {
 		v.LastFailover = f.ID
 	}
 	if f, ok := t.Unfinished(cl.Name); ok {
 		v.Failover = f.ID
 	}
+
 	for svc := range t.Members(cl.Name) {
 		v.Members = append(v.Members, t.member(cl, &svc))
 	}
+
 	v.nameSites(web.NamingOf(t.State, cl.Name))
 	return v
 }
@@ -254,9 +265,12 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 	if asked.Confirm != name {
 		return web.FieldFault("confirm", asked.Confirm, fmt.Sprintf("confirm %q must be the name of the cluster, %q", asked.Confirm, name), name)
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
+	// Build the adoption from what the storage reports now, which must be what the caller saw.
 	asked.Site = x.SiteID(name, asked.Site)
 	most, _ := x.State.Ahead(name)
 	active, _ := x.State.InUse(name)
@@ -267,6 +281,8 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 			Message: "the storage has said something else since: look again",
 		}
 	}
+
+	// The caller may choose the active site only if the storage does not report it, and then must do so.
 	if x.State.AwaitsSiteName(name) && asked.Site == "" {
 		sites := x.State.BackendIDs(name)
 		return web.FieldFault("site", "", "the storage does not tell its active site, so site must name it: "+strings.Join(sites, " or "), sites...)
@@ -274,6 +290,7 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 	if asked.Site != "" && asked.Site != active.BackendID && !x.State.AwaitsSiteName(name) {
 		return web.FieldFault("site", asked.Site, "site may differ from the one on record only if the storage does not tell it: leave it out", active.BackendID)
 	}
+
 	cmd.ActiveBackendID = cmp.Or(asked.Site, active.BackendID)
 	if err := x.Commit(name, cmd); err != nil {
 		return err

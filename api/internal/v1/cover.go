@@ -58,12 +58,15 @@ func (h *Handlers) listOwnProtection(x *web.Exchange, marker uint64) (any, error
 	if cluster := x.Query.Get("cluster"); cluster != "" {
 		return nil, web.FieldFault("cluster", cluster, "cluster is a filter for operators: omit it")
 	}
+
+	// Run one such query at a time, because each can look at all volumes.
 	select {
 	case h.ownersTurn <- struct{}{}:
 		defer func() { <-h.ownersTurn }()
 	case <-x.Context().Done():
 		return nil, fmt.Errorf("wait for other protection queries: %w", x.Context().Err())
 	}
+
 	c, err := h.census(x)
 	if err != nil {
 		return nil, err
@@ -78,13 +81,15 @@ func (h *Handlers) listOwnProtection(x *web.Exchange, marker uint64) (any, error
 	return page, nil
 }
 
-// census reads the query, and gathers the evidence about its clusters. Without orders, it allows those of volumes.
+// census parses the query, and gathers the evidence about the clusters that it selects. The allowed sort orders
+// default to those of volumes.
 func (h *Handlers) census(x *web.Exchange, orders ...string) (*cover.Census, error) {
 	all, badFlag := x.Flag("all")
 	limit, badLimit := x.Number("limit", 0)
 	if err := cmp.Or(badFlag, badLimit); err != nil {
 		return nil, err
 	}
+
 	if len(orders) == 0 {
 		orders = cover.Orders()
 	}
@@ -93,10 +98,12 @@ func (h *Handlers) census(x *web.Exchange, orders ...string) (*cover.Census, err
 		message := fmt.Sprintf("sort %q must be one of %s; a leading - reverses the order", web.Cut(order), strings.Join(orders, ", "))
 		return nil, web.FieldFault("sort", order, message, orders...)
 	}
+
 	t, err := h.fresh(x)
 	if err != nil {
 		return nil, err
 	}
+
 	q := client.ProtectionQuery{
 		Cluster: x.Query.Get("cluster"), Project: x.Query.Get("project_id"), Cause: x.Query.Get("cause"), Search: x.Query.Get("search"),
 		All: all, Limit: limit, Marker: x.Query.Get("marker"), Volume: x.Query.Get("volume_id"), Sort: order,

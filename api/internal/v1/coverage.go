@@ -45,6 +45,8 @@ func (h *Handlers) coverages(ctx context.Context, t viewContext, private *fsm.St
 		if t.VolumeCount() <= countedInRequest {
 			return countNow()[cl.Name]
 		}
+
+		// A large deployment uses the last background count. If that is outdated, ask for a new one without waiting.
 		last := h.lastCount.Load()
 		if last == nil || t.now.After(last.validUntil) || last.conditions[cl.Name] != conditionsOf(t.State, cl, sites, h.evidence(ctx, cl.Name, t.live)) {
 			select {
@@ -53,6 +55,7 @@ func (h *Handlers) coverages(ctx context.Context, t viewContext, private *fsm.St
 			}
 			return nil
 		}
+
 		coverage := *last.coverage[cl.Name]
 		coverage.Age = max(t.now.Sub(last.at), 0).Round(time.Second).String()
 		return &coverage

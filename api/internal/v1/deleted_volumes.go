@@ -11,7 +11,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// listDeletedVolumes answers GET /v1/deleted-volumes. Pages go by id, so a marker outlasts its volume.
+// listDeletedVolumes answers GET /v1/deleted-volumes. Pages are sorted by ID, so a marker stays valid after its
+// volume is purged.
 func listDeletedVolumes(x *web.Exchange) (any, error) {
 	limit, err := x.Number("limit", web.MaxLimit)
 	if err := cmp.Or(err, x.EnsureFresh()); err != nil {
@@ -33,6 +34,7 @@ func listDeletedVolumes(x *web.Exchange) (any, error) {
 			ids = append(ids, v.ID)
 		}
 	}
+
 	slices.Sort(ids)
 	if len(ids) > limit {
 		ids = ids[:limit]
@@ -61,6 +63,7 @@ func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
 		DeletedAt: v.Retention.DeletedAt.Time(),
 		ExpiresAt: x.State.ExpiryOf(&v, fsm.TimeOf(time.Now())).Time(),
 	}
+
 	_, lost := x.State.LostAt(id)
 	switch {
 	case lost:

@@ -74,6 +74,7 @@ func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
 	if h.Compute == nil {
 		return nil, noNova()
 	}
+
 	ctx, cancel := context.WithTimeout(x.Context(), client.ServerListTime)
 	defer cancel()
 	if err := p.readNova(ctx, h.Compute, x.State); err != nil {
@@ -85,6 +86,7 @@ func (h *Handlers) planDisks(x *web.Exchange) (any, error) {
 	if err := p.readStorage(ctx, h.Disks); err != nil {
 		return nil, err
 	}
+
 	return p.plan(), nil
 }
 
@@ -174,6 +176,7 @@ func (p *diskPlanner) plan() client.DiskPlan {
 		Cluster: p.cluster.Name, Selection: cover.DiskSelection(p.selection), Instances: []client.PlannedDisks{},
 		Problem: p.found.Problem, Warnings: p.warnings(), Unmeasured: p.unmeasured,
 	}
+
 	var total DiskUsage
 	counts := map[string]int{}
 	for i := range p.instances {
@@ -195,11 +198,13 @@ func (p *diskPlanner) plan() client.DiskPlan {
 		}
 		plan.Instances = append(plan.Instances, row)
 	}
+
 	plan.Start = counts[client.DisksStart]
 	plan.Keep = counts[client.DisksKeep]
 	plan.Stop = counts[client.DisksStop]
 	plan.Cost = p.costOf(total)
 
+	// List the instances with problems first, so that the limit on rows cuts them off last.
 	place := func(row client.PlannedDisks) int {
 		if row.Problem != "" {
 			return -1

@@ -35,13 +35,14 @@ func (a drillAudience) restrict(v *client.Run, r *fsm.Run) {
 	}
 }
 
-// hides is true for a volume that is gone too, because its project is then unknown.
+// hides reports whether the caller may not see a volume. It is true for a deleted volume too, whose project is
+// unknown.
 func (a drillAudience) hides(id string) bool {
 	v, _ := a.state.Volume(id)
 	return !a.sees(v.OwningProject())
 }
 
-// censor removes the name of a hidden volume from a sentence. It stands only behind the ID of a failed volume.
+// censor removes the ID and the name of a hidden volume from a message. A message names only the first failed volume.
 func (a drillAudience) censor(text string, d *fsm.Drill) string {
 	if text == "" {
 		return ""
@@ -57,6 +58,7 @@ func (a drillAudience) censor(text string, d *fsm.Drill) string {
 func textsOfDrill(v *client.Run) []*string {
 	d := v.Drill
 	texts := []*string{&v.Error, &d.CleanUpError}
+
 	for i := range v.Steps {
 		step := &v.Steps[i]
 		texts = append(texts, &step.Message, &step.WaitsFor)
@@ -64,6 +66,7 @@ func textsOfDrill(v *client.Run) []*string {
 			texts = append(texts, &step.Attempts[j].Error)
 		}
 	}
+
 	for i := range d.Warnings {
 		texts = append(texts, &d.Warnings[i])
 	}

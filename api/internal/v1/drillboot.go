@@ -18,10 +18,10 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// usualBootTimeout is how long twins have to pass, unless the request says otherwise.
+// usualBootTimeout is how long test instances have to pass, unless the request says otherwise.
 const usualBootTimeout = 10 * time.Minute
 
-// originals is a Nova that can describe the servers of which a drill boots twins.
+// originals is a Nova client that can describe the instances from which a drill boots test instances (twins).
 type originals interface {
 	instances.Compute
 	// TwinOf returns the name, the flavor, the image properties and the volumes of a server. If Nova keeps the root
@@ -31,7 +31,8 @@ type originals interface {
 	Networks(ctx context.Context, server string) ([]string, error)
 }
 
-// bootOf asks Nova about the servers of a request, so that a mistake is refused and fails no drill.
+// bootOf asks Nova about the instances that a request names, so that a mistake refuses the request instead of failing
+// the drill.
 func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.DrillBoot) (boot *fsm.Boot, err error) {
 	if cmd.Boot, err = bootTerms(asked); err != nil {
 		return nil, err
@@ -40,12 +41,14 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 	if err = cmp.Or(x.State.Supports(cmd), err); err != nil {
 		return nil, fmt.Errorf("drill %s: %w", cmd.Cluster, err)
 	}
+
 	nova, ok := h.Compute.(originals)
 	if !ok {
 		return nil, noNova()
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
 	defer cancel()
+
 	c := twinChoice{nova: nova, state: x.State, cmd: cmd, list: sync.OnceValues(func() ([]instances.Server, error) {
 		return instances.ListServers(ctx, nova)
 	})}
@@ -80,7 +83,7 @@ func bootTerms(asked *client.DrillBoot) (*fsm.Boot, error) {
 	return boot, nil
 }
 
-// twinChoice adds twins to a request.
+// twinChoice adds test instances to a drill request.
 type twinChoice struct {
 	nova       originals
 	state      *fsm.State
@@ -94,6 +97,7 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	if err != nil || slices.ContainsFunc(c.cmd.Boot.Twins, func(t fsm.Twin) bool { return t.Server == id }) {
 		return err
 	}
+
 	twin, err := c.nova.TwinOf(ctx, id)
 	if err != nil {
 		return undescribed(name, err)
@@ -101,6 +105,7 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	if c.state.Supports(fsm.RequestDrill{Boot: &fsm.Boot{Twins: []fsm.Twin{twin}}}) != nil { // the upgrade is not finalized
 		twin.Image = nil
 	}
+
 	twin.Disks = c.withNovaDisks(id, twin.Disks)
 	if len(twin.Disks) == 0 {
 		return web.BadRequest("--boot %q has a local root disk that %s does not replicate to that site, or not yet: "+
@@ -113,16 +118,19 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 		}
 		twin.Disks[i].ID = uuid.NewString()
 	}
+
 	c.cmd.Boot.Twins = append(c.cmd.Boot.Twins, twin)
 	return c.checkNetwork(ctx, name, id)
 }
 
-// withNovaDisks returns the root of a server, then the other replicated disks that Nova keeps, and then the other
-// volumes. It returns nil unless the root can be copied. The config drive would make the twin impersonate its original.
+// withNovaDisks returns the root disk of an instance, then its other replicated local disks, and then its other
+// volumes. It returns nil unless the root disk can be copied. It omits the config drive, with which the test instance
+// would impersonate the original.
 func (c twinChoice) withNovaDisks(server string, volumes []fsm.TwinDisk) []fsm.TwinDisk {
 	if len(volumes) == 0 {
 		return nil
 	}
+
 	root := volumes[0]
 	var others []fsm.TwinDisk
 	records := c.state.DisksOf(server)
@@ -136,6 +144,7 @@ func (c twinChoice) withNovaDisks(server string, volumes []fsm.TwinDisk) []fsm.T
 			others = append(others, fsm.TwinDisk{Volume: v.ID})
 		}
 	}
+
 	if root.Volume == "" {
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 )
 
-// listDrills answers GET /v1/drills. Its marker is a position, so it outlives its drill.
+// listDrills answers GET /v1/drills. Its marker is a position, so it stays valid after its drill is removed.
 func listDrills(x *web.Exchange) error {
 	limit, badLimit := x.Number("limit", web.MaxLimit)
 	since, badSince := instantOf(x, "since")
@@ -41,6 +41,7 @@ func drillPage(audience drillAudience, q client.DrillQuery, marker string, limit
 			page.Next = last
 			break
 		}
+
 		var v client.Run
 		if !q.Reports {
 			v = runView(audience.state, &r)

@@ -32,10 +32,12 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "drill_request", &asked); err != nil {
 		return err
 	}
+
 	id := x.NewID("run")
 	if x.Repeated {
 		return answerRun(x, http.StatusAccepted, id)
 	}
+
 	keep, err := spanOf("keep", asked.Keep)
 	if err != nil {
 		return err
@@ -47,13 +49,17 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 	if err := knownCluster(x, asked.Cluster); err != nil {
 		return err
 	}
+
 	cmd := fsm.RequestDrill{
 		ID: id, Cluster: asked.Cluster, Target: x.SiteID(asked.Cluster, asked.BackendID), Reason: asked.Reason, RequestedBy: x.User, Backups: asked.Backups,
 		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep, Before: before},
 	}
+
+	// Record the user's name only if the log format can store it, and if it is valid text.
 	if x.State.Supports(fsm.RequestDrill{Operator: x.UserName}) == nil && fsm.CheckText("", x.UserName) == nil {
 		cmd.Operator = x.UserName
 	}
+
 	if err := checkScope(x.State, cmd); err != nil {
 		return err
 	}

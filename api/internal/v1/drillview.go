@@ -20,6 +20,7 @@ func drillView(r *fsm.Run) *client.Drill {
 		Chosen: d.Chosen, Tested: totals.Tested, Failed: totals.Failed, KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
 		Operator: d.Operator, Oldest: explain.Lag(totals.Oldest), Abridged: d.Abridged != nil, Alike: d.Alike,
 	}
+
 	if d.Drillable.Total > 0 { // a later attempt may have tested volumes that are gone since
 		v.Drillable = max(d.Drillable.Total, totals.Tested)
 		v.DrillableDisks = d.Drillable.Disks
@@ -27,6 +28,7 @@ func drillView(r *fsm.Run) *client.Drill {
 	v.Asked.Point = d.Asked.Before.Time()
 	v.StayingVolumes.Count, v.StayingServers.Count = d.StayingVolumes.Count, d.StayingServers.Count
 	v.UnknownServers.Count, v.Warnings = d.UnknownServers.Count, drillWarnings(r)
+
 	if b := d.Boot; b != nil {
 		v.Boot = &client.DrillBoot{Network: b.Network, Expect: b.Expect, Timeout: explain.Span(b.Within)}
 		for _, t := range b.Twins {
@@ -36,7 +38,7 @@ func drillView(r *fsm.Run) *client.Drill {
 	return v
 }
 
-// drillWarnings includes the message of the forecast, where log format 3 keeps them.
+// drillWarnings includes the message of the dry-run step, which is where log format 3 keeps the warnings.
 func drillWarnings(r *fsm.Run) []string {
 	all := slices.Clone(r.Drill.Warnings)
 	for _, st := range r.Steps {
@@ -97,7 +99,8 @@ func (t viewContext) lastDrill(cluster string) *client.Run {
 	return nil
 }
 
-// promise returns nil for a cluster with neither a promise nor a drill.
+// promise returns the RPO target and drill schedule of a cluster, and how each site meets them. It returns nil for a
+// cluster that has neither these nor a drill.
 func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 	if !preflight.TracksCompliance(t.State, cl.Name) {
 		return nil

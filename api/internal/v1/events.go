@@ -77,13 +77,17 @@ func (h *Handlers) streamEvents(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	x.BeginEvents()
 	if x.Request.Method == http.MethodHead {
 		x.WriteHeader(http.StatusOK)
 		return nil
 	}
+
 	h.streams.Add(1)
 	defer h.streams.Add(-1)
+
+	// Begin with the index. A reconnecting client also gets the current names, to find out what was removed.
 	begin := []byte(": events from index " + strconv.FormatUint(w.last, 10) + "\n\n")
 	if back {
 		begin = append(begin, encodeEvents([]event{{name: "present", data: w.there}})...)
@@ -91,6 +95,7 @@ func (h *Handlers) streamEvents(x *web.Exchange) error {
 	if err := send(x, begin); err != nil {
 		return nil // the client has disconnected or reads too slowly
 	}
+
 	beat := time.NewTicker(heartbeat)
 	defer beat.Stop()
 	for {
@@ -112,6 +117,8 @@ func awaitChange(x *web.Exchange, changed <-chan struct{}, beat <-chan time.Time
 	ctx := x.Context()
 	breathe := time.NewTimer(breath)
 	defer breathe.Stop()
+
+	// A nil channel blocks, so changes are ignored until the minimum interval has passed.
 	for rested := false; ; {
 		ready := changed
 		if !rested {
@@ -150,17 +157,20 @@ func since(x *web.Exchange) (w watched, back bool, err error) {
 	if text == "" { // a browser returns to its first URL, so the header is newer
 		text = x.Query.Get("index")
 	}
+
 	state := x.Known()
 	w = watched{last: state.Index(), there: namesIn(state)}
 	if text == "" {
 		return w, false, nil
 	}
+
 	if w.last, err = strconv.ParseUint(text, 10, 64); err != nil {
 		return w, true, web.FieldFault("index", text, fmt.Sprintf("index %q must be a whole number that is not negative.", text))
 	}
 	if w.last <= state.Index() {
 		return w, true, nil
 	}
+
 	// This node may be behind. Otherwise the deployment was restored, and its log begins
 	// again before the client's index: then every record may have changed.
 	if err := x.Refresh(); err != nil {

@@ -70,8 +70,11 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 	if err != nil {
 		return err
 	}
+
 	cmd.ID, cmd.RequestedBy = id, x.User
 	cmd.Epoch = consentEpoch(x, cmd.Cluster)
+
+	// Check that the caller's consent and dry run still hold, and that the instances can be recovered.
 	before := x.Preflight(cmd)
 	route := advice.Route{From: before.Request().From, To: before.Request().To, Mode: string(cmd.Mode)}
 	if err := h.checkConsent(x, cmd.Cluster, route); err != nil {
@@ -83,6 +86,7 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 	if err := h.vetoServers(x, before.Request()); err != nil {
 		return err
 	}
+
 	x.AskPresence()
 	err = before.Commit(cmd.Cluster)
 	if _, refused := errors.AsType[*fsm.Refusal](err); refused {
@@ -118,20 +122,24 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	if err := x.EnsureFresh(); err != nil {
 		return fsm.RequestFailover{}, err
 	}
+
 	cluster, err := r.cluster(x.State)
 	if g, ok := x.State.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
 		err = notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
 	}
+
 	r.Target = x.SiteID(cluster, r.Target)
 	cmd := fsm.RequestFailover{
 		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
 	}
+
 	before, invalid := momentOf(r.Point)
 	cmd.Moment = fsm.RecoveryMoment{Choice: r.Recovery, Before: before}
 	if cmd.Moment == (fsm.RecoveryMoment{Choice: fsm.RecoverNewest}) && !preflight.HasPoints(x.State) {
 		cmd.Moment = fsm.RecoveryMoment{} // an older log format does just that
 	}
 	err = cmp.Or(err, invalid, x.State.Supports(fsm.RequestFailover{Moment: cmd.Moment}))
+
 	for _, name := range r.With {
 		if _, ok := x.State.Cluster(name); !ok {
 			err = cmp.Or(err, noCluster(x.State, "with", name))
@@ -140,6 +148,7 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	if x.State.Supports(fsm.FollowServers{Options: fsm.RunOptions{With: r.With}}) != nil {
 		r.With = nil // a site must fail over during an upgrade too
 	}
+
 	if r.Servers || r.Enable || r.HostsOff || r.OldDisksRemoved || len(r.LostHosts)+len(r.Leave)+len(r.With) > 0 { // a plain request must fit older log formats
 		cmd.Run = &r.RunOptions
 		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
@@ -169,6 +178,7 @@ func (r *failoverRequest) cluster(state *fsm.State) (string, error) {
 		}
 		return r.Cluster, nil
 	}
+
 	var names []string
 	for _, cl := range web.ClustersOnHost(state, r.Host) {
 		names = append(names, cl.Name)

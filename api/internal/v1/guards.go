@@ -20,6 +20,7 @@ func (h *Handlers) guardRoutes() []web.Route {
 		handle := func(x *web.Exchange) error { return commitOnGuard(x, command(x.Param("host"))) }
 		return web.Route{Method: method, Path: path, Access: access, Done: http.StatusNoContent, Handle: handle}
 	}
+
 	return []web.Route{
 		{Method: http.MethodGet, Path: "/v1/guards", Access: web.Needs("lockstep:guards:get"), Handle: shown(h.listGuards)},
 		{Method: http.MethodPut, Path: one, Access: register, Done: http.StatusNoContent, Handle: h.addGuard},

@@ -32,6 +32,7 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 		ID: strconv.FormatUint(op.ID, 10), Kind: "restore", State: "running", BackupID: j.BackupID, VolumeID: op.VolumeID, Member: op.Host,
 		Done: j.Done, Total: j.Total, Bandwidth: j.Bandwidth, BeganAt: j.BeganAt.Time(), Store: store.Name, ImageID: op.Image.ID,
 	}
+
 	switch {
 	case op.Kind == fsm.OpUploadVolume:
 		view.Kind = "upload"
@@ -46,6 +47,7 @@ func jobView(state *fsm.State, op *fsm.Operation) client.Job {
 	case op.Kind == fsm.OpDeleteBackup:
 		view.Kind = "delete"
 	}
+
 	switch {
 	case j.Cancelled || j.Copied || j.Error != "":
 		view.State = "ending"

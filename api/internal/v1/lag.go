@@ -104,6 +104,7 @@ func lagEvents(state *fsm.State, cluster string, since fsm.Time) (events []clien
 			events = append(events, client.LagEvent{Kind: client.LagDrillFailed, ID: drill.ID, At: drill.RequestedAt.Time()})
 		}
 	}
+
 	for f := range state.Failovers(0) {
 		if f.Cluster != cluster || f.SwitchedAt < since || !changesSite(&f) {
 			continue

@@ -133,6 +133,7 @@ func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
 		view.ProjectID = v.OwningProject()
 		return view, fsm.Volume{Bootable: isRootDisk(&v)}
 	}
+
 	if sn, isSnapshot := state.Snapshot(c.StorageID); isSnapshot {
 		v, _ = state.Volume(sn.VolumeID)
 		view.Kind, view.Name, view.ProjectID, v.UserID = "snapshot", sn.Name, sn.ProjectID, sn.UserID
@@ -143,6 +144,7 @@ func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
 			v.KeyID, v.VolumeType = "", ""
 		}
 	}
+
 	if o, known := state.Owner(view.ID); known {
 		view.ProjectID = o.ProjectID
 
@@ -189,12 +191,14 @@ func errRescuerLeft() error {
 	return web.NewFault(http.StatusRequestTimeout, "The client has disconnected, so nothing was rescued.")
 }
 
-// findCopies returns the copies that have some sorted references, by reference. A driver may look at the whole site
-// for each page, so this asks for as few as it can. Afterwards, the state shows the rescues that began meanwhile.
+// findCopies returns the copies with the given references, which must be sorted. A driver may scan the whole site for
+// each page, so findCopies asks for as few pages as it can. It then refreshes the state, which so includes the
+// rescues that began in the meantime.
 func (h *Handlers) findCopies(x *web.Exchange, references []string) (map[string]LostCopy, error) {
 	copies := map[string]LostCopy{}
 	listed := "" // the greatest reference that the driver has returned
 	for _, reference := range references {
+		// The driver lists the copies after a marker, so the marker is the reference without its last character.
 		_, last := utf8.DecodeLastRuneInString(reference)
 		for listed < reference {
 			after := max(listed, reference[:len(reference)-last])
@@ -267,6 +271,7 @@ func (h *Handlers) rescueCopy(x *web.Exchange, id string, asked client.RescueReq
 func rescuedVolume(x *web.Exchange, asked client.RescueRequest, found LostCopy) (fsm.Volume, error) {
 	lost, original := describeLost(x, found)
 	useKeyOfCopy(x, &original, found)
+
 	project := cmp.Or(asked.ProjectID, lost.ProjectID)
 	if project == "" {
 		return fsm.Volume{}, web.FieldFault("project_id", "", fmt.Sprintf("%s was deleted or transferred, so an administrator must say whose these data are: add --project", lost.ID))
@@ -279,6 +284,7 @@ func rescuedVolume(x *web.Exchange, asked client.RescueRequest, found LostCopy) 
 			return fsm.Volume{}, web.FieldFault("project_id", project, fmt.Sprintf("these data belong to project %s: omit --project", lost.ProjectID))
 		}
 	}
+
 	if original.VolumeType == "" { // a disk of Nova, or a deleted volume
 		original.VolumeType = replicatedTypeFor(x.State, x.Param("name"), project)
 	}

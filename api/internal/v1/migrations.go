@@ -30,6 +30,7 @@ func migrationView(state *fsm.State, mg *fsm.Migration) client.Job {
 		ID: strconv.FormatUint(mg.ID, 10), Kind: "migrate", State: "running", VolumeID: mg.VolumeID, Member: op.Host, Cluster: mg.To.Cluster,
 		Done: op.Job.Done, Total: op.Job.Total, Bandwidth: mg.Bandwidth, BeganAt: mg.BeganAt.Time(), Waits: op.Job.Waits, Phase: string(mg.Phase),
 	}
+
 	switch {
 	case mg.Problem != nil:
 		view.State, view.Phase = "ending", ""
@@ -40,6 +41,7 @@ func migrationView(state *fsm.State, mg *fsm.Migration) client.Job {
 	case view.Done > 0 && 2*view.Done >= view.Total:
 		view.Phase = "comparing"
 	}
+
 	for _, name := range [...]string{mg.From.Cluster, mg.To.Cluster} {
 		if cl, _ := state.Cluster(name); cl.Frozen || cl.Held {
 			view.State, view.Waits = "waiting", name+" is frozen or held: see lockstep status"

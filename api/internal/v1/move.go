@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// moveRoutes returns the routes for moving in from Cinder, and back. Lists with secrets are
-// asked for by POST, so that the audit records them and no cache keeps them.
+// moveRoutes returns the routes for migrating from Cinder, and for rolling back to Cinder. Lists with secrets use
+// POST, so that the audit records them and no cache keeps them.
 func (h *Handlers) moveRoutes() []web.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	access := web.Needs("lockstep:move")
@@ -36,6 +36,7 @@ func showMove(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	m := x.State.Move()
 	view := client.Move{Phase: cmp.Or(movePhase(x.State), client.MoveServing), Index: m.Index, Imported: m.Imported, Round: m.Round, Checks: []client.ImportCheck{}}
 	if t := m.Tally; t != (fsm.Tally{}) {
@@ -44,6 +45,7 @@ func showMove(x *web.Exchange) error {
 	if m.Source != (fsm.ImportSource{}) {
 		view.Source = client.MoveSource{Cloud: m.Source.Cloud, At: m.Source.At.Time()}
 	}
+
 	for c := range x.State.ImportChecks() {
 		check := client.ImportCheck{
 			Cluster: c.Cluster, Member: c.Owner, Checked: c.Checked, Total: c.Total, OutOfReach: c.OutOfReach, Findings: c.Findings, Unchecked: c.Unchecked, Done: c.Done,

@@ -44,10 +44,12 @@ func (h *Handlers) importBatch(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "move_batch", &asked); err != nil {
 		return err
 	}
+
 	at, err := time.Parse(time.RFC3339, asked.Source.At)
 	if err != nil || fsm.TimeOf(at) <= 0 || at.UTC().Year() > 9999 {
 		return web.FieldFault("source.at", asked.Source.At, fmt.Sprintf("source.at %q must be a time from 1970 to 9999, as in RFC 3339.", asked.Source.At))
 	}
+
 	put, err := decodeRecords(asked.Put)
 	if err != nil {
 		return err
@@ -57,6 +59,7 @@ func (h *Handlers) importBatch(x *web.Exchange) error {
 			return err
 		}
 	}
+
 	batch := fsm.ImportRecords{Put: put, Drop: asked.Drop, Source: fsm.ImportSource{Cloud: asked.Source.Cloud, At: fsm.TimeOf(at)}, Replace: asked.Replace}
 	if err := x.Commit("the move", batch); err != nil {
 		return err
@@ -65,7 +68,7 @@ func (h *Handlers) importBatch(x *web.Exchange) error {
 	return nil
 }
 
-// decodeRecords does not say what it cannot read, because that might be a secret.
+// decodeRecords decodes a batch of records. Its error does not quote the input, which might contain a secret.
 func decodeRecords(text string) (records []fsm.Record, _ error) {
 	encoded, err := base64.StdEncoding.DecodeString(text)
 	if err == nil && len(encoded) > 0 {
@@ -77,11 +80,13 @@ func decodeRecords(text string) (records []fsm.Record, _ error) {
 	return records, nil
 }
 
-// previewImport answers GET /v1/move/previews/{name}. All that would stop the finish is an answer, and no error.
+// previewImport answers GET /v1/move/previews/{name}. Anything that would stop the import from finishing is reported
+// in the response, not as an error.
 func (h *Handlers) previewImport(x *web.Exchange) error {
 	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
 		return err
 	}
+
 	cluster, after := x.Param("name"), x.Query.Get("marker")
 	_, err := x.State.PreviewCheck(cluster, after, 0)
 	var report fsm.ReportChecked
@@ -91,6 +96,7 @@ func (h *Handlers) previewImport(x *web.Exchange) error {
 		defer cancel()
 		report, err = h.PreviewImport(ctx, cluster, after)
 	}
+
 	p := client.ImportPreview{Findings: []client.ImportFinding{}, Check: client.ImportCheck{Cluster: cluster, Total: x.State.VolumesIn(cluster), Problem: problem}}
 	if err != nil {
 		p.Check.Problem = explain.Error(err)

@@ -16,8 +16,8 @@ func pauseForExport(x *web.Exchange) error { return advanceMove(x, fsm.BeginExpo
 // cancelExport answers POST /v1/move/cancel.
 func cancelExport(x *web.Exchange) error { return advanceMove(x, fsm.CancelExport{By: x.User}) }
 
-// exportConnections answers POST /v1/move/connections. It needs the pause: a driver could
-// otherwise connect a server that has just detached.
+// exportConnections answers POST /v1/move/connections. The deployment must be paused, or a driver could reconnect an
+// instance that has just detached.
 func (h *Handlers) exportConnections(x *web.Exchange) error {
 	if err := x.Refresh(); err != nil {
 		return err
@@ -74,6 +74,7 @@ func (h *Handlers) exportRecords(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	p, err := fillPage(records, func(p *page[fsm.Record], r fsm.Record) error {
 		if r.Backup != nil && x.Request.URL.Query().Get("backups") != "true" {
 			return web.FieldFault("backups", "", "the deployment has volume backups, and this client would leave them out: use the lockstep of the nodes' release", "true")
@@ -85,6 +86,7 @@ func (h *Handlers) exportRecords(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	encoded, err := fsm.EncodeRecords(p.Items)
 	if err != nil {
 		return err

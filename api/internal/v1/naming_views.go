@@ -17,6 +17,7 @@ func nameIn(n client.Naming, messages ...*string) {
 func (v *clusterView) nameSites(n client.Naming) {
 	v.Naming = n
 	nameIn(n, &v.Error)
+
 	for i := range v.Members {
 		nameIn(n, &v.Members[i].Error, &v.Members[i].Reported.Error)
 	}
@@ -29,6 +30,7 @@ func (v *clusterView) nameSites(n client.Naming) {
 	for i := range v.Replication {
 		nameIn(n, &v.Replication[i].Error)
 	}
+
 	if v.Promise != nil {
 		for _, site := range v.Promise.Sites {
 			for i := range site.Breaches {

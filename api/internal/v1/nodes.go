@@ -20,6 +20,7 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	if err := h.Ready(); err != nil {
 		notReady = err.Error()
 	}
+
 	state := x.Known()
 	notReady = sharedNaming(state).NameSites(notReady)
 	for cl := range state.Clusters() {
@@ -33,6 +34,7 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	for range state.Services() {
 		services++
 	}
+
 	answer := map[string]any{
 		"node": st.Node, "deployment": h.Deployment, "version": h.Version,
 		"leader": st.Leader, "leading": st.Leader != "" && st.Leader == st.Node, "term": st.Term,
@@ -40,6 +42,8 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 		"not_started": st.NotStarted, "clusters": clusters, "services": services, "volumes": state.VolumeCount(), "unfinished_failovers": unfinished,
 		"stalled_jobs": stalledJobs(state), "auto": autoSummaries(state, st.Leader),
 	}
+
+	// The remaining fields appear only where they apply.
 	if stores := cover.UnavailableStores(state); len(stores) > 0 {
 		answer["unavailable_stores"] = stores
 	}
@@ -87,6 +91,7 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 			"incarnation": r.Incarnation, "node": r.Node, "at": r.At.Time(), "by": r.By, "reason": r.Reason, "backup": r.Backup,
 		}
 	}
+
 	return x.JSON(http.StatusOK, answer)
 }
 
@@ -132,6 +137,7 @@ func (h *Handlers) listPeers(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	all, votes := []client.Peer{}, preflight.CountVotes(Nodes(peers))
 	naming := nodeNaming(x.Known())
 	for _, p := range peers {

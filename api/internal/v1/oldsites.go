@@ -11,8 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// oldSiteView is a site that a failover has left, and that does not follow the active one
-// again yet.
+// oldSiteView is a former primary to which replication has not resumed yet.
 type oldSiteView struct {
 	BackendID string           `json:"backend_id"`
 	State     fsm.OldSiteState `json:"state"`
@@ -67,13 +66,14 @@ func noteOf(old fsm.OldSite) string {
 	return " (" + old.Note + ")"
 }
 
-// reprotect answers POST /v1/clusters/{name}/reprotect. A site that follows by itself has set
-// its own data aside, and the request then names their mark.
+// reprotect answers POST /v1/clusters/{name}/reprotect. A site that resumes replication by itself has quarantined its
+// diverged copies. The request then gives their mark, and discards them.
 func (h *Handlers) reprotect(x *web.Exchange) error {
 	var asked client.DiscardRequest
 	if err := x.Decode(h.schemas, "cluster_reprotect", &asked); err != nil {
 		return err
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
@@ -81,12 +81,14 @@ func (h *Handlers) reprotect(x *web.Exchange) error {
 	if _, ok := x.State.Cluster(name); !ok {
 		return noCluster(x.State, "name", name)
 	}
+
 	asked.Site = x.SiteID(name, asked.Site)
 	if !x.Repeated {
 		if err := h.admitDiscard(x, name, asked); err != nil {
 			return err
 		}
 	}
+
 	var cmd fsm.Command = fsm.ReprotectSite{Cluster: name, BackendID: asked.Site, AskedBy: x.User, Epoch: consentEpoch(x, name)}
 	if asked.Mark != "" {
 		cmd = fsm.DiscardAside{Cluster: name, BackendID: asked.Site, Mark: asked.Mark}
@@ -94,6 +96,7 @@ func (h *Handlers) reprotect(x *web.Exchange) error {
 	if err := x.Commit(name, cmd); err != nil {
 		return err
 	}
+
 	h.Log.Warn("resync of an old site requested", "cluster", name, "site", asked.Site, "set_aside", asked.Mark, "force", asked.Force, "user", x.User)
 	t := h.applied(x)
 	cl, _ := t.Cluster(name)

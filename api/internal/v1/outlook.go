@@ -12,26 +12,31 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// outlooks returns a function that adds what a failover to each site of a cluster would do.
-// That tries failovers and counts records, so it adds nothing unless the request asks for it.
+// outlooks returns a function that adds the failover readiness of each site to the view of a cluster. That needs
+// trial failovers and counts of records, so the function does nothing unless the request asks for it.
 func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, *fsm.Cluster), error) {
 	if wanted, err := x.Flag("outlook"); !wanted {
 		return func(*clusterView, *fsm.Cluster) {}, err
 	}
+
+	// These are shared by all clusters of the response.
 	private, stale := x.Private(), sync.OnceValue(t.staleAttachments)
 	staleDisks := sync.OnceValue(t.staleDisks)
 	coverage := h.coverages(x.Context(), t, private)
+
 	return func(v *clusterView, cl *fsm.Cluster) {
 		evidence := x.Evidence(cl.Name, t.live)
 		sites := preflight.Survey(t.State, private, cl, evidence)
 		v.Outlook = outlookOf(cl, sites)
 		nameOutlooks(v.Naming, v.Outlook)
+
 		v.Coverage = coverage(cl, sites)
 		v.LastFinished = lastFinished(t.State, cl)
 		for i, o := range v.Outlook {
 			v.Outlook[i].Location = t.PhysicalSite(cl.Name, o.BackendID)
 			v.Outlook[i].Drillable = preflight.Drillable(t.State, cl.Name, o.BackendID)
 		}
+
 		noteSilence(v.Outlook, t.State, cl, evidence)
 		v.Situation = situationOf(cl, v.Outlook)
 		if v.Nova {
@@ -50,7 +55,7 @@ func noteSilence(sites []client.Outlook, state *fsm.State, cl *fsm.Cluster, e pr
 	}
 }
 
-// suspiciousSilence is five of a member's measurements.
+// suspiciousSilence is the time in which a member normally takes five measurements.
 const suspiciousSilence = 10 * time.Second
 
 // silence returns [client.Outlook].SilentFor. A large backend may measure slowly, so it needs a second sign: a

@@ -57,11 +57,13 @@ func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (planView, error
 	if err != nil {
 		return planView{}, err
 	}
+
 	p := before.Plan(Nodes(peers), t.live)
 	v := planView{
 		Version: p.Version, Cluster: p.Cluster, Group: p.Group, From: p.From, Target: p.To, Mode: p.Mode,
 		Possible: p.Possible, Completes: p.Completes, MadeAt: &t.now, Expected: t.expected(p.RequestFailover),
 	}
+
 	for _, c := range p.Checks {
 		w := explain.Finding(c.Finding, p.Mode)
 		shown := checkView{Name: c.Name, Result: c.Result, Value: w.Value, Threshold: w.Threshold, Message: w.Message}
@@ -97,7 +99,7 @@ func describeUnreplicated(state *fsm.State, p *planView, count int) string {
 	return text
 }
 
-// likeIt is how many earlier failovers the expected duration counts.
+// likeIt is the number of earlier failovers from which the expected duration is calculated.
 const likeIt = 5
 
 // expected returns the median duration of the last failovers of a cluster in the same mode.
@@ -124,10 +126,12 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 	if err != nil {
 		return err
 	}
+
 	situation, err := h.currentSituation(x, cmd.Cluster) // first, so that it covers nothing that the plan lacks
 	if err != nil {
 		return err
 	}
+
 	before := x.Preflight(cmd)
 	p, err := h.plan(x, before)
 	if err != nil {
@@ -138,6 +142,7 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 		c, plan := h.checkServers(x, r)
 		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed
 	}
+
 	p.AttachedClients = writersOf(x.State, before.Request(), p.Servers).Count
 	p.nameSites(web.NamingOf(x.State, p.Cluster))
 	return x.JSON(http.StatusOK, p)

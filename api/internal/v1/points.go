@@ -74,7 +74,7 @@ func (h *Handlers) setPointPolicy(x *web.Exchange) error {
 	return x.Show(showPointStatus)
 }
 
-// changeSpan sets a duration, unless its text is empty. One word stands for zero.
+// changeSpan sets a duration, unless text is empty. The word given as zero, such as "off", sets it to 0.
 func changeSpan(span *time.Duration, field, text, zero string) (err error) {
 	switch text {
 	case "":
@@ -122,6 +122,7 @@ func (h *Handlers) copyPoint(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "points_copy", &asked); err != nil {
 		return err
 	}
+
 	id := x.NewID("volume")
 	if !x.Repeated {
 		from := fsm.PointSource{VolumeID: asked.VolumeID, ID: asked.Point}
@@ -134,6 +135,7 @@ func (h *Handlers) copyPoint(x *web.Exchange) error {
 			return err
 		}
 	}
+
 	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
 }
 

@@ -111,6 +111,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes, AttachedClients: f.AttachedClients,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 	}
+
 	v.Blocked = blockedBy(f)
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID
@@ -118,10 +119,12 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 	if cl, ok := t.Cluster(f.Cluster); ok && cl.Single {
 		v.Cluster, v.Host = "", f.Cluster
 	}
+
 	v.Results.Disks = disksLeftBehind(t.State, f)
 	for _, failed := range f.NamedFailed {
 		v.Results.Volumes = append(v.Results.Volumes, client.FailedVolume{ID: failed.ID, Reason: failed.Reason})
 	}
+
 	for _, a := range f.Attempts {
 		v.Attempts = append(v.Attempts, failoverAttempt{
 			Number: a.Number, Executor: a.Executor, AssignedAt: timeOf(a.AssignedAt), ClaimedAt: timeOf(a.ClaimedAt),
@@ -131,6 +134,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 	for _, m := range f.Members {
 		v.Members = append(v.Members, t.follower(&m))
 	}
+
 	v.nameSites(web.NamingOf(t.State, f.Cluster))
 	return v
 }
@@ -147,7 +151,7 @@ func (t viewContext) follower(m *fsm.Member) failoverMember {
 	return v
 }
 
-// moment returns how an unfinished failover stands, or nil after its end.
+// moment returns the current progress of an unfinished failover, or nil after its end.
 func (t viewContext) moment(f *fsm.Failover) *client.Moment {
 	if f.Phase.Terminal() {
 		return nil

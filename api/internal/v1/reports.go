@@ -57,11 +57,13 @@ func (h *Handlers) showInstanceReport(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	id := strings.ToLower(x.Param("id"))
 	missing := notFound("id", id, fmt.Sprintf("instance %q could not be found: search the list of instances", web.Cut(id)))
 	if id == "detail" { // Nova would list servers
 		return nil, missing
 	}
+
 	ctx, cancel := context.WithTimeout(x.Context(), novaGlance)
 	defer cancel()
 	report, volumes := c.Instance(ctx, h.cloud(), id)
@@ -86,6 +88,7 @@ func (h *Handlers) showInstanceReport(x *web.Exchange) (any, error) {
 		disk.Attachments = slices.DeleteFunc(disk.Attachments, func(a client.DiskAttachment) bool { return a.Instance != id })
 		report.Disks = append(report.Disks, disk)
 	}
+
 	report.Points = r.points(volumes)
 	report.TestInstances = r.testInstances(id)
 	report.Unread = append(report.Unread, r.unread...)
@@ -98,6 +101,7 @@ func (h *Handlers) showVolumeReport(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	id := x.Param("id")
 	r := newReporter(x, c)
 	v, exists := x.State.Volume(id)
@@ -105,6 +109,7 @@ func (h *Handlers) showVolumeReport(x *web.Exchange) (any, error) {
 	if !exists || !v.HasTenantData() || (v.Disk != nil && !isOperator) {
 		return nil, noVolume(id)
 	}
+
 	disk, visible := r.disk(&v)
 	if !visible {
 		return nil, noVolume(id)
@@ -112,6 +117,7 @@ func (h *Handlers) showVolumeReport(x *web.Exchange) (any, error) {
 	if !isOperator {
 		hideDeployment(&disk)
 	}
+
 	r.nameInstances(h.Compute, disk.Attachments)
 	points := r.points([]string{id})
 	return client.VolumeReport{DiskReport: disk, Points: points, Unread: r.unread}, nil
@@ -146,6 +152,7 @@ func (r *reporter) nameInstances(nova instances.Compute, attachments []client.Di
 			r.omit(client.PartNova, "this node cannot ask Nova about servers")
 			return
 		}
+
 		s, known := instances.RememberedServer(nova, a.Instance)
 		if !known {
 			var err error
@@ -154,6 +161,7 @@ func (r *reporter) nameInstances(nova instances.Compute, attachments []client.Di
 				continue
 			}
 		}
+
 		if r.x.Sees(s.Project) {
 			a.InstanceName = s.Name
 			a.Host = cmp.Or(a.Host, s.Host)

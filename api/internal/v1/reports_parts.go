@@ -71,6 +71,7 @@ func (r *reporter) backups(v *fsm.Volume) (newest []client.BackupSummary, count 
 	if !r.may(client.PartBackups, "backup:get_all") {
 		return newest, 0
 	}
+
 	state := r.x.State
 	stores := state.BackupStores()
 	for _, b := range state.BackupsProtecting(v) {
@@ -81,6 +82,7 @@ func (r *reporter) backups(v *fsm.Volume) (newest []client.BackupSummary, count 
 			r.omit(client.PartBackups, "your role may not see the backups of other projects")
 			continue
 		}
+
 		count++
 		if count > maxReportedBackups {
 			continue
@@ -130,6 +132,7 @@ func (r *reporter) testInstances(instance string) []client.DrillFinding {
 	if !r.may(client.PartDrills, "lockstep:runs:get") {
 		return all
 	}
+
 	state := r.x.State
 	audience := drillAudience{state: state, sees: r.x.Sees}
 	for cl := range state.Clusters() {
@@ -146,6 +149,7 @@ func (r *reporter) testInstances(instance string) []client.DrillFinding {
 			}
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b client.DrillFinding) int { return b.At.Compare(a.At) })
 	return all
 }

@@ -45,6 +45,7 @@ func (h *Handlers) restoreBackup(x *web.Exchange) error {
 	if asked.Confirm != h.Deployment {
 		return web.FieldFault("confirm", asked.Confirm, fmt.Sprintf("confirm %q must be the name of the deployment, %q", asked.Confirm, h.Deployment), h.Deployment)
 	}
+
 	id := x.Param("id")
 	err := x.Commit(id, fsm.RestoreBackup{
 		Restore: id, Size: asked.Size, Deployment: h.Deployment, Node: x.NodeStatus().Node, By: x.User, Reason: asked.Reason,
@@ -52,6 +53,7 @@ func (h *Handlers) restoreBackup(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	h.Log.Warn("backup restored", "user", x.User, "reason", asked.Reason, "bytes", asked.Size)
 	return h.showStatus(x)
 }

@@ -21,10 +21,12 @@ func (h *Handlers) retentionRoutes() []web.Route {
 		del  = http.MethodDelete
 		done = http.StatusNoContent
 	)
+
 	mayRead := web.Needs("lockstep:deleted_volumes:get")
 	maySet := web.Needs("lockstep:retention:set")
 	mayRestore := web.Needs("lockstep:deleted_volumes:restore")
 	mayPurge := web.Needs("lockstep:deleted_volumes:purge")
+
 	return []web.Route{
 		{Method: get, Path: "/v1/retention", Access: mayRead, Handle: shown(showRetention)},
 		{Method: http.MethodPut, Path: "/v1/retention", Access: maySet, Handle: h.setRetention},
@@ -107,10 +109,12 @@ func retentionChange(asked client.Retention) (fsm.SetRetention, error) {
 	case period != nil:
 		cmd.Policy.Period = *period
 	}
+
 	if asked.Limit != "" {
 		cmd.WithinQuota = new(asked.Limit == client.RetainWithinQuota)
 		cmd.WithinPool = new(asked.Limit == client.RetainWithinPool)
 	}
+
 	if asked.Lock == client.RetentionUnlocked {
 		cmd.Lock = new(time.Duration)
 		return cmd, nil

@@ -20,12 +20,14 @@ func (h *Handlers) revokePeer(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	cmd := fsm.RevokeNodeKeys{Node: x.Param("id"), Key: asked.Key}
 	if cutsOffNode(x.State, cmd) {
 		if err := h.checkQuorumWithout(x, cmd.Node); err != nil {
 			return err
 		}
 	}
+
 	if err := x.Commit(cmd.Node, cmd); err != nil {
 		return err
 	}

@@ -64,17 +64,20 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "run_request", &asked); err != nil {
 		return err
 	}
+
 	x.MayBegin()
 	id := x.NewID("run")
 	if x.Repeated {
 		return answerRun(x, http.StatusAccepted, repeatedRun(x.State, asked.Cluster, id))
 	}
+
 	if err := knownCluster(x, asked.Cluster); err != nil {
 		return err
 	}
 	if err := h.checkConsent(x, asked.Cluster, advice.Route{}); err != nil {
 		return err
 	}
+
 	epoch := consentEpoch(x, asked.Cluster)
 	o := fsm.RunOptions{LostHosts: asked.LostHosts, Leave: asked.Leave, HostsOff: asked.HostsOff, OldDisksRemoved: asked.OldDisksRemoved}
 	if o.HostsOff || len(o.LostHosts)+len(o.Leave) > 0 {
@@ -84,6 +87,9 @@ func (h *Handlers) followServers(x *web.Exchange) error {
 			return web.BadRequest("%v", err)
 		}
 	}
+
+	// If a run is still in progress, add the request's declarations to it where possible, instead of starting
+	// another.
 	if amend, ok := amendment(x.State, asked.Cluster, o); ok {
 		return commitRun(x, amend.ID, amend)
 	}

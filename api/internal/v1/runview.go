@@ -23,6 +23,7 @@ func runView(state *fsm.State, r *fsm.Run) client.Run {
 		RequestedAt: r.RequestedAt.Time(), FinishedAt: r.FinishedAt.Time(), Index: r.Index,
 		FencedHosts: r.Fenced, Counts: map[string]int{},
 	}
+
 	if isDrill(r) {
 		v.Drill = drillView(r)
 	}
@@ -32,12 +33,14 @@ func runView(state *fsm.State, r *fsm.Run) client.Run {
 	if r.Mode == fsm.Forced {
 		v.LostAt = r.Contact.At.Time()
 	}
+
 	for _, st := range r.Steps {
 		v.Steps = append(v.Steps, stepView(r, &st))
 	}
 	for i := range r.Servers {
 		v.Counts[string(r.Servers[i].State)]++
 	}
+
 	v.Progress = progressOf(r)
 	nameRun(web.NamingOf(state, r.Cluster), &v)
 	return v
@@ -114,6 +117,7 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	if r.Outcome == "" {
 		v.WaitsFor = explain.Refusal(withServerName(r, st.Fault))
 	}
+
 	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
 	case begins && st.Kind == fsm.StepFence && r.FencePending():
 		v.State, v.Message = client.StepWaiting, "it begins only while the site is unreachable: see `lockstep auto show "+r.Auto.Policy+"`"
@@ -123,6 +127,7 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	if st.State == fsm.StepDue || st.State == fsm.StepWaiting { // the member of an earlier attempt may be lost
 		v.Executor = ""
 	}
+
 	for _, a := range st.Attempts {
 		v.Attempts = append(v.Attempts, client.StepAttempt{
 			Number: a.Number, Executor: a.Host, AssignedAt: a.AssignedAt.Time(), ClaimedAt: a.ClaimedAt.Time(),

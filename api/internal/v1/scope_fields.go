@@ -62,6 +62,7 @@ func (s *scope) restrictedCopy(v reflect.Value, field string, rowOwner owner) re
 	case reflect.Struct:
 		s.restrictFields(out, s.ownerOf(v, rowOwner))
 	}
+
 	return out
 }
 

@@ -46,7 +46,7 @@ func (h *Handlers) look(x *web.Exchange, q instances.Question, limit time.Durati
 	return p, nil
 }
 
-// following returns the question for servers that follow to the site in use.
+// following returns the question for recovering instances at the active site, without a failover.
 func following(cluster string, o fsm.RunOptions) instances.Question {
 	return instances.Question{
 		Cluster: cluster, Forced: true, LostHosts: o.LostHosts, Leave: o.Leave, HostsOff: o.HostsOff, With: o.With,
@@ -54,7 +54,8 @@ func following(cluster string, o fsm.RunOptions) instances.Question {
 	}
 }
 
-// questionOf returns what a failover means for servers. Without a switch they only follow.
+// questionOf returns what a failover means for instances. If no site switches, they are only recovered at the active
+// site.
 func questionOf(r preflight.Request, o fsm.RunOptions) instances.Question {
 	q := following(r.Cluster, o)
 	if !r.Idle {
@@ -90,15 +91,19 @@ func question(x *web.Exchange) (instances.Question, error) {
 	if err := cmp.Or(errOff, errRemoved, knownCluster(x, q.Cluster)); err != nil || (asked.Target == "" && asked.Mode == "") {
 		return q, err
 	}
+
 	cmd, err := asked.command(x)
 	if err != nil {
 		return q, err
 	}
+
+	// The failover may be refused for now. Only an unknown target or mode makes the query invalid.
 	r := x.Preflight(cmd).Request()
 	known := r.To == fsm.DefaultBackendID || slices.Contains(x.State.Targets(r.Cluster), r.To)
 	if !known || r.Mode != fsm.Forced && r.Mode != fsm.Planned {
 		return q, r.Refused
 	}
+
 	q = questionOf(r, o)
 	q.SiteLost = !r.Idle
 	return q, nil
@@ -115,11 +120,11 @@ func knownCluster(x *web.Exchange, name string) error {
 	return nil
 }
 
-// movesServers reports whether the log would accept a request in which servers follow.
+// movesServers reports whether a request asks for instance recovery, and the log would accept it.
 func movesServers(r preflight.Request) bool { return r.Refused == nil && r.Run != nil && r.Run.Servers }
 
-// novaDecides reports whether Nova's answers can refuse a request. A forced failover never waits
-// for them. If this node has no Nova, the run's list stops a planned one instead.
+// novaDecides reports whether Nova's answers can refuse a request. A forced failover never waits for Nova. If this
+// node cannot ask Nova, the run stops a planned failover instead, when it lists the instances.
 func (h *Handlers) novaDecides(r preflight.Request) bool {
 	return movesServers(r) && r.Starts() && r.Mode == fsm.Planned && h.Compute != nil //mutant:forced-failover-asks-nova
 }
@@ -140,11 +145,13 @@ func (h *Handlers) vetoServers(x *web.Exchange, r preflight.Request) error {
 
 // checkServers returns the check of a request's servers, and their plan if Nova has answered.
 func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView, *client.ServerPlan) {
+	// A problem is only a warning, unless Nova's answer can refuse the request.
 	c := checkView{Name: "servers", Result: preflight.Warning, Value: "unknown", Threshold: "all can be recovered", MeasuredAt: new(time.Now())}
 	q, limit := questionOf(r, *r.Run), novaGlance
 	if h.novaDecides(r) {
 		c.Result, limit = preflight.Failed, min(novaPatience, h.Timeout*2/3) // the commit needs the rest
 	}
+
 	p, err := h.look(x, q, limit)
 	if errors.Is(err, instances.ErrSlow) { // a large cloud; the run stops no server before its own list
 		c.Result = preflight.Warning
@@ -153,6 +160,7 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 		c.Message = err.Error()
 		return c, nil
 	}
+
 	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(instances.Follows), len(p.Servers)-p.Count(instances.Current))
 	shown := serverPlan(x.State, q, p)
 	withoutConsent := writersOf(x.State, r, shown).Refusal()
@@ -209,12 +217,14 @@ func serverPlan(state *fsm.State, q instances.Question, p instances.Plan) *clien
 		From: p.From, With: p.With, AssumedLost: p.AssumedLost, Warnings: notes(p.Warnings),
 		RecoveryTime: estimateView(instances.EstimateRecovery(state, q, p)),
 	}
+
 	if age := p.NotableAge(); age > 0 {
 		shown.Age = age.String()
 	}
 	if q.Forced {
 		shown.Mode = client.Forced
 	}
+
 	for _, v := range p.Servers {
 		shown.Servers = append(shown.Servers, client.PlannedServer{
 			ID: v.ID, Name: v.Name, Project: v.Project, Host: v.Host, Status: v.Status, Priority: v.Priority, Running: v.Running,

@@ -49,10 +49,12 @@ func (h *Handlers) setVerification(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "verification_set", &asked); err != nil {
 		return err
 	}
+
 	name, err := existingCluster(x)
 	if err != nil {
 		return err
 	}
+
 	change := fsm.SetVerification{Cluster: name, Enabled: asked.Enabled, Rate: asked.Rate}
 	period, err := durationOf("period", asked.Period)
 	switch {
@@ -65,6 +67,7 @@ func (h *Handlers) setVerification(x *web.Exchange) error {
 	case period != nil:
 		change.Period = *period
 	}
+
 	if err := x.Commit(change.Cluster, change); err != nil {
 		return err
 	}

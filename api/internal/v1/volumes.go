@@ -18,6 +18,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	id := x.Param("id")
 	v, ok := x.State.VisibleVolume(id)
 	if !ok || !x.Sees(v.ProjectID) {
@@ -26,9 +27,11 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	if err := x.Also("volume:get", &auth.Target{Project: v.ProjectID, User: v.UserID}); err != nil {
 		return err
 	}
+
 	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Reason: tell(x, x.State.VolumeProblem(id)), Snapshots: []client.SnapshotProblem{}}
 	view.Doubts = doubts(x, &v)
 	nameIn(web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)), &view.Reason)
+
 	for p := range x.State.SnapshotProblems(id) {
 		if len(view.Snapshots) == web.MaxLimit {
 			break
