@@ -51,6 +51,7 @@ func extensions() []extension {
 		{Name: "ExtendedServices", Alias: "os-extended-services", Description: "Extended services support.", Updated: "2014-01-10T00:00:00-00:00"},
 		{Name: "Capabilities", Alias: "capabilities", Description: "Capabilities support.", Updated: "2015-08-31T00:00:00+00:00"},
 	}
+
 	for i := range all {
 		all[i].Links = []string{}
 	}

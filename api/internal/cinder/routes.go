@@ -53,6 +53,7 @@ func table(all []kit.Resource) ([]kit.Route, error) {
 			byPath[path] = append(byPath[path], a)
 		}
 	}
+
 	for path, offered := range byPath {
 		i := slices.IndexFunc(routes, func(rt kit.Route) bool { return rt.Path == path })
 		if i < 0 {

@@ -25,11 +25,13 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if err := x.State.RefuseUnconfirmed(v.ID); err != nil && len(x.State.Attachments(v.ID)) == 0 {
 		return err
 	}
+
 	if x.State.AwaitsFirstWrite(v.ID) { // no attachment records this connection
 		if err := x.Commit(v.ID, fsm.RecordWriteAccess{VolumeID: v.ID}); err != nil {
 			return err
 		}
 	}
+
 	c := kit.Connection{VolumeID: v.ID, Connector: args["connector"], ReadOnly: v.ReadOnly() || v.AttachedReadOnly()}
 	protocol, data, err := connectionInfo(x, v, c)
 	if err != nil {
@@ -64,6 +66,7 @@ func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if args.Has("mode") {
 		a.Mode = args.Text("mode")
 	}
+
 	same := func(old fsm.Attachment) bool {
 		return old.Status == fsm.AttachAttached && old.Instance == a.Instance && (a.Instance != "" || old.HostName == a.HostName)
 	}
@@ -73,6 +76,7 @@ func attachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err := refuseTwin(x, a); err != nil {
 		return err
 	}
+
 	err := x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Field == "status" {
 		return web.BadRequest("Invalid volume: status of %s must be available or attaching to attach, not %s.", v.ID, r.Value)

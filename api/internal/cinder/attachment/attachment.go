@@ -74,17 +74,19 @@ func connectorOf(asked web.Object) (web.Object, error) {
 	return connector, nil
 }
 
-// connect stores the body's connector in the attachment. The mode is def if neither names
-// one. No connector makes a read-only attachment writable.
+// connect stores the body's connector in the attachment. The mode is def if neither of them names one. A connector
+// cannot make a read-only attachment writable.
 func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def string) error {
 	mode := cmp.Or(connector.Text("mode"), a.Mode, def)
 	v, _ := x.State.Volume(a.VolumeID)
 	if readOnly(&v, a) {
 		mode = fsm.ModeReadOnly
 	}
+
 	if err := cmp.Or(refuseUncertain(x, &v), x.State.RefuseUntransferred(v.ID)); err != nil {
 		return err
 	}
+
 	cmd := fsm.UpdateAttachment{ID: a.ID, HostName: connector.Text("host"), Mountpoint: cmp.Or(connector.Text("mountpoint"), "na"), Mode: mode}
 	cmd.KeepSite = staysStale(x, a)
 	if connects(x, &v) {
@@ -94,6 +96,7 @@ func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def strin
 		}
 		cmd.Connector = string(about)
 	}
+
 	if err := x.Commit(a.ID, cmd); err != nil {
 		return fmt.Errorf("update attachment %s: %w", a.ID, err)
 	}
@@ -118,20 +121,24 @@ func createAttachment(x *kit.Exchange) error {
 			return err
 		}
 	}
+
 	connector, err := connectorOf(asked)
 	if err != nil {
 		return err
 	}
+
 	a := fsm.Attachment{
 		ID: x.NewID("attachment"), VolumeID: asked.Text("volume_uuid"), Instance: asked.Text("instance_uuid"), Mode: asked.Text("mode"),
 		Status: fsm.AttachReserved,
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
 	if c, ok := x.TwinCopy(a.VolumeID); ok {
 		return reserveTwin(x, &c, a.Instance)
 	}
+
 	if v, _ := x.State.Volume(a.VolumeID); v.ReadOnly() {
 		a.Mode = fsm.ModeReadOnly
 	}
@@ -157,8 +164,8 @@ func attach(x *kit.Exchange, a fsm.Attachment, connector web.Object) error {
 	return answerAttachment(x, a.ID, asBefore(a))
 }
 
-// unreserve removes a new attachment whose connector was refused, and returns the refusal. The
-// client never learns its ID, and it would keep the volume from the next attachment.
+// unreserve removes a new attachment whose connector was refused, and returns the refusal. The client never learns
+// the attachment's ID, and the reservation would block the next attachment of the volume.
 func unreserve(x *kit.Exchange, a fsm.Attachment, refused error) error {
 	if !web.Final(refused) { //mutant:refused-attachment-stays
 		return refused
@@ -170,8 +177,8 @@ func unreserve(x *kit.Exchange, a fsm.Attachment, refused error) error {
 	return refused
 }
 
-// reserve commits an attachment unless the volume's status is an error. The state judges a
-// volume that a failover has left behind or blocked: Nova needs a reservation to shelve its server.
+// reserve commits an attachment unless the volume has an error status. For a volume that a failover has left behind
+// or blocked, the state machine decides, because Nova needs a reservation to shelve the volume's instance.
 func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	v, err := x.Volume(a.VolumeID)
 	if err != nil {
@@ -183,12 +190,15 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	if err := refuseStray(x, instances.CheckReplacement, a); err != nil {
 		return err
 	}
+
+	// A volume in error is refused, unless a failover has made it unusable and the instance is already attached.
 	_, lost := x.State.LostAt(v.ID)
 	held := slices.ContainsFunc(x.State.Attachments(v.ID), func(other fsm.Attachment) bool { return other.Instance == a.Instance })
 	isClosedByFailover := lost || v.Blocked != 0
 	if strings.Contains(string(v.Status), "error") && (!isClosedByFailover || !held) {
 		return web.BadRequest("Invalid volume: Volume attachments can not be created if the volume is in an error state. The Volume %s currently has a status of: %s ", v.ID, v.Status)
 	}
+
 	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Reason != fsm.VolumeUnconfirmed {
 		valid := "available"

@@ -21,6 +21,7 @@ func attachmentList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Attachment) ma
 		return err
 	}
 	x.IgnoreClosedFilters(p, "attachment")
+
 	text := func(get func(*fsm.Attachment) string) func(fsm.Attachment) any {
 		return func(a fsm.Attachment) any { return get(&a) }
 	}

@@ -24,6 +24,7 @@ var files embed.FS
 func Resource() kit.Resource {
 	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
 	const act = "volume_extension:volume_actions:"
+
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/attachments", Since: withAttachments, Access: web.Needs("volume:get_all"), Handle: listAttachments},
 		{Method: post, Path: "/v3/attachments", Since: withAttachments, Access: web.Needs("volume:attachment_create"), Handle: createAttachment},

@@ -70,6 +70,7 @@ func begin(x *kit.Exchange, cmd fsm.CreateVolumeBackup) error {
 	if t, _ := x.State.TypeNamed(v.VolumeType); t.Encrypted() {
 		b.TypeID = t.ID
 	}
+
 	err = x.Keys().Settle(x.Create(b.ID, cmd), b.ID, copiedKey)
 	switch r, ok := web.RefusedFor(err, fsm.ErrConflict); {
 	case !ok || r.Field != "status":

@@ -24,6 +24,7 @@ func detail(x *kit.Exchange, b *fsm.VolumeBackup) map[string]any {
 		"created_at": kit.Stamp(b.CreatedAt), "updated_at": kit.Stamp(b.UpdatedAt), "data_timestamp": kit.Stamp(b.DataAt),
 	}
 	maps.Copy(row, summary(x, b))
+
 	if x.Version >= withMetadata {
 		row["metadata"] = kit.Metadata(b.Metadata)
 	}

@@ -77,15 +77,13 @@ func replicateGroup(enabled bool) func(*kit.Exchange, *fsm.Group, web.Object) er
 	}
 }
 
-// groupPatience bounds how long the answer to a group failover waits for the switch.
-// Scripts check the group right after the answer, because Cinder's own failover takes
-// only a moment.
+// groupPatience bounds how long the response to a group failover waits for the switch. Scripts check the group right
+// after the response, because Cinder's own failover takes only a moment.
 const groupPatience = 5 * time.Second
 
-// failOverGroup answers failover_replication. A failover to a secondary site is forced
-// and a failback is planned, as for a cluster. Without a site it goes to the first
-// target that is not in use. Only operators may call it because every member of the
-// cluster follows.
+// failOverGroup answers failover_replication. A failover to a secondary site is forced and a failback is planned, as
+// for a cluster. Without a site, it goes to the first target that is not active. Only operators may call it, because
+// it involves every member of the cluster.
 func failOverGroup(x *kit.Exchange, g *fsm.Group, args web.Object) error {
 	attached, err := args.Flag("allow_attached_volume", "false")
 	if err != nil {
@@ -95,6 +93,7 @@ func failOverGroup(x *kit.Exchange, g *fsm.Group, args web.Object) error {
 		x.AnswerFailover(x.NewID("failover"))
 		return nil
 	}
+
 	cmd := fsm.RequestFailover{
 		ID: x.NewID("failover"), Cluster: g.Cluster, Group: g.ID, Target: args.Text("secondary_backend_id"),
 		Mode: fsm.Forced, RequestedBy: x.User, Attached: attached,
@@ -102,15 +101,18 @@ func failOverGroup(x *kit.Exchange, g *fsm.Group, args web.Object) error {
 	if cmd.Target == fsm.DefaultBackendID {
 		cmd.Mode = fsm.Planned
 	}
+
 	if err := x.State.CheckGroupType(g.ID); err != nil {
 		return kit.GroupRefusal(err)
 	}
 	for move := range x.State.Moves(g.Cluster, g.ID) {
 		cmd.Target = cmp.Or(cmd.Target, kit.FirstTarget(x.State, g.Cluster, move.From))
 	}
+
 	if err := x.RequestFailover(g.ID, cmd); err != nil {
 		return kit.GroupRefusal(fmt.Errorf("fail over group %s: %w", g.ID, err))
 	}
+
 	x.Await(groupPatience, func(state *fsm.State) bool {
 		f, ok := state.Failover(cmd.ID)
 		return !ok || f.Phase == fsm.Switching || f.Phase.Terminal()

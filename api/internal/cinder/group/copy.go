@@ -21,12 +21,14 @@ func copyGroup(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	asked := body.Sub("create-from-src")
 	g := fsm.Group{
 		ID: x.NewID("group"), ProjectID: x.Project, UserID: x.User,
 		Name: kit.Described(asked, "name"), Description: kit.Described(asked, "description"),
 		GroupSnapshotID: asked.Text("group_snapshot_id"), SourceGroupID: asked.Text("source_group_id"),
 	}
+
 	if !x.Repeated {
 		cluster, sources, err := sourcesOf(x, &g)
 		if err != nil {
@@ -39,6 +41,7 @@ func copyGroup(x *kit.Exchange) error {
 			return kit.GroupRefusal(fmt.Errorf("create group: %w", err))
 		}
 	}
+
 	return x.JSON(http.StatusAccepted, map[string]any{"group": groupSummary(&g)})
 }
 
@@ -68,6 +71,7 @@ func sourcesOf(x *kit.Exchange, g *fsm.Group) (cluster string, ids []string, err
 		source, _ := x.State.Group(gs.GroupID)
 		return source.Cluster, gs.Snapshots, nil
 	}
+
 	source, err := x.Group(g.SourceGroupID)
 	if err != nil {
 		return "", nil, err
@@ -75,6 +79,7 @@ func sourcesOf(x *kit.Exchange, g *fsm.Group) (cluster string, ids []string, err
 	if ids, err = copyable(x, &source); err != nil {
 		return "", nil, err
 	}
+
 	for _, id := range ids {
 		if v, _ := x.State.Volume(id); v.Status == fsm.StatusInUse && consistent(x.State, &source) {
 			return "", nil, web.BadRequest("Invalid Group: Volume %s is in use, so the copies would not be of one instant, as the group's type demands. "+
@@ -110,7 +115,7 @@ func checkRoom(x *kit.Exchange, sources []string) error {
 	return nil
 }
 
-// copiesOf draws an id for the copy of each source.
+// copiesOf generates an ID for the copy of each source.
 func copiesOf(x *kit.Exchange, sources []string) []fsm.Copy {
 	copies := make([]fsm.Copy, len(sources))
 	for i, id := range sources {
@@ -119,7 +124,7 @@ func copiesOf(x *kit.Exchange, sources []string) []fsm.Copy {
 	return copies
 }
 
-// consistent reports whether the type of a group demands copies of one instant.
+// consistent reports whether the type of a group demands crash-consistent copies, all from the same moment.
 func consistent(state *fsm.State, g *fsm.Group) bool {
 	t, _ := state.GroupType(g.GroupType)
 	return t.Consistent()

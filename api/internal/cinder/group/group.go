@@ -83,6 +83,7 @@ func newGroup(x *kit.Exchange, asked web.Object) (g fsm.Group, err error) {
 	if err != nil {
 		return g, err
 	}
+
 	kind, err := x.WantedGroupType(asked.Text("group_type"))
 	if err != nil {
 		return g, err
@@ -90,6 +91,7 @@ func newGroup(x *kit.Exchange, asked web.Object) (g fsm.Group, err error) {
 	g = fsm.Group{
 		Name: kit.Described(asked, "name"), Description: kit.Described(asked, "description"), GroupType: kind.ID,
 	}
+
 	var types []*fsm.VolumeType
 	for _, name := range asked.Texts("volume_types") {
 		t, err := x.WantedType(name)
@@ -98,6 +100,7 @@ func newGroup(x *kit.Exchange, asked web.Object) (g fsm.Group, err error) {
 		}
 		types, g.VolumeTypes = append(types, &t), append(g.VolumeTypes, t.ID)
 	}
+
 	host, err := placement.Choose(x, up, placement.Demand{Zone: asked.Text("availability_zone"), Types: types, Group: &kind})
 	if err != nil {
 		return g, err

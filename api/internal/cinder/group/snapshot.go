@@ -59,6 +59,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.GroupSnapshot) m
 	if err != nil {
 		return err
 	}
+
 	type record = fsm.GroupSnapshot
 	return kit.List(x, p, kit.Lister[record]{
 		Noun: "group_snapshots", Links: "group_snapshot_links", Alone: x.Version < withSnapshotPages,

@@ -21,6 +21,7 @@ func updateGroup(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	asked := body.Sub("group")
 	cmd := fsm.EditGroup{ID: g.ID, Add: idList(asked.Text("add_volumes")), Remove: idList(asked.Text("remove_volumes"))}
 	if name := kit.Described(asked, "name"); asked.Has("name") && name != g.Name {
@@ -29,12 +30,14 @@ func updateGroup(x *kit.Exchange) error {
 	if description := kit.Described(asked, "description"); asked.Has("description") && description != g.Description {
 		cmd.Description = &description
 	}
+
 	if err := checkGroupVolumes(x, &g, &cmd); err != nil {
 		return err
 	}
 	if cmd.Name == nil && cmd.Description == nil && len(cmd.Add)+len(cmd.Remove) == 0 {
 		return web.BadRequest("Invalid Group: Cannot update group %s because no valid name, description, add_volumes, or remove_volumes were provided.", g.ID)
 	}
+
 	if err := x.Commit(g.ID, cmd); err != nil {
 		return kit.GroupRefusal(fmt.Errorf("group %s: %w", g.ID, err))
 	}
@@ -67,12 +70,14 @@ func checkGroupVolumes(x *kit.Exchange, g *fsm.Group, cmd *fsm.EditGroup) error 
 	if both != nil {
 		return web.BadRequest("Invalid volume: UUIDs [%s] are in both add and remove volume list.", web.PyQuoteAll(both))
 	}
+
 	cmd.Add = slices.DeleteFunc(cmd.Add, func(id string) bool { v, ok := x.State.VisibleVolume(id); return ok && v.GroupID == g.ID })
 	for _, id := range cmd.Add {
 		if why := whyNotAdded(x, g, id); why != "" {
 			return web.BadRequest("Invalid volume: Cannot add volume %s to group %s %s", id, g.ID, why)
 		}
 	}
+
 	for _, id := range cmd.Remove {
 		v, ok := x.State.VisibleVolume(id)
 		valid := []string{"available", "in-use", "error", "error_deleting"}

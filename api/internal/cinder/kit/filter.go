@@ -12,15 +12,15 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// A list can have a million records, and a user sees only those of one project. Reading more
-// than shortScan of them takes a turn, unless an administrator asks, so that users leave half of
-// the processors to everything else.
+// A list can have a million records, of which a user sees only those of one project. A request that reads more than
+// shortScan records must wait for a slot in turns, unless it is an administrator's. So users leave half of the
+// processors to everything else.
 const shortScan = 1 << 14
 
 //nolint:gochecknoglobals // the processors belong to the process
 var turns = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 
-// turn waits for a turn, unless the request ends first. It returns what ends the turn.
+// turn waits for a slot in turns, unless the request ends first. It returns a function that releases the slot.
 func (x *Exchange) turn() (end func()) {
 	if x.Admin {
 		return func() {}
@@ -95,8 +95,8 @@ func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
 	}
 }
 
-// sameText ignores case, as Cinder's database does. Either comparison alone would take some different
-// letters for one, such as ı and i, and an index finds only what the second one does.
+// sameText ignores case, as Cinder's database does. Either comparison alone would treat some different letters as
+// equal, such as ı and i. An index finds only what the second comparison matches.
 func sameText(a, b string) bool { return strings.EqualFold(a, b) && fsm.CompareText(a, b) == 0 }
 
 func hasAll(pairs []fsm.KeyValue, wanted map[string]string) bool {
@@ -122,6 +122,8 @@ func pyValue[V any](text string) (m V, ok bool) {
 	if json.Unmarshal([]byte(text), &m) == nil {
 		return m, true
 	}
+
+	// The text is not JSON. Convert Python's quotes to JSON's, and try again.
 	var b strings.Builder
 	var quote rune
 	for _, r := range text {
@@ -138,6 +140,7 @@ func pyValue[V any](text string) (m V, ok bool) {
 			b.WriteRune(r)
 		}
 	}
+
 	ok = json.Unmarshal([]byte(b.String()), &m) == nil
 	return m, ok
 }

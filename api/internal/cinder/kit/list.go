@@ -49,6 +49,7 @@ func List[V any](x *Exchange, p Page, l Lister[V]) error {
 	if err := l.check(x, &p); err != nil {
 		return err
 	}
+
 	var from *V
 	if p.Marked {
 		v, ok := l.Get(p.Marker)
@@ -57,12 +58,14 @@ func List[V any](x *Exchange, p Page, l Lister[V]) error {
 		}
 		from = &v
 	}
+
 	if project, ok := p.Filters["project_id"]; ok && l.OfProject != nil {
 		l.Rows = func(before uint64) iter.Seq[V] { return l.OfProject(project, before) }
 	}
 	l.Rows = During(x, l.Rows)
 	l.wanted = l.Matching(p.Filters)
 	found := l.page(x, p, from)
+
 	rows := make([]any, 0, len(found))
 	for i := range found {
 		rows = append(rows, l.Row(&found[i]))
@@ -74,6 +77,7 @@ func List[V any](x *Exchange, p Page, l Lister[V]) error {
 	if p.Count {
 		answer["count"] = l.total()
 	}
+
 	if err := x.Context().Err(); err != nil { // some rows are missing
 		return fmt.Errorf("list %s: %w", l.Noun, err)
 	}
@@ -158,8 +162,8 @@ func (l Lister[V]) first(p Page, rows iter.Seq[V]) (found []V) {
 	return found
 }
 
-// sorted returns the records of a page in another order. It scans all records, and drops those
-// after the end of the page whenever it has as many of them as of the others.
+// sorted returns the records of a page in an order that no index has. It scans all records. To bound the memory, it
+// sorts and cuts the candidates whenever there are twice as many as the page and its offset need.
 func (l Lister[V]) sorted(p Page, from *V) []V {
 	keep, compare := p.limit+p.offset, l.comparison(p.Orders)
 	var found []V

@@ -36,6 +36,7 @@ func (x *Exchange) Negotiate() error {
 		x.setVersion(0)
 		return nil
 	}
+
 	version := ""
 	for part := range strings.SplitSeq(headers[0], ",") {
 		if !strings.Contains(part, "volume") { // Cinder also accepts volumev3
@@ -46,6 +47,7 @@ func (x *Exchange) Negotiate() error {
 		}
 		break
 	}
+
 	switch version {
 	case "":
 		return web.NewFault(http.StatusBadRequest, web.MsgMalformed)
@@ -53,6 +55,7 @@ func (x *Exchange) Negotiate() error {
 		x.setVersion(MaxMicroversion)
 		return nil
 	}
+
 	major, minor, ok := parseVersion(version)
 	if !ok {
 		return web.NewFault(http.StatusBadRequest, "API Version String %s is of invalid format. Must be of format MajorNum.MinorNum.", version)
@@ -64,6 +67,7 @@ func (x *Exchange) Negotiate() error {
 		}
 		return web.NewFault(http.StatusNotAcceptable, "Version %s is not supported by the API. Minimum is 3.0 and maximum is 3.%d.", version, MaxMicroversion)
 	}
+
 	x.setVersion(Microversion(minor))
 	return nil
 }

@@ -130,6 +130,7 @@ func (x *Exchange) OrdersBy(def string, check func(key, dir string) error) ([]Or
 	if x.Query.Has("sort") && (x.Query.Has("sort_key") || x.Query.Has("sort_dir")) {
 		return nil, web.BadRequest("The 'sort_key' and 'sort_dir' parameters are deprecated and cannot be used with the 'sort' parameter.")
 	}
+
 	parts := strings.Split(strings.TrimSpace(x.Query.Get("sort")), ",")
 	if !x.Query.Has("sort") { // one key, even if it has a comma
 		if x.Query.Has("sort_key") {
@@ -137,6 +138,7 @@ func (x *Exchange) OrdersBy(def string, check func(key, dir string) error) ([]Or
 		}
 		parts = []string{def + ":" + x.Query.Get("sort_dir")}
 	}
+
 	var all []Order
 	for _, part := range parts {
 		key, dir, _ := strings.Cut(part, ":")

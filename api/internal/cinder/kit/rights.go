@@ -21,7 +21,8 @@ const (
 	KindGroupSnapshot Kind = "group:get_group_snapshot"
 )
 
-// owner returns whose a record is, or nil if the caller does not see it. The handler then refuses.
+// owner returns the project and the user of a record, or nil if the caller may not see the record. The handler then
+// refuses the request.
 func (x *Exchange) owner(kind Kind, id string) *auth.Target {
 	var t auth.Target
 	switch kind {
@@ -41,6 +42,7 @@ func (x *Exchange) owner(kind Kind, id string) *auth.Target {
 		r, _ := x.State.GroupSnapshot(id)
 		t = auth.Target{Project: r.ProjectID, User: r.UserID}
 	}
+
 	if t == (auth.Target{}) || !x.Sees(t.Project) {
 		return nil
 	}
@@ -66,8 +68,8 @@ type subject struct {
 	direct bool // Cinder loads it without asking the policy of its kind
 }
 
-// judge applies the route's policies to the record that the request acts on, together with those
-// that Cinder asks on its way. Lists of roles need none of that.
+// judge applies the route's policies to the record that the request acts on, together with the further policies that
+// Cinder checks for such a request. That is needed only with rules of oslo.policy, not with lists of roles.
 func (x *Exchange) judge() error {
 	if !x.HasRules() {
 		return nil
@@ -105,6 +107,7 @@ func (x *Exchange) aim(guard string) (s subject, err error) {
 		x.ActsOn = &auth.Target{Project: project}
 		return s, nil
 	}
+
 	collection, _, _ := strings.Cut(strings.TrimPrefix(x.Route, "/v3/"), "/")
 	if s = x.named(guard, collection); s.kind == "" || s.id == "" || s.id == "detail" {
 		return subject{}, nil
@@ -112,12 +115,15 @@ func (x *Exchange) aim(guard string) (s subject, err error) {
 	if err := x.EnsureFresh(); err != nil {
 		return s, err
 	}
+
+	// For an attachment, and for deleting a transfer, the rules apply to the project of the volume.
 	if a, ok := x.State.Attachment(s.id); ok && collection == "attachments" {
 		if v, _ := x.State.Volume(a.VolumeID); x.Sees(a.ProjectID) {
 			x.ActsOn = &auth.Target{Project: cmp.Or(v.ProjectID, a.ProjectID), User: x.User} // Cinder's attachments have no user
 		}
 		return s, nil
 	}
+
 	if t, ok := x.State.Transfer(s.id); ok && guard == "volume:delete_transfer" {
 		s.id = t.VolumeID
 	}
@@ -147,6 +153,8 @@ func (x *Exchange) named(guard, collection string) subject {
 		}
 		return subject{kind: KindGroup, id: x.asked("create-from-src", "source_group_id")}
 	}
+
+	// Any other request acts on the record in its path.
 	kinds := map[string]Kind{
 		"volumes": KindVolume, "attachments": KindVolume, "snapshots": KindSnapshot, "groups": KindGroup, "group_snapshots": KindGroupSnapshot,
 		"backups": KindBackup,
@@ -160,14 +168,17 @@ func (x *Exchange) asked(noun, field string) string {
 	return body.Sub(noun).Text(field)
 }
 
-// needs returns the policies that Cinder asks about the subject, where a route has the guard.
+// needs returns the policies that Cinder checks for the subject. The guard is a policy that the route declares.
 func (x *Exchange) needs(guard string, s subject) []string {
 	const act, admin = "volume_extension:volume_actions:", "volume_extension:volume_admin_actions:"
 	const image = "volume_extension:volume_image_metadata:"
+
 	var v fsm.Volume
 	if s.kind == KindVolume && x.ActsOn != nil {
 		v, _ = x.State.Volume(s.id)
 	}
+
+	// For these guards, the policies depend on the request or on the volume.
 	switch {
 	case guard == string(UsedLimits):
 		return nil
@@ -180,6 +191,8 @@ func (x *Exchange) needs(guard string, s subject) []string {
 	case guard == "volume:attachment_create" && v.Multiattach && v.Bootable && v.Status == fsm.StatusInUse:
 		return []string{guard, "volume:multiattach_bootable_volume"}
 	}
+
+	// For these, Cinder always checks further policies.
 	switch guard {
 	case admin + "force_delete", "volume_extension:volume_unmanage":
 		return []string{guard, "volume:delete"}
@@ -208,6 +221,7 @@ func (x *Exchange) judgeParts(guard string, s subject) (err error) {
 	if x.ActsOn == nil {
 		return nil
 	}
+
 	switch guard {
 	case "volume:attachment_create":
 		if body, _ := x.Body(); len(body.Sub("attachment").Sub("connector")) > 0 {

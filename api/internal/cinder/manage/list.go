@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// finder asks the storage of a cluster what could be adopted: the first things after a reference.
-// Cut reports that it has at least [mostFound].
+// finder asks the storage of a cluster for the first volumes or snapshots after a reference that could be managed.
+// The result cut reports that the storage has at least [mostFound] of them.
 type finder func(x *kit.Exchange, cluster, after string, most int) (rows []manageable, cut bool, err error)
 
 // lists returns the handlers of the brief and the detailed list of volumes or snapshots.
@@ -34,6 +34,8 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 	if err != nil {
 		return err
 	}
+
+	// In the order of references, the storage can begin at the marker, and need not return more than the page.
 	from, most := "", mostFound
 	if q.byReference() {
 		from, most = after, min(q.offset+q.limit+1, mostFound)
@@ -50,6 +52,9 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 	if err != nil {
 		return fmt.Errorf("list what could be adopted by %s: %w", svc.ClusterName(), err)
 	}
+
+	// If the storage has more than it returned, the result is valid only within that limit, and in the driver's
+	// order.
 	if cut && q.offset+q.limit > mostFound { //mutant:offset-beyond-what-was-found
 		return web.FieldFault("offset", strconv.Itoa(q.offset),
 			fmt.Sprintf("offset plus limit must be <= %d, because the storage has more %s than that: sort by reference:asc, and use marker instead", mostFound, noun))
@@ -58,6 +63,7 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 		return web.FieldFault("sort", x.Query.Get("sort"),
 			fmt.Sprintf("sort must be reference:asc, because the storage has %d %s or more. Read them in pages, with marker.", mostFound, noun), "reference:asc")
 	}
+
 	if rows, err = q.page(rows, after); err != nil {
 		return err
 	}

@@ -36,6 +36,7 @@ func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error)
 	if err != nil {
 		return svc, err
 	}
+
 	var known bool
 	if host != "" {
 		svc, known = x.State.Service(kit.WithoutPool(host))
@@ -48,6 +49,7 @@ func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error)
 	if host == "" && !known {
 		known = hasMembers(x.State, kit.WithoutPool(cluster))
 	}
+
 	cl, _ := x.State.Cluster(svc.ClusterName())
 	disabled := svc.Disabled && (svc.Cluster == "" || cl.Disabled)
 	switch {
@@ -104,6 +106,7 @@ func manageVolume(x *kit.Exchange) error {
 	if x.Repeated {
 		return volume.AnswerManaged(x, fsm.Volume{ID: x.NewID("volume"), ProjectID: x.Project})
 	}
+
 	host, cluster, err := hostOrCluster(x, asked.Text("host"), asked.Text("cluster"), withManageCluster)
 	if err != nil {
 		return err
@@ -112,6 +115,7 @@ func manageVolume(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	svc, err := manager(x, host, cluster)
 	if f, ok := errors.AsType[*web.Fault](err); ok && f.Status == http.StatusNotFound { // Cinder words this error differently here
 		if host != "" {
@@ -122,12 +126,14 @@ func manageVolume(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	t, _ := x.VolumeType(v.VolumeType)
 	demand := placement.Demand{Zone: asked.Text("availability_zone"), Types: []*fsm.VolumeType{&t}, Volume: &v}
 	at, err := placement.Named(x.State, svc.ClusterName(), cmp.Or(host, cluster))
 	if err := cmp.Or(err, placement.Check(x, at, demand), placement.RefuseBroken(x, svc.Host)); err != nil {
 		return err
 	}
+
 	v.ID, v.Host, v.Pool, v.Status = x.NewID("volume"), svc.Host, at.Pool, fsm.StatusCreating
 	if err := adoptKey(x, &v, &t); err != nil {
 		return err
@@ -147,9 +153,11 @@ func volumeManaged(x *kit.Exchange, asked web.Object) (v fsm.Volume, err error) 
 	if v.Bootable, err = asked.Flag("bootable", "false"); err != nil {
 		return v, err
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return v, err
 	}
+
 	wanted := cmp.Or(asked.Text("volume_type"), x.State.DefaultTypeOf(x.Project))
 	_, managed := x.State.VolumeNamed(v.Reference)
 	t, known := x.VolumeType(wanted)

@@ -24,6 +24,7 @@ func readQuery(x *kit.Exchange) (q manageableQuery, err error) {
 	if q.host, q.cluster, err = hostOrCluster(x, x.Query.Get("host"), x.Query.Get("cluster"), withManageableCluster); err != nil {
 		return q, err
 	}
+
 	q.marker, q.counts = x.Query.Get("marker"), x.Query.Has("offset")
 	if q.limit, err = x.Number("limit", web.MaxLimit); err != nil {
 		return q, err
@@ -32,6 +33,7 @@ func readQuery(x *kit.Exchange) (q manageableQuery, err error) {
 		return q, err
 	}
 	q.limit = min(q.limit, web.MaxLimit)
+
 	if q.orders, err = x.OrdersBy("reference", func(key, dir string) error {
 		switch {
 		case key != "reference" && key != "size":

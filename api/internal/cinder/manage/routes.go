@@ -24,6 +24,7 @@ func Resource() kit.Resource {
 	const get, post = http.MethodGet, http.MethodPost
 	listVolumes, detailVolumes := lists("volumes", findVolumes)
 	listSnapshots, detailSnapshots := lists("snapshots", findSnapshots)
+
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/manageable_volumes", Since: withManageable, Access: web.Needs("volume_extension:list_manageable"), Handle: listVolumes},
 		{Method: post, Path: "/v3/manageable_volumes", Since: withManageable, Access: web.Needs("volume_extension:volume_manage"), Handle: manageVolume},

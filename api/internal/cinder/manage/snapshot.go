@@ -18,6 +18,7 @@ func manageSnapshot(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	asked := body.Sub("snapshot")
 	sn := fsm.Snapshot{
 		ID: x.NewID("snapshot"), VolumeID: asked.Text("volume_id"), ProjectID: x.Project, UserID: x.User,
@@ -26,9 +27,11 @@ func manageSnapshot(x *kit.Exchange) error {
 	if sn.Metadata, err = kit.PairsOf(asked, "metadata"); err != nil {
 		return err
 	}
+
 	if x.Repeated {
 		return snapshot.AnswerCreated(x, sn)
 	}
+
 	host, err := snapshotManager(x, sn.VolumeID)
 	if err != nil {
 		return err

@@ -50,6 +50,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 		remedy = " Its data stays at the former site, and it is unusable until the storage returns there." +
 			" Restore a backup, or ask an operator."
 	)
+
 	switch {
 	case o.blocked != 0:
 		return blockedEvent, action + blockedText(o.blocked)
@@ -61,6 +62,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 	case o.leftBehind:
 		return leftBehindEvent, action + "The volume did not fail over, because it is not replicated." + remedy
 	}
+
 	loss := "Its recovery point is unknown, so earlier writes may be lost."
 	if point, known := recoveryPoint(o.failover, volume); known {
 		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
@@ -71,6 +73,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 	if o.unverified != nil {
 		loss += " " + unverifiedText(o.unverified.ComparedAt)
 	}
+
 	return recoveredEvent, fmt.Sprintf("%sThe volume was recovered from its replica in a forced failover at %s. %s Check your data.",
 		action, o.failover.SwitchedAt.Time().Format(time.RFC3339), loss)
 }
@@ -143,7 +146,8 @@ func (h switchHistory) lostWritesRecently(f *fsm.Failover) bool {
 	return f.Mode == fsm.Forced && h.now.Sub(f.SwitchedAt.Time()) < recoveredLifetime
 }
 
-// mayHaveMessages spares a list from looking at the volumes for each switch of a long history.
+// mayHaveMessages reports whether the ith switch can still have messages. It saves a list from scanning the volumes
+// for each switch of a long history.
 func (h switchHistory) mayHaveMessages(i int) bool {
 	f := h.switches[i]
 	if h.lostWritesRecently(f) {
@@ -193,6 +197,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	if !covers(f, v) || !h.state.CreatedBefore(v, f) || f.SwitchedAt <= v.MessagesAfter {
 		return message{}, false
 	}
+
 	_, lost := h.state.LostAt(v.ID)
 	blocked := v.Blocked &^ fsm.CauseRollback // a rollback ends by itself, and may be an operator's
 	leftBehind := (lost || blocked != 0) && h.lastSwitchOf(v, 0) == f
@@ -200,6 +205,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	if !leftBehind && !recovered {
 		return message{}, false
 	}
+
 	outcome := &failoverOutcome{failover: f, volumeIndex: v.Index, replicated: v.Replicated, leftBehind: leftBehind, pending: v.PendingAt != ""}
 	if changes, ok := h.state.UnverifiedChangesOf(v.ID, f.ID); ok {
 		outcome.unverified = &changes
@@ -208,6 +214,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 		outcome.blocked = blocked
 	}
 	outcome.hasKeptWrites = h.keepsWrites(f, v.ID)
+
 	return message{
 		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},
 		project: v.ProjectID,

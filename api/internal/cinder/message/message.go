@@ -48,8 +48,8 @@ func (m message) dismissal() fsm.Command {
 	return fsm.DismissFailure{Number: m.Number}
 }
 
-// event returns the number and the text of a message. Those with digits are Cinder's.
-// Cinder has no messages about the others.
+// event returns the event ID and the text of a message. IDs with digits are Cinder's. Cinder has no messages about
+// the other events.
 func (m message) event() (id, text string) {
 	if m.group != "" {
 		return inconsistentEvent, inconsistentText
@@ -66,6 +66,7 @@ func (m message) event() (id, text string) {
 	if m.IsUncomparedSnapshot() {
 		return uncomparedSnapshotEvent, uncomparedSnapshotText
 	}
+
 	switch m.Kind { //nolint:exhaustive // the other kinds have the general message, or leave no failure
 	case fsm.OpCreateVolume:
 		if m.Why.Reason == fsm.NoValidBackend || m.Why.Reason == fsm.PoolsFilled {
@@ -243,6 +244,7 @@ func listMessages(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	return kit.List(x, p, kit.Lister[message]{
 		Noun: "messages", Missing: noMessage, Row: func(m *message) any { return messageRow(x, *m) }, ID: message.id,
 		Rows:  listedMessages(x, p),

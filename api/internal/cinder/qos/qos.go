@@ -35,6 +35,7 @@ func list(x *kit.Exchange) error {
 		return err
 	}
 	delete(p.Filters, "project_id") // they belong to no project
+
 	return kit.List(x, p, kit.Lister[fsm.QoS]{
 		Noun: "qos_specs", Get: x.State.QoS, Missing: missing, Row: row, Open: []string{"id", "name", "consumer"},
 		Rows: func(before uint64) iter.Seq[fsm.QoS] {

@@ -35,10 +35,12 @@ func showLimits(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	project := x.Project
 	if x.Admin && x.Version >= withLimitsOfProject {
 		project = cmp.Or(x.Query.Get("project_id"), x.Query.Get("tenant_id"), project)
 	}
+
 	absolute := map[string]int64{}
 	for name, resource := range map[string]string{
 		"maxTotalVolumes": fsm.ResourceVolumes, "maxTotalSnapshots": fsm.ResourceSnapshots, "maxTotalVolumeGigabytes": fsm.ResourceGigabytes,
@@ -46,6 +48,7 @@ func showLimits(x *kit.Exchange) error {
 	} {
 		absolute[name] = x.State.Limit(project, resource)
 	}
+
 	if x.Shows(kit.UsedLimits) {
 		u, b := x.State.Usage(project), x.State.BackupUsage(project)
 		absolute["totalVolumesUsed"], absolute["totalSnapshotsUsed"], absolute["totalGigabytesUsed"] = u.Volumes, u.Snapshots, u.Gigabytes
@@ -130,11 +133,14 @@ func usedOf(state *fsm.State, project, resource string) int64 {
 	case fsm.ResourceBackupGigabytes:
 		return state.BackupUsage(project).Gigabytes
 	}
+
+	// A quota for one volume type has a name such as volumes_ssd.
 	noun, volumeType, ofType := strings.Cut(resource, "_")
 	used := state.Usage(project)
 	if ofType {
 		used = state.UsageOfType(project, volumeType)
 	}
+
 	switch noun {
 	case fsm.ResourceVolumes:
 		return used.Volumes
@@ -205,6 +211,7 @@ func limitsAsked(x *kit.Exchange, project, noun string, asked web.Object) ([]fsm
 			bad = append(bad, web.Cut(resource))
 			continue
 		}
+
 		most, err := limitAsked(resource, raw)
 		if err != nil {
 			return nil, err
@@ -216,6 +223,7 @@ func limitsAsked(x *kit.Exchange, project, noun string, asked web.Object) ([]fsm
 		}
 		all = append(all, fsm.Limit{Resource: resource, Max: most})
 	}
+
 	if bad != nil {
 		return nil, web.FieldFault(noun, strings.Join(bad, ", "),
 			fmt.Sprintf("%sBad key(s) in %s: %s", kit.PrefixInvalid, strings.ReplaceAll(noun, "_", " "), strings.Join(bad, ", ")), known...)

@@ -115,6 +115,7 @@ func clusterQuery(x *kit.Exchange) (func(*fsm.Cluster, clusterSums) bool, error)
 			wanted[key] = x.Query[key][len(x.Query[key])-1]
 		}
 	}
+
 	if invalid != nil {
 		return nil, web.BadRequest("%sInvalid filter keys: %s", kit.PrefixInvalid, strings.Join(invalid, ", "))
 	}
@@ -123,6 +124,7 @@ func clusterQuery(x *kit.Exchange) (func(*fsm.Cluster, clusterSums) bool, error)
 			return nil, err
 		}
 	}
+
 	return func(cl *fsm.Cluster, c clusterSums) bool {
 		for key, want := range wanted {
 			if ok, err := known[key].match(cl, c, want); !ok || err != nil {
@@ -189,10 +191,12 @@ func actOnCluster(x *kit.Exchange) error {
 		}
 		return web.NewFault(http.StatusNotFound, "Unknown action")
 	}
+
 	body, err := x.Valid("cluster_" + action)
 	if err != nil {
 		return err
 	}
+
 	binary := fsm.Binary
 	if body.Has("binary") {
 		binary = body.Text("binary")
@@ -201,12 +205,14 @@ func actOnCluster(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	cmd := fsm.SetClusterDisabled{
 		Cluster: cl.Name, Disabled: action == "disable", Reason: strings.TrimSpace(body.Text("disabled_reason")),
 	}
 	if err := x.Commit(cl.Name, cmd); err != nil {
 		return fmt.Errorf("%s cluster %s: %w", action, cl.Name, err)
 	}
+
 	cl.Disabled = cmd.Disabled
 	row := clusterRow(x, &cl, c)
 	row["disabled_reason"] = nil

@@ -30,6 +30,7 @@ func clusterFor(x *kit.Exchange, body web.Object) (fsm.Cluster, error) {
 	case (host == "") == (cluster == ""):
 		return fsm.Cluster{}, web.BadRequest(kit.PrefixInvalid + "One and only one of cluster and host must be set.")
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return fsm.Cluster{}, err
 	}
@@ -37,6 +38,7 @@ func clusterFor(x *kit.Exchange, body web.Object) (fsm.Cluster, error) {
 	if host != "" {
 		found = web.ClustersOnHost(x.State, host)
 	}
+
 	switch {
 	case len(found) > 1: // a name without @backend can match several //mutant:bare-host-means-the-first-cluster
 		return fsm.Cluster{}, web.BadRequest("Services from different clusters found.")
@@ -88,10 +90,12 @@ func failOver(x *kit.Exchange, body web.Object) error {
 		x.AnswerFailover(id)
 		return nil
 	}
+
 	cl, err := clusterFor(x, body)
 	if err != nil {
 		return err
 	}
+
 	mode := fsm.Forced
 	if body.Text("backend_id") == fsm.DefaultBackendID {
 		mode = fsm.Planned
@@ -99,6 +103,7 @@ func failOver(x *kit.Exchange, body web.Object) error {
 	if slices.Contains([]fsm.ReplicationStatus{fsm.ReplicationDisabled, fsm.ReplicationNotCapable, fsm.ReplicationError}, cl.ReplicationStatus) {
 		return web.BadRequest(msgNoFailover, kit.PrefixInvalid, cl.Name)
 	}
+
 	cmd := fsm.RequestFailover{
 		ID: id, Cluster: cl.Name, Target: targetFor(x, &cl, body.Text("backend_id")), Mode: mode, RequestedBy: x.User,
 	}

@@ -17,12 +17,14 @@ func listHosts(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	rows := []any{}
 	for svc := range x.State.Services() {
 		zone := x.State.Zone(svc.ClusterName(), "")
 		if wanted := last(x, "zone"); svc.Disabled || wanted != "" && wanted != zone {
 			continue
 		}
+
 		status := "unavailable"
 		if works(&svc, up[svc.Host]) {
 			status = "available"
@@ -58,6 +60,7 @@ func showHost(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	host, err := serviceOn(x, fsm.Binary, x.Param("host"))
 	if err != nil {
 		return err
@@ -66,6 +69,7 @@ func showHost(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	var total holdings
 	var rows []any
 	for _, project := range slices.Sorted(maps.Keys(byProject)) {

@@ -154,6 +154,7 @@ func allLogs(state *fsm.State, self string) []logged {
 func askLogLevels(x *kit.Exchange, logs []logged, set hclog.Level) (known map[string]hclog.Level, silent error) {
 	ctx, cancel := context.WithTimeout(x.Context(), logTimeout)
 	defer cancel()
+
 	known = map[string]hclog.Level{}
 	asked, reasons := map[string]bool{}, map[string]error{}
 	var wg sync.WaitGroup
@@ -174,6 +175,7 @@ func askLogLevels(x *kit.Exchange, logs []logged, set hclog.Level) (known map[st
 			known[l.node] = level
 		})
 	}
+
 	wg.Wait()
 	return known, unanswered(reasons)
 }

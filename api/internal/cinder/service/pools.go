@@ -39,10 +39,12 @@ func listPools(x *kit.Exchange) error {
 	if err := checkPoolFilters(x); err != nil {
 		return err
 	}
+
 	up, err := x.FreshPresence()
 	if err != nil {
 		return err
 	}
+
 	rows := []any{}
 	for cl := range x.State.Clusters() {
 		if placement.Closed(x.State, &cl) != "" || len(placement.ServingIn(x.State, &cl, up)) == 0 {

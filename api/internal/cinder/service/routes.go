@@ -29,6 +29,7 @@ var files embed.FS
 func Resource() kit.Resource {
 	const get, put = http.MethodGet, http.MethodPut
 	const update, hosts = "volume_extension:services:update", "volume_extension:hosts"
+
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/os-services", Access: web.Needs("volume_extension:services:index"), Handle: listServices},
 		{Method: put, Path: "/v3/os-services/:action", Access: web.Access{InPath: map[string][]string{

@@ -89,10 +89,12 @@ func actOnServices(x *kit.Exchange) error {
 		}
 		return web.BadRequest(kit.PrefixInvalid + "Unknown action")
 	}
+
 	body, err := x.Valid(schema)
 	if err != nil {
 		return err
 	}
+
 	if action := x.Param("action"); action != "get-log" && action != "set-log" { // these help with a move that is stuck
 		if err := x.Serving(); err != nil {
 			return err
@@ -126,9 +128,11 @@ func setService(x *kit.Exchange, body web.Object, cmd fsm.SetServiceDisabled) er
 	if !body.Has("host") {
 		return web.BadRequest(kit.PrefixInvalid + msgNoHost)
 	}
+
 	answer := switched{
 		Binary: body.Text("binary"), Host: body.Text("host"), Service: body.Text("service"), Disabled: cmd.Disabled, Status: statusWord(cmd.Disabled),
 	}
+
 	binary := cmp.Or(answer.Binary, answer.Service)
 	var err error
 	if cmd.Host, err = serviceOn(x, binary, answer.Host); err != nil {
@@ -138,6 +142,7 @@ func setService(x *kit.Exchange, body web.Object, cmd fsm.SetServiceDisabled) er
 		cmd.Reason = body.Text("disabled_reason")
 		answer.Reason = new(kit.OrNull(cmd.Reason))
 	}
+
 	err = x.Commit(cmd.Host, cmd)
 	if _, removed := web.RefusedFor(err, fsm.ErrNotFound); removed {
 		return noService(binary, cmd.Host)

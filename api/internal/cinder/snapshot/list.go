@@ -21,6 +21,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 	if err != nil {
 		return err
 	}
+
 	x.IgnoreClosedFilters(p, "snapshot")
 	if x.Version < withSnapshotMetadata {
 		delete(p.Filters, "metadata")
@@ -28,6 +29,7 @@ func snapshotList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Snapshot) map[st
 	if x.Version < withSnapshotNameSort && slices.ContainsFunc(p.Orders, func(o kit.Order) bool { return o.Key == "name" }) {
 		return web.FieldFault("sort", "name", kit.PrefixInvalid+"Invalid sort key")
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ var files embed.FS
 func Resource() kit.Resource {
 	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
 	meta := metadata.Finder(describedSnapshot)
+
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/snapshots", Access: web.Needs("volume:get_all_snapshots"), Handle: listSnapshots},
 		{Method: post, Path: "/v3/snapshots", Access: web.Needs("volume:create_snapshot"), Handle: createSnapshot},

@@ -47,6 +47,7 @@ func list(x *kit.Exchange, row func(*kit.Exchange, *fsm.Transfer) map[string]any
 	if !inNewer(x, withPages) {
 		p.Orders = []kit.Order{{Key: "created_at"}}
 	}
+
 	name := func(t fsm.Transfer) any { return t.Name }
 	byName := func(a, b fsm.Transfer) int { return fsm.CompareText(a.Name, b.Name) }
 	return kit.List(x, p, kit.Lister[fsm.Transfer]{

@@ -56,6 +56,7 @@ func create(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	key := newKey()
 	t.KeyHash = hashOf(t.ID, key)
 	if v, _ := x.State.Volume(t.VolumeID); v.KeyID != "" && x.Version < withEncrypted {
@@ -64,6 +65,8 @@ func create(x *kit.Exchange) error {
 	if err := passKey(x, &t, x.Keys(), x.NodeKeys(), func(id string) error { return x.Commit(t.ID, fsm.CreateTransfer{Transfer: t, KeyID: id}) }); err != nil {
 		return refusal(err)
 	}
+
+	// If this request is a repeat, the stored transfer has the key of the first attempt, which is lost.
 	if t, err = find(x, t.ID); err != nil {
 		return err
 	}
@@ -71,6 +74,7 @@ func create(x *kit.Exchange) error {
 		return web.NewFault(http.StatusConflict,
 			"An earlier attempt at this request has created transfer %s, whose key is not stored. If you lack the key, delete the transfer and create a new one.", t.ID)
 	}
+
 	row := detail(x, &t)
 	row["auth_key"] = key
 	return x.JSON(http.StatusAccepted, map[string]any{"transfer": row})
@@ -82,6 +86,7 @@ func accept(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
@@ -89,12 +94,14 @@ func accept(x *kit.Exchange) error {
 	if !ok {
 		return missing(x.Param("id"))
 	}
+
 	if !opens(&t, web.PyStr(body.Sub("accept")["auth_key"])) { //mutant:transfer-without-its-key
 		return web.BadRequest("Invalid auth key: Attempt to transfer %s with invalid auth key.", t.ID)
 	}
 	if err := x.State.RefuseUnsurveyed(t.VolumeID); err != nil {
 		return err
 	}
+
 	if err := passKey(x, &t, x.NodeKeys(), x.Keys(), func(id string) error {
 		return x.Create(t.ID, fsm.AcceptTransfer{ID: t.ID, ProjectID: x.Project, UserID: x.User, KeyID: id})
 	}); err != nil {
@@ -125,8 +132,8 @@ func withdraw(x *kit.Exchange) error {
 	return nil
 }
 
-// passKey copies the key of an encrypted volume to another account, with a commit that names its new id. As in
-// Cinder, the service has it while the transfer is open, so the giver cannot delete it.
+// passKey copies the key of an encrypted volume to another account, and calls commit with the new key's ID. As in
+// Cinder, the service account holds the key while the transfer is open, so the former owner cannot delete it.
 func passKey(x *kit.Exchange, t *fsm.Transfer, from, to kit.Keys, commit func(id string) error) error {
 	v, _ := x.State.Volume(t.VolumeID)
 	id, err := from.CopyTo(to.ForVolume(v.ID), v.KeyID)

@@ -86,6 +86,7 @@ func createGroupType(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	asked := body.Sub("group_type")
 	public, err := asked.Flag("is_public", "true")
 	if err != nil {
@@ -98,6 +99,7 @@ func createGroupType(x *kit.Exchange) error {
 	if asked.Text("name") == kit.ReservedGroupTypeName {
 		return web.NewFault(http.StatusConflict, "Group Type %s already exists.", kit.ReservedGroupTypeName)
 	}
+
 	t := fsm.GroupType{ID: x.NewID("group type"), Name: asked.Text("name"), Description: kit.Maybe(asked, "description"), Private: !public, Specs: specs}
 	if err := x.Commit(t.ID, fsm.CreateGroupType{Type: t}); err != nil {
 		return fmt.Errorf("create group type %s: %w", t.Name, err)
@@ -111,6 +113,7 @@ func updateGroupType(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	asked := body.Sub("group_type")
 	switch {
 	case asked.Has("name") && strings.TrimSpace(asked.Text("name")) == "":
@@ -118,10 +121,12 @@ func updateGroupType(x *kit.Exchange) error {
 	case !asked.Has("name") && !asked.Has("description") && !asked.Has("is_public"):
 		return web.BadRequest("Specify group type name, description or a combination thereof.")
 	}
+
 	t, err := storedGroupType(x)
 	if err != nil {
 		return err
 	}
+
 	cmd := fsm.EditGroupType{ID: t.ID, Name: kit.Maybe(asked, "name"), Description: kit.Maybe(asked, "description")}
 	if asked.Has("is_public") {
 		public, err := asked.Flag("is_public", "true")
@@ -130,9 +135,11 @@ func updateGroupType(x *kit.Exchange) error {
 		}
 		cmd.Private = new(!public)
 	}
+
 	if err := x.Commit(t.ID, cmd); err != nil {
 		return fmt.Errorf("group type %s: %w", t.Name, err)
 	}
+
 	if t, err = groupTypeByID(x); err != nil {
 		return err
 	}

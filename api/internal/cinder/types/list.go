@@ -67,14 +67,17 @@ func listTypes(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	x.IgnoreClosedFilters(p, "volume_type")
 	delete(p.Filters, "is_public")
 	delete(p.Filters, "project_id") // types belong to no project
 	all := listedTypes(kit.AllTypes(x.State))
+
 	// A private type also counts as public for the projects that may use it.
 	listed := func(t *fsm.VolumeType) bool { return wanted(t.Private) || wanted(!x.State.TypeOpenTo(t, x.Project)) }
 	marker, found := all.get(p.Marker)
 	p.Marked = p.Marked && found && (x.Admin || listed(&marker.VolumeType)) // Cinder ignores an unknown marker here
+
 	return kit.List(x, p, kit.Lister[listedType]{
 		Noun: "volume_types", Links: "volume_type_links", Get: all.get, Missing: kit.NoType, Open: kit.OpenFilters("volume_type"),
 		Rows:  func(before uint64) iter.Seq[listedType] { return all.before(before, listed) },
@@ -104,6 +107,7 @@ func listGroupTypes(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	p, err := x.Page()
 	if err != nil {
 		return err
@@ -112,6 +116,7 @@ func listGroupTypes(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	return kit.List(x, p, kit.Lister[fsm.GroupType]{
 		Noun: "group_types", Links: "group_type_links", Missing: kit.NoGroupType,
 		Rows: func(before uint64) iter.Seq[fsm.GroupType] {

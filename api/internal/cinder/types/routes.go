@@ -22,6 +22,7 @@ var files embed.FS
 func Resource() kit.Resource {
 	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
 	extra, group := extraSpecs(), groupSpecs()
+
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/group_types", Since: withGroupTypes, Access: web.Needs("group:group_types:get"), Handle: listGroupTypes},
 		{Method: post, Path: "/v3/group_types", Since: withGroupTypes, Access: web.Needs("group:group_types:create"), Handle: createGroupType},

@@ -138,6 +138,7 @@ func updateType(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	asked := body.Sub("volume_type")
 	if !asked.Has("name") && !asked.Has("description") && !asked.Has("is_public") {
 		return web.BadRequest("Specify volume type name, description, is_public or a combination thereof.")
@@ -145,10 +146,12 @@ func updateType(x *kit.Exchange) error {
 	if asked.Has("name") && strings.TrimSpace(asked.Text("name")) == "" {
 		return web.BadRequest("Volume type name can not be empty.")
 	}
+
 	t, err := storedType(x)
 	if err != nil {
 		return err
 	}
+
 	cmd := fsm.EditVolumeType{ID: t.ID, Name: kit.Maybe(asked, "name")}
 	if asked.Has("description") {
 		cmd.Description = new(kit.Described(asked, "description"))
@@ -160,9 +163,11 @@ func updateType(x *kit.Exchange) error {
 		}
 		cmd.Private = new(!public)
 	}
+
 	if err := x.Commit(t.ID, cmd); err != nil {
 		return fmt.Errorf("volume type %s: %w", t.Name, err)
 	}
+
 	if t, err = typeByID(x); err != nil {
 		return err
 	}

@@ -97,6 +97,7 @@ func resetVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if args.Text("status")+args.Text("attach_status")+args.Text("migration_status") == "" {
 		return web.BadRequest("Must specify 'status', 'attach_status' or 'migration_status' for update.")
 	}
+
 	for _, f := range []struct {
 		name, noun  string
 		allowed     []string
@@ -115,10 +116,12 @@ func resetVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err := args.Unexpected("os-reset_status", args.Raw(), "status", "attach_status", "migration_status"); err != nil {
 		return err
 	}
+
 	status := strings.ToLower(args.Text("status"))
 	if status == string(fsm.StatusDeleting) {
 		return web.BadRequest("Cannot reset-state to %s", status)
 	}
+
 	err := x.ActOnVolume(v, fsm.ResetVolume{
 		ID: v.ID, Status: fsm.VolumeStatus(status),
 		MigrationStatus: strings.ToLower(args.Text("migration_status")), Detached: strings.EqualFold(args.Text("attach_status"), "detached"),

@@ -60,6 +60,7 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 	if err := x.Allowed("volume:create_from_image"); err != nil {
 		return err
 	}
+
 	img, err := findImage(x, *o.imageRef)
 	switch snapshot := bootSnapshot(&img); {
 	case err != nil:
@@ -72,6 +73,7 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 	case o.Size == 0:
 		return web.BadRequest(web.MsgMalformed)
 	}
+
 	o.image = img
 	if err := cmp.Or(checkImage(&img, o.Size), x.EnsureFresh()); err != nil {
 		return err
@@ -110,11 +112,14 @@ func (o *order) begin(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	v := &o.Volume
 	src, err := inherit(x, v)
 	if err != nil {
 		return err
 	}
+
+	// The type comes from the request, the source, the backup or the image, in that order, or else is the default.
 	inherited, _ := x.State.TypeNamed(src.VolumeType) // its name may be private
 	named := cmp.Or(v.VolumeType, inherited.ID, o.typeOfBackup(x), o.image.Properties["cinder_img_volume_type"])
 	t, err := typeOrDefault(x, named)
@@ -125,6 +130,8 @@ func (o *order) begin(x *kit.Exchange) error {
 	if err := checkConversion(x, v, &t, &inherited); err != nil {
 		return err
 	}
+
+	// A copy must be placed with its source, and a member of a group with its group.
 	g, err := groupFor(x, v, &t)
 	if err != nil {
 		return err
@@ -134,9 +141,11 @@ func (o *order) begin(x *kit.Exchange) error {
 		near = placement.OfGroup(x.State, &g)
 		near.Pool = src.PoolName()
 	}
+
 	if err := mayCreate(x, v, &t); err != nil {
 		return err
 	}
+
 	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
 	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != "", Backup: o.backupID, Volume: v, GiB: v.Size}
 	if demand.Hints, err = placement.HintsOf(x, o.hints); err != nil {
@@ -145,6 +154,7 @@ func (o *order) begin(x *kit.Exchange) error {
 	if o.choices, err = placement.Volume(x, v, near, up, demand); err != nil {
 		return err
 	}
+
 	if v.KeyID, err = o.key(x, &t, &src); err != nil {
 		return err
 	}
@@ -227,12 +237,14 @@ func volumeAsked(x *kit.Exchange, asked web.Object) (_ fsm.Volume, err error) {
 			return fsm.Volume{}, err
 		}
 	}
+
 	if raw, ok := asked["multiattach"]; ok && !asked.Has("multiattach") {
 		return fsm.Volume{}, web.BadRequest("Value '%s' for 'multiattach' is not a boolean.", web.PyStr(raw))
 	}
 	if multiattach, err := asked.Flag("multiattach", "false"); err != nil || multiattach {
 		return fsm.Volume{}, cmp.Or(err, web.BadRequest(msgMultiattach))
 	}
+
 	name, badName := kit.ShortText(asked, "name")
 	description, badDescription := kit.ShortText(asked, "description")
 	pairs, badPairs := kit.PairsOf(asked, "metadata")
@@ -266,12 +278,14 @@ func inherit(x *kit.Exchange, v *fsm.Volume) (src fsm.Volume, err error) {
 		}
 		from, size = sn.VolumeID, sn.Size
 	}
+
 	switch {
 	case from != "":
 		src, err = x.Volume(from)
 	case v.Size == 0:
 		err = web.BadRequest(web.MsgMalformed)
 	}
+
 	v.Size = cmp.Or(v.Size, size, src.Size)
 	v.Bootable, v.Host = src.Bootable, src.Host //mutant:clone-is-not-bootable
 	return src, err

@@ -30,11 +30,13 @@ func findImage(x *kit.Exchange, ref string) (kit.Image, error) {
 	if x.Glance == nil {
 		return kit.Image{}, web.FieldFault("imageRef", ref, msgBadImage+" "+msgNoGlance)
 	}
+
 	if id := path.Base(ref); uuid.Validate(id) == nil {
 		if img, err := x.Glance.Image(x.Context(), x.Credential(), id); !hidden(err) {
 			return img, glanceFault(x, err)
 		}
 	}
+
 	switch found, err := x.Glance.ImagesNamed(x.Context(), x.Credential(), ref); {
 	case err != nil:
 		return kit.Image{}, glanceFault(x, err)

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// smallShare: a project with less than this part of all volumes is quicker to sort by itself than to
-// pick from the order of all.
+// A project with less than 1/smallShare of all volumes is quicker to sort by itself than to filter from the sorted
+// index of all volumes.
 const smallShare = 8
 
 // useIndexes lets a list look only at volumes that can match its filters, and at no more than a page
@@ -18,12 +18,14 @@ func useIndexes(l *kit.Lister[fsm.Volume], state *fsm.State, filters map[string]
 	with := func(field fsm.VolumeField, text string) {
 		l.Rows = func(before uint64) iter.Seq[fsm.Volume] { return state.VolumesWith(field, text, before) }
 	}
+
 	for _, key := range []string{"name", "display_name"} {
 		if name, ok := filters[key]; ok {
 			with(fsm.ByName, name)
 			return
 		}
 	}
+
 	status, byStatus := filters["status"]
 	if strings.EqualFold(status, string(fsm.StatusCreating)) || strings.EqualFold(status, string(fsm.StatusRestoringBackup)) {
 		byStatus = false // the index may have the other one, see [fsm.Volume.ShownStatus]
@@ -32,11 +34,13 @@ func useIndexes(l *kit.Lister[fsm.Volume], state *fsm.State, filters map[string]
 		with(fsm.ByStatus, status)
 		return
 	}
+
 	project, byProject := filters["project_id"]
 	if byProject && state.Usage(project).Volumes*smallShare < int64(state.VolumeCount()) {
 		with(fsm.ByProject, project)
 		return
 	}
+
 	if byStatus {
 		with(fsm.ByStatus, status)
 	}

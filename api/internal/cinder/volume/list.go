@@ -108,6 +108,7 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	if err != nil {
 		return err
 	}
+
 	x.IgnoreClosedFilters(p, "volume")
 	if x.Version < withGroupFilter {
 		delete(p.Filters, "group_id")
@@ -119,19 +120,24 @@ func volumeList(x *kit.Exchange, row func(*kit.Exchange, *fsm.Volume) any) error
 	if err != nil {
 		return err
 	}
+
 	if err := checkVolumeFilters(p.Filters); err != nil {
 		return err
 	}
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	filters := Filters(x.State)
 	filters[kit.CreatedAt] = func(v fsm.Volume) any { return times[kit.CreatedAt].Of(v.CreatedAt) }
 	filters[kit.UpdatedAt] = func(v fsm.Volume) any { return times[kit.UpdatedAt].Of(v.UpdatedAt) }
+
+	// A filter that lists several values cannot use an index.
 	indexed := maps.Clone(p.Filters)
 	for _, name := range matchLists(x, p.Filters, filters) {
 		delete(indexed, name)
 	}
+
 	l := kit.Lister[fsm.Volume]{
 		Noun: "volumes", Rows: x.State.Volumes, Filters: filters, Sorts: volumeSorts(x.State),
 		Open: kit.OpenFilters("volume"), Get: x.State.VisibleVolume, Missing: kit.NoVolume,

@@ -128,6 +128,7 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 	if v.Status == fsm.StatusInUse && x.NovaAttachment == nil {
 		return web.BadRequest("Invalid volume: Only Nova can copy an attached volume. Detach it, or set openstack.nova in the configuration of the nodes.")
 	}
+
 	demand, made := placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v, GiB: v.Size, Migration: true}, fsm.Volume{}
 	if to.Cluster == "" {
 		demand.Zone = placement.OfVolume(x.State, v).ZoneFor(t)
@@ -140,6 +141,8 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 			return err
 		}
 	}
+
+	// A change of encryption needs the present key for reading, and a new key if the new type is encrypted.
 	if cmd.Host, cmd.Pool = made.Host, made.Pool; !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
 		if err := x.Keys().Lend(v.KeyID); err != nil {
 			return err
@@ -151,6 +154,7 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 			return err
 		}
 	}
+
 	return x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, cmd.KeyID)
 }
 

@@ -23,6 +23,7 @@ func reimageVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 			return err
 		}
 	}
+
 	cmd := fsm.ReimageVolume{ID: v.ID, Host: x.LocalFor(v), Reserved: reserved}
 	if err := checkCopies(x, v, cmd); err != nil {
 		return err
@@ -30,6 +31,7 @@ func reimageVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if len(x.State.Attachments(v.ID)) > 1 {
 		return web.NewFault(http.StatusConflict, "Cannot re-image a volume which is attached to more than one server.")
 	}
+
 	img, err := x.Glance.Image(x.Context(), x.Credential(), args.Text("image_id"))
 	if hidden(err) {
 		return web.NewFault(http.StatusNotFound, "Image %s could not be found.", args.Text("image_id"))

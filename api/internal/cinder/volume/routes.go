@@ -39,6 +39,7 @@ var files embed.FS
 func Resource() kit.Resource {
 	const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, http.MethodDelete
 	meta := metadata.Finder(describedVolume)
+
 	return kit.Resource{Files: files, Routes: []kit.Route{
 		{Method: get, Path: "/v3/volumes", Access: web.Needs("volume:get_all"), Handle: listVolumes},
 		{Method: post, Path: "/v3/volumes", Access: web.Needs("volume:create"), Handle: createVolume},

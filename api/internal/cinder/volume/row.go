@@ -76,6 +76,7 @@ func legacyVolumeRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 // create request uses it too, before any service has the volume.
 func versionedRow(x *kit.Exchange, v *fsm.Volume) *volumeRow {
 	row := legacyVolumeRow(x, v)
+
 	if x.Version >= kit.WithGroups {
 		row.GroupID = new(kit.OrNull(v.GroupID))
 	}

@@ -27,6 +27,7 @@ func summarizeVolumes(x *kit.Exchange) error {
 	if x.Version < withSummary {
 		return web.NewFault(http.StatusNotFound, web.MsgNoResource)
 	}
+
 	p, err := x.Page()
 	if err != nil {
 		return err
@@ -35,6 +36,7 @@ func summarizeVolumes(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
+
 	wanted := kit.Lister[fsm.Volume]{Filters: Filters(x.State)}.Matching(p.Filters)
 	var count, size int64
 	seen := metadataValues{}
@@ -47,6 +49,7 @@ func summarizeVolumes(x *kit.Exchange) error {
 	if err := x.Context().Err(); err != nil { // the sums lack some volumes
 		return fmt.Errorf("sum up the volumes: %w", err)
 	}
+
 	summary := map[string]any{"total_count": count, "total_size": size}
 	if x.Version >= withSummaryMetadata {
 		for _, values := range seen {

@@ -22,6 +22,7 @@ func uploadVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return err
 	}
+
 	cmd := fsm.UploadVolume{ID: v.ID, Host: x.LocalFor(v), Image: factsOf(&img), Force: force}
 	if x.Answered() { // the image exists already
 		err = x.Commit(v.ID, cmd)
@@ -31,6 +32,7 @@ func uploadVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err != nil {
 		return statusFault(err, v)
 	}
+
 	t, _ := kit.VolumeType(x.State, v.VolumeType)
 	row := map[string]any{
 		"id": v.ID, "status": fsm.StatusUploading, "size": v.Size, "updated_at": kit.Stamp(v.UpdatedAt), "display_description": kit.OrNull(v.Description),
@@ -54,6 +56,7 @@ func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadV
 	if err := x.Glance.CheckUpload(x.Context(), x.Credential(), *img); err != nil {
 		return policyFault(x, "add_image or upload_image", err)
 	}
+
 	key, err := x.Keys().ForCopy("image", v.ID).Copy(v.KeyID)
 	if err != nil {
 		return err
@@ -61,11 +64,13 @@ func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadV
 	if cmd.Image.Encrypted = key != ""; key != "" {
 		img.Properties[imageKey], img.Properties[imageKeyPolicy] = key, "on_image_deletion"
 	}
+
 	// An image that has the ID already is refused too: it may belong to someone else.
 	if _, err := x.Glance.CreateImage(x.Context(), x.Credential(), *img); err != nil {
 		x.Keys().Release(v.ID, key)
 		return glanceFault(x, err)
 	}
+
 	refused := x.Commit(v.ID, cmd)
 	if refused != nil && web.Final(refused) {
 		if err := x.Glance.DeleteImage(x.Context(), x.Credential(), img.ID); err != nil {
@@ -80,6 +85,7 @@ func imageAsked(x *kit.Exchange, v *fsm.Volume, args web.Object) (img kit.Image,
 	if _, err := x.Valid("action_upload", withUploadVisibility); err != nil {
 		return img, err
 	}
+
 	img = kit.Image{
 		ID: x.NewID("image"), Name: args.Text("image_name"), Properties: map[string]string{},
 		DiskFormat: cmp.Or(args.Text("disk_format"), "raw"), ContainerFormat: cmp.Or(args.Text("container_format"), "bare"),
@@ -87,11 +93,13 @@ func imageAsked(x *kit.Exchange, v *fsm.Volume, args web.Object) (img kit.Image,
 	if img.ContainerFormat == "compressed" {
 		return img, web.FieldFault("container_format", img.ContainerFormat, "Lockstep does not compress images. Use the container format bare.", "bare")
 	}
+
 	for _, p := range v.ImageMetadata {
 		if passesToImage(p.Key) {
 			img.Properties[p.Key] = p.Value
 		}
 	}
+
 	if x.Version >= withUploadVisibility {
 		img.Visibility = cmp.Or(args.Text("visibility"), "private")
 	}

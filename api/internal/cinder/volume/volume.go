@@ -43,6 +43,7 @@ func deleteVolume(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
+
 	cascade, force := false, false
 	for name, flag := range map[string]*bool{"cascade": &cascade, "force": &force} {
 		if x.Query.Has(name) {
@@ -51,6 +52,7 @@ func deleteVolume(x *kit.Exchange) error {
 			}
 		}
 	}
+
 	force = force && x.Version >= withForcedDelete
 	busy := MsgBusy
 	if force {
@@ -59,6 +61,7 @@ func deleteVolume(x *kit.Exchange) error {
 			return err
 		}
 	}
+
 	if err := refuseStuckMigration(x.State, &v); err != nil {
 		return err
 	}

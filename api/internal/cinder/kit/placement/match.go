@@ -27,6 +27,7 @@ func matches(value, spec string) bool {
 	if len(words) < 2 {
 		return value == spec
 	}
+
 	switch operator, operand := words[0], words[1]; operator {
 	case "<is>":
 		return kit.IsTrue(value) == kit.IsTrue(operand)

@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Volume sets the service and the pool of a new volume. A copy or a member of a group has to be at
-// the place near. For other volumes that is zero. It returns the choices that the log has if other
-// requests come first. The error may be an [*UnmetError].
+// Volume sets the service and the pool of a new volume. A copy or a member of a group must be placed at near, which
+// is zero for other volumes. Volume returns the pools among which the log can choose if concurrent requests fill the
+// best one. The error may be an [*UnmetError].
 func Volume(x *kit.Exchange, v *fsm.Volume, near Place, up map[string]web.Presence, d Demand) (choices []fsm.Choice, err error) {
 	if near.Cluster == "" {
 		choices, err = choose(x, up, d)
@@ -67,6 +67,8 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 	if err != nil {
 		return nil, err
 	}
+
+	// Collect the pools that can take the demand now, and a reason for each cluster or pool that cannot.
 	var open []*Pool
 	var reasons []string
 	var cause, unserved web.Cause
@@ -78,6 +80,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 			reasons = append(reasons, cl.Name+" "+reason)
 			continue
 		}
+
 		passed, why := d.filter(x, pools)
 		reasons, filtered, fits = append(reasons, why...), true, fits || passed != nil
 		closed, closedCause := whyClosed(x.State, &cl)
@@ -93,6 +96,7 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 			open, hosts[cl.Name] = append(open, passed...), chooseIn(x, cl.Name, up)
 		}
 	}
+
 	slices.Sort(reasons)
 	switch {
 	case open != nil:
@@ -106,8 +110,8 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 // weightUnit turns weights into the whole numbers of the log.
 const weightUnit = 1e9
 
-// rank weighs pools, and returns the best ones with the host of their cluster. Of equal ones, the
-// emptier comes first. While nothing tells them apart, as during an upgrade, a node keeps to its own.
+// rank weighs pools, and returns the best ones with the host of their cluster. Among pools of equal weight, the
+// emptier comes first. If nothing tells the pools apart, as during an upgrade, the node prefers one of its own.
 func (d Demand) rank(x *kit.Exchange, pools []*Pool, hosts map[string]string) []fsm.Choice {
 	weighed := make([]*scheduler.Pool, len(pools))
 	for i, p := range pools {

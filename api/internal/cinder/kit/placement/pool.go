@@ -21,25 +21,28 @@ type Pool struct {
 	limit int64 // as in [fsm.Room], once it has passed the filters
 }
 
-// PoolsAt returns the pools of a place, at least one. A pool that the driver no longer reports
-// stands for itself, without figures, so that its volumes can still grow.
+// PoolsAt returns the pools of a place, at least one. A pool that the driver no longer reports is returned with only
+// its name, so that its volumes can still grow.
 func PoolsAt(state *fsm.State, at Place) (pools []*Pool) {
 	able, _ := state.Abilities(at.Cluster)
 	var space fsm.Space
 	if cl, _ := state.Cluster(at.Cluster); at.Site == "" || at.Site == cl.ActiveBackendID {
 		space = state.Space(at.Cluster)
 	}
+
 	reported := slices.DeleteFunc(slices.Clone(able.Pools), func(p fsm.Pool) bool { return p.Name != "" && at.Pool != "" && p.Name != at.Pool })
 	if len(able.Pools) == 0 {
 		reported = []fsm.Pool{{}}
 	} else if len(reported) == 0 {
 		reported = []fsm.Pool{{Name: at.Pool}}
 	}
+
 	for _, settings := range reported {
 		own := able
 		if settings.Capabilities != nil {
 			own.Capabilities = settings.Capabilities
 		}
+
 		held := state.Allocation(at.Cluster, settings.Name)
 		p := &Pool{Cluster: at.Cluster, Offer: offerOf(state, at.Cluster, &own)}
 		p.Pool = scheduler.Pool{
@@ -122,6 +125,7 @@ func (d Demand) requests(state *fsm.State) (all []*scheduler.Request) {
 	if len(types) == 0 {
 		types = []*fsm.VolumeType{{}}
 	}
+
 	v := cmp.Or(d.Volume, &fsm.Volume{Size: d.GiB})
 	for _, t := range types {
 		volume := map[string]any{"size": v.Size, "multiattach": v.Multiattach, "bootable": v.Bootable}
@@ -134,14 +138,15 @@ func (d Demand) requests(state *fsm.State) (all []*scheduler.Request) {
 				volume[name] = text
 			}
 		}
+
 		qos, _ := state.QoSOfType(t.ID)
 		all = append(all, &scheduler.Request{ID: v.ID, GiB: d.GiB, Volume: volume, Extra: t.ExtraSpecs, QoS: qos.Specs})
 	}
 	return all
 }
 
-// Grow refuses further GiB for a volume, or for a snapshot or a copy of it, that its pool does not
-// take. It returns the room that the log has to hold to.
+// Grow checks that the pool of a volume has capacity for further GiB, for an extension, a snapshot or a copy. It
+// returns the limit that the log must enforce.
 func Grow(x *kit.Exchange, v *fsm.Volume, gib int64) (fsm.Room, error) {
 	pools := PoolsAt(x.State, OfVolume(x.State, v))
 	if x.Repeated || gib <= 0 || len(pools) > 1 { // with several, only its driver knows where it is

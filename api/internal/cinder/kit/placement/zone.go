@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Zones returns the availability zones to which clusters answer, and whether each has a
-// service that is enabled.
+// Zones returns the availability zones under which clusters can be requested, and whether each has an enabled
+// service.
 func Zones(state *fsm.State) map[string]bool {
 	zones := map[string]bool{}
 	for svc := range state.Services() {
@@ -23,8 +23,8 @@ func Zones(state *fsm.State) map[string]bool {
 	return zones
 }
 
-// zones returns the zones to which a place answers. After a failover that includes its home zone,
-// because volume types, templates and storage classes have saved that name.
+// zones returns the zones under which a place can be requested. After a failover they include its home zone, because
+// volume types, templates and storage classes have saved that name.
 func (p Place) zones() []string { return []string{p.Zone, p.HomeZone} }
 
 func (p Place) answersTo(zone string) bool { return slices.Contains(p.zones(), zone) }
@@ -59,12 +59,15 @@ func (p Place) ZoneFor(t *fsm.VolumeType) string {
 	return ""
 }
 
-// zoneChecked refuses a demand that no zone can meet, or with the fallback returns it without its zone.
-// Places adds to those of the clusters, because a group may have failed over to a further zone.
+// zoneChecked refuses a demand that no zone can meet. With the zone fallback, it instead returns the demand without
+// its zone. The given places count in addition to those of the clusters, because a group may have failed over to a
+// further zone.
 func (d Demand) zoneChecked(x *kit.Exchange, places ...Place) (Demand, error) {
 	if !d.zoned() {
 		return d, nil
 	}
+
+	// Find the places that all types allow.
 	for svc := range x.State.Services() {
 		places = append(places, OfCluster(x.State, svc.ClusterName()))
 	}
@@ -74,6 +77,7 @@ func (d Demand) zoneChecked(x *kit.Exchange, places ...Place) (Demand, error) {
 			return d, web.BadRequest("Volume type is only supported in these availability zones: [%s]", web.PyQuoteAll(limit))
 		}
 	}
+
 	var valid []string
 	for _, p := range places {
 		valid = append(valid, p.zones()...)
