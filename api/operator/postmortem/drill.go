@@ -35,7 +35,7 @@ func NewDrill(r client.Run) DrillReport {
 func requester(r client.Run) string {
 	switch {
 	case r.Drill.Scheduled:
-		return "RPO target"
+		return "The drill schedule"
 	case r.Drill.Operator != "":
 		return fmt.Sprintf("Operator %s (%s)", r.Drill.Operator, r.RequestedBy)
 	}
