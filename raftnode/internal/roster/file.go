@@ -99,9 +99,13 @@ func (f *file) read() (map[string]peerRecord, error) {
 	if err := errors.Join(err, file.Close()); err != nil {
 		return nil, fmt.Errorf("read %s: %w", f.path, err)
 	}
+	if len(content) > maxFileSize {
+		return nil, fmt.Errorf("%s has more than %d bytes", f.path, maxFileSize)
+	}
+
 	var saved fileContent
-	if err := json.Unmarshal(content, &saved); err != nil || len(content) > maxFileSize {
-		return nil, fmt.Errorf("%s is damaged or has more than %d bytes: %w", f.path, maxFileSize, err)
+	if err := json.Unmarshal(content, &saved); err != nil {
+		return nil, fmt.Errorf("%s is damaged: %w", f.path, err)
 	}
 	if saved.Format != fileFormat {
 		return nil, fmt.Errorf("%s has format %d, this release reads %d", f.path, saved.Format, fileFormat)
