@@ -43,8 +43,9 @@ type siteAsker struct {
 }
 
 func (s siteAsker) Ask(ctx context.Context, _, address, method string, body []byte) ([]byte, error) {
-	if format, ok := s.outdated.Load(address); ok {
-		return outdatedAnswer(address, format.(uint8))
+	stored, _ := s.outdated.Load(address)
+	if format, ok := stored.(uint8); ok {
+		return outdatedAnswer(address, format)
 	}
 	s.mu.Lock()
 	p, ok := s.api[address]
