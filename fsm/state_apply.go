@@ -43,7 +43,7 @@ func (s *State) change(m Meta, cmd Command) error {
 		}
 	}
 
-	if err := s.applyTelling(m, cmd); err != nil {
+	if err := s.applyWithNotices(m, cmd); err != nil {
 		return err
 	}
 

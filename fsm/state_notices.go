@@ -5,43 +5,44 @@ import "slices"
 // Notices have two sources. Operations and dropped records post their own notices, whichever command causes them:
 // see volume_notice.go. This file posts the notices of changes that need no operation.
 
-// applyTelling applies a command, and posts its notices if the state accepts it.
-func (s *State) applyTelling(m Meta, cmd Command) error {
+// applyWithNotices applies a command, and posts its notices if the state accepts it.
+func (s *State) applyWithNotices(m Meta, cmd Command) error {
 	if _, restores := cmd.(RestoreBackup); restores || !s.outbox.On {
 		return cmd.apply(s, m)
 	}
 	if s.move.Phase != "" {
-		return s.applyMoving(m, cmd)
+		return s.applyDuringMigration(m, cmd)
 	}
 
 	// Remember the record as it is before the command.
-	about := s.storyOf(cmd)
-	before := s.notice(about.kind, about.id)
+	events := s.eventsOf(cmd)
+	before := s.notice(events.kind, events.id)
 
 	// Collect the notices that the command causes. A refusal discards them.
-	var news []Notice
-	s.news = &news
-	defer func() { s.news = nil }()
+	var notices []Notice
+	s.pendingNotices = &notices
+	defer func() { s.pendingNotices = nil }()
 	if err := cmd.apply(s, m); err != nil {
 		return err
 	}
 
 	// Put those notices between the command's own start and end events.
-	after, caused := s.notice(about.kind, about.id), news
-	news = nil
-	about.tellStart(s, before, after)
-	news = append(news, caused...)
-	about.tellEnd(s, before, after)
+	after := s.notice(events.kind, events.id)
+	caused := notices
+	notices = nil
+	events.postStart(s, before, after)
+	notices = append(notices, caused...)
+	events.postEnd(s, before, after)
 
-	for i := range news {
-		s.enqueueNotice(&news[i], m)
+	for i := range notices {
+		s.enqueueNotice(&notices[i], m)
 	}
 	return nil
 }
 
-// applyMoving applies a command during a migration from or to Cinder. It posts no notices, because Cinder sends
-// those of the imported and exported records.
-func (s *State) applyMoving(m Meta, cmd Command) error {
+// applyDuringMigration applies a command during a migration from or to Cinder. It posts no notices, because Cinder
+// sends those of the imported and exported records.
+func (s *State) applyDuringMigration(m Meta, cmd Command) error {
 	phase := s.move.Phase
 	err := cmd.apply(s, m)
 	if s.move.Phase == "" && phase != MoveExporting { // Cinder may have run its own audit
@@ -50,242 +51,260 @@ func (s *State) applyMoving(m Meta, cmd Command) error {
 	return err
 }
 
-// story says which events a command causes about one record.
-type story struct {
-	kind, id   string
-	start, end string // what follows the kind in the event types; either may be empty
-	prefix     string // takes the kind's place in them
+// eventSpec describes the start and end events that a command causes for one record. An event type is the record's
+// kind and a suffix, such as "volume" and "update.start".
+type eventSpec struct {
+	kind, id   string // the record
+	start, end string // the suffixes of the two events; an empty suffix means no event
+	prefix     string // if set, replaces the kind in the event types
 	members    bool   // each volume of the group has the same events
 
 	related string // see [Notice]
 	specs   []KeyValue
 }
 
-func span(kind, id, verb string) story {
-	return story{kind: kind, id: id, start: verb + ".start", end: verb + ".end"}
+// startAndEnd returns the events "VERB.start" and "VERB.end" for a record.
+func startAndEnd(kind, id, verb string) eventSpec {
+	return eventSpec{kind: kind, id: id, start: verb + ".start", end: verb + ".end"}
 }
 
-func (st story) tellStart(s *State, before, after Notice) {
-	if before.Event == "" {
+// postStart posts the start event, with the record as it was before the command.
+func (events eventSpec) postStart(s *State, before, after Notice) {
+	if before.Event == "" { // the command has created the record
 		before = after
 	}
-	st.tell(s, before, st.start)
+	events.post(s, before, events.start)
 }
 
-func (st story) tellEnd(s *State, before, after Notice) {
-	switch g := after.Group; {
-	case g != nil && st.prefix == "" && g.Status != GroupAvailable: // the storage is still at work, or has refused
-	case after.Event == "":
+// postEnd posts the end event, with the record as it is after the command.
+func (events eventSpec) postEnd(s *State, before, after Notice) {
+	groupNotReady := after.Group != nil && events.prefix == "" && after.Group.Status != GroupAvailable
+	switch {
+	case groupNotReady: // no end event: the storage is still at work, or has refused
+	case after.Event == "": // the command has deleted the record
 		before.Gone = true
-		st.tell(s, before, st.end)
+		events.post(s, before, events.end)
 	default:
-		st.tell(s, after, st.end)
+		events.post(s, after, events.end)
 	}
 }
 
-func (st story) tell(s *State, n Notice, suffix string) {
+// post posts one event, unless the record does not exist or the suffix is empty.
+func (events eventSpec) post(s *State, n Notice, suffix string) {
 	if n.Event == "" || suffix == "" {
 		return
 	}
-	if st.prefix != "" {
-		n.Event = st.prefix
+
+	if events.prefix != "" {
+		n.Event = events.prefix
 	}
-	if st.related != "" {
-		n.Related = st.related
+	if events.related != "" {
+		n.Related = events.related
 	}
-	n.Specs = st.specs
-	s.tell(n, suffix)
-	if st.members {
-		for _, id := range s.GroupVolumes(st.id) {
-			s.tell(s.notice(ofVolume, id), suffix)
+	n.Specs = events.specs
+	s.postNotice(n, suffix)
+
+	if events.members {
+		for _, id := range s.GroupVolumes(events.id) {
+			s.postNotice(s.notice(ofVolume, id), suffix)
 		}
 	}
 }
 
-// storyOf returns the story of a command that is about to be applied. It is zero for most.
-func (s *State) storyOf(cmd Command) story {
-	for _, of := range [...]func(*State, Command) story{volumeStory, attachmentStory, groupStory, typeStory, qosStory} {
-		if st := of(s, cmd); st.kind != "" {
-			return st
+// eventsOf returns the events of a command that is about to be applied. For most commands, it returns the zero value.
+func (s *State) eventsOf(cmd Command) eventSpec {
+	for _, lookup := range [...]func(*State, Command) eventSpec{volumeEvents, attachmentEvents, groupEvents, typeEvents, qosEvents} {
+		if events := lookup(s, cmd); events.kind != "" {
+			return events
 		}
 	}
-	return story{}
+	return eventSpec{}
 }
 
-func volumeStory(s *State, cmd Command) story {
+func volumeEvents(s *State, cmd Command) eventSpec {
 	switch c := cmd.(type) {
 	case EditVolume:
 		if c.Edit.updates() {
-			return span(ofVolume, c.ID, "update")
+			return startAndEnd(ofVolume, c.ID, "update")
 		}
 	case EditSnapshot:
 		if c.Edit.Name != nil || c.Edit.Description != nil {
-			return span(ofSnapshot, c.ID, "update")
+			return startAndEnd(ofSnapshot, c.ID, "update")
 		}
 	case ResetVolume:
-		return span(ofVolume, c.ID, "reset_status")
+		return startAndEnd(ofVolume, c.ID, "reset_status")
 	case ResetSnapshot:
-		return span(ofSnapshot, c.ID, "reset_status")
+		return startAndEnd(ofSnapshot, c.ID, "reset_status")
 	case ResetVolumeBackup:
-		return span(ofBackup, c.ID, "reset_status")
+		return startAndEnd(ofBackup, c.ID, "reset_status")
 	case CreateTransfer:
-		return span(ofVolume, c.Transfer.VolumeID, "transfer.create")
+		return startAndEnd(ofVolume, c.Transfer.VolumeID, "transfer.create")
 	case DeleteTransfer:
 		t, _ := s.Transfer(c.ID)
-		return span(ofVolume, t.VolumeID, "transfer.delete")
+		return startAndEnd(ofVolume, t.VolumeID, "transfer.delete")
 	case AcceptTransfer:
 		t, _ := s.Transfer(c.ID)
-		return span(ofVolume, t.VolumeID, "transfer.accept")
+		return startAndEnd(ofVolume, t.VolumeID, "transfer.accept")
 	case AcceptVolume:
 		if v, _ := s.Volume(c.ID); v.Blocked.Has(CauseTransfer) { // billing must learn of the return
-			return span(ofVolume, c.ID, "transfer.accept")
+			return startAndEnd(ofVolume, c.ID, "transfer.accept")
 		}
 	}
-	return story{}
+	return eventSpec{}
 }
 
 // updates reports whether an edit may come from the update of a volume, and not from a call for
 // single keys of its metadata.
 func (e Edit) updates() bool { return e.Name != nil || e.Description != nil || e.Replace }
 
-func attachmentStory(s *State, cmd Command) story {
+func attachmentEvents(s *State, cmd Command) eventSpec {
 	switch c := cmd.(type) {
 	case CreateAttachment:
 		if c.Attachment.Status == AttachAttached {
-			return span(ofVolume, c.Attachment.VolumeID, "attach")
+			return startAndEnd(ofVolume, c.Attachment.VolumeID, "attach")
 		}
 	case UpdateAttachment:
 		a, _ := s.Attachment(c.ID)
 		if c.Complete {
-			return story{kind: ofVolume, id: a.VolumeID, end: "attach.end"}
+			return eventSpec{kind: ofVolume, id: a.VolumeID, end: "attach.end"}
 		}
-		return story{kind: ofVolume, id: a.VolumeID, start: "attach.start"}
+		return eventSpec{kind: ofVolume, id: a.VolumeID, start: "attach.start"}
 	case DeleteAttachments:
 		if s.attached(c.VolumeID) {
-			return span(ofVolume, c.VolumeID, "detach")
+			return startAndEnd(ofVolume, c.VolumeID, "detach")
 		}
 	}
-	return story{}
+	return eventSpec{}
 }
 
-func groupStory(s *State, cmd Command) (st story) {
+func groupEvents(s *State, cmd Command) (events eventSpec) {
 	switch c := cmd.(type) {
 	case CreateGroup:
-		return span(ofGroup, c.Group.ID, "create")
+		return startAndEnd(ofGroup, c.Group.ID, "create")
 	case CopyGroup:
-		return span(ofGroup, c.Group.ID, "create")
+		return startAndEnd(ofGroup, c.Group.ID, "create")
 	case EditGroup:
-		st = span(ofGroup, c.ID, "update")
-		st.members = len(c.Add)+len(c.Remove) > 0
+		events = startAndEnd(ofGroup, c.ID, "update")
+		events.members = len(c.Add)+len(c.Remove) > 0
 	case SetGroupReplication:
 		action := "disable_replication"
 		if c.Enabled {
 			action = "enable_replication"
 		}
-		st = span(ofGroup, c.ID, action)
-		st.members = true
+		events = startAndEnd(ofGroup, c.ID, action)
+		events.members = true
 	case DeleteGroup:
-		return story{kind: ofGroup, id: c.ID, start: "delete.start"}
+		return eventSpec{kind: ofGroup, id: c.ID, start: "delete.start"}
 	case ResetGroup:
-		st = span(ofGroup, c.ID, "reset_status")
-		st.prefix, st.related = "groups", string(c.Status)
+		events = startAndEnd(ofGroup, c.ID, "reset_status")
+		events.prefix = "groups"
+		events.related = string(c.Status)
 	case ResetGroupSnapshot:
-		st = span(ofGroupSnapshot, c.ID, "reset_status")
-		st.prefix, st.related = "groupsnapshots", string(c.Status)
+		events = startAndEnd(ofGroupSnapshot, c.ID, "reset_status")
+		events.prefix = "groupsnapshots"
+		events.related = string(c.Status)
 	case RequestFailover:
 		if _, repeated := s.runs.Get(c.ID); !repeated {
-			return story{kind: ofGroup, id: c.Group, start: "failover_replication.start"}
+			return eventSpec{kind: ofGroup, id: c.Group, start: "failover_replication.start"}
 		}
 	case FailoverCompleted:
 		f, _ := deref(s.failovers.Get(c.Failover))
-		return story{kind: ofGroup, id: f.Group, end: "failover_replication.end"}
+		return eventSpec{kind: ofGroup, id: f.Group, end: "failover_replication.end"}
 	case EndOperation:
 		op, _ := deref(s.operations.Get(c.Operation))
-		return s.endOfGroup(&op)
+		return s.groupEndEvents(&op)
 	}
-	return st
+	return events
 }
 
-// endOfGroup returns the story of an operation's end, for the group that waits for it.
-func (s *State) endOfGroup(op *Operation) story {
+// groupEndEvents returns the events of an operation's end, for the group that waits for it.
+func (s *State) groupEndEvents(op *Operation) eventSpec {
 	switch op.Kind { //nolint:exhaustive // no group waits for the others
 	case OpCreateGroup:
-		return story{kind: ofGroup, id: op.GroupID, end: "create.end"}
+		return eventSpec{kind: ofGroup, id: op.GroupID, end: "create.end"}
 	case OpUpdateGroup:
-		return story{kind: ofGroup, id: op.GroupID, end: "update.end", members: true}
+		return eventSpec{kind: ofGroup, id: op.GroupID, end: "update.end", members: true}
 	case OpReplicateGroup:
-		return story{kind: ofGroup, id: op.GroupID, end: "enable_replication.end", members: true}
+		return eventSpec{kind: ofGroup, id: op.GroupID, end: "enable_replication.end", members: true}
 	case OpCreateVolume:
 		v, _ := s.stored(op.VolumeID)
 		if g, ok := s.groups.Get(v.GroupID); ok && g.Status == GroupCreating && !g.Nominal {
-			return story{kind: ofGroup, id: g.ID, end: "create.end"}
+			return eventSpec{kind: ofGroup, id: g.ID, end: "create.end"}
 		}
 	}
-	return story{}
+	return eventSpec{}
 }
 
-func typeStory(s *State, cmd Command) story {
+func typeEvents(s *State, cmd Command) eventSpec {
 	switch c := cmd.(type) {
 	case CreateVolumeType:
-		return story{kind: ofVolumeType, id: c.Type.ID, end: "create"}
+		return eventSpec{kind: ofVolumeType, id: c.Type.ID, end: "create"}
 	case EditVolumeType:
-		return story{kind: ofVolumeType, id: c.ID, end: "update"}
+		return eventSpec{kind: ofVolumeType, id: c.ID, end: "update"}
 	case DeleteVolumeType:
-		return story{kind: ofVolumeType, id: c.ID, end: "delete"}
+		return eventSpec{kind: ofVolumeType, id: c.ID, end: "delete"}
 	case SetExtraSpecs:
 		t, _ := s.TypeNamed(c.ID)
-		return specsStory(story{kind: ofVolumeType, id: c.ID, prefix: "volume_type_extra_specs", specs: c.Set, related: c.Drop}, t.ExtraSpecs)
+		events := eventSpec{kind: ofVolumeType, id: c.ID, prefix: "volume_type_extra_specs", specs: c.Set, related: c.Drop}
+		return specsEvents(events, t.ExtraSpecs)
 	case SetTypeAccess:
 		end := "access.remove"
 		if c.Granted {
 			end = "access.add"
 		}
-		return story{kind: ofVolumeType, id: c.TypeID, prefix: "volume_type_project", end: end, related: c.ProjectID}
+		return eventSpec{kind: ofVolumeType, id: c.TypeID, prefix: "volume_type_project", end: end, related: c.ProjectID}
 	case CreateGroupType:
-		return story{kind: ofGroupType, id: c.Type.ID, end: "create"}
+		return eventSpec{kind: ofGroupType, id: c.Type.ID, end: "create"}
 	case EditGroupType:
-		if t, _ := s.GroupType(c.ID); len(c.Set) > 0 || c.Drop != "" {
-			return specsStory(story{kind: ofGroupType, id: c.ID, prefix: "group_type_specs", specs: c.Set, related: c.Drop}, t.Specs)
+		t, _ := s.GroupType(c.ID)
+		changesSpecs := len(c.Set) > 0 || c.Drop != ""
+		if changesSpecs {
+			events := eventSpec{kind: ofGroupType, id: c.ID, prefix: "group_type_specs", specs: c.Set, related: c.Drop}
+			return specsEvents(events, t.Specs)
 		}
-		return story{kind: ofGroupType, id: c.ID, end: "update"}
+		return eventSpec{kind: ofGroupType, id: c.ID, end: "update"}
 	case DeleteGroupType:
-		return story{kind: ofGroupType, id: c.ID, end: "delete"}
+		return eventSpec{kind: ofGroupType, id: c.ID, end: "delete"}
 	}
-	return story{}
+	return eventSpec{}
 }
 
-// specsStory names a change of specs. The log does not say which call has set them, so a single key
+// specsEvents sets the end event for a change of specs. The log does not say which call has set them, so a single key
 // that the type has already counts as an update.
-func specsStory(st story, had []KeyValue) story {
+func specsEvents(events eventSpec, existing []KeyValue) eventSpec {
+	updatesOneKey := len(events.specs) == 1 &&
+		slices.ContainsFunc(existing, func(kv KeyValue) bool { return kv.Key == events.specs[0].Key })
+
 	switch {
-	case st.related != "":
-		st.end = "delete"
-	case len(st.specs) == 1 && slices.ContainsFunc(had, func(kv KeyValue) bool { return kv.Key == st.specs[0].Key }):
-		st.end, st.related = "update", st.specs[0].Key
+	case events.related != "": // the key to drop
+		events.end = "delete"
+	case updatesOneKey:
+		events.end = "update"
+		events.related = events.specs[0].Key
 	default:
-		st.end = "create"
+		events.end = "create"
 	}
-	return st
+	return events
 }
 
-func qosStory(_ *State, cmd Command) story {
+func qosEvents(_ *State, cmd Command) eventSpec {
 	switch c := cmd.(type) {
 	case CreateQoS:
-		return story{kind: ofQoS, id: c.ID, end: "create", specs: c.Specs}
+		return eventSpec{kind: ofQoS, id: c.ID, end: "create", specs: c.Specs}
 	case EditQoS:
 		if len(c.Drop) > 0 {
-			return story{kind: ofQoS, id: c.ID, end: "delete_keys"}
+			return eventSpec{kind: ofQoS, id: c.ID, end: "delete_keys"}
 		}
-		return story{kind: ofQoS, id: c.ID, end: "update", specs: c.Set}
+		return eventSpec{kind: ofQoS, id: c.ID, end: "update", specs: c.Set}
 	case DeleteQoS:
-		return story{kind: ofQoS, id: c.ID, end: "delete"}
+		return eventSpec{kind: ofQoS, id: c.ID, end: "delete"}
 	case AssociateQoS:
-		return story{kind: ofQoS, id: c.ID, end: "associate", related: c.TypeID}
+		return eventSpec{kind: ofQoS, id: c.ID, end: "associate", related: c.TypeID}
 	case DisassociateQoS:
 		if c.TypeID == "" {
-			return story{kind: ofQoS, id: c.ID, end: "disassociate_all"}
+			return eventSpec{kind: ofQoS, id: c.ID, end: "disassociate_all"}
 		}
-		return story{kind: ofQoS, id: c.ID, end: "disassociate", related: c.TypeID}
+		return eventSpec{kind: ofQoS, id: c.ID, end: "disassociate", related: c.TypeID}
 	}
-	return story{}
+	return eventSpec{}
 }

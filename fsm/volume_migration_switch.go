@@ -34,8 +34,8 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	if owner, _ := s.Owner(v.ID); owner.Since != 0 {
 		s.tellOwner(v, m)
 	}
-	if s.news != nil && mg.Type != "" {
-		s.tell(s.notice(ofVolume, v.ID), "retype")
+	if s.pendingNotices != nil && mg.Type != "" {
+		s.postNotice(s.notice(ofVolume, v.ID), "retype")
 	}
 	mg.Switched = true
 	mg.Reserved = Usage{} // the volume itself now counts towards the new type's quota
@@ -166,8 +166,8 @@ func (s *State) giveUnusedSideToOwner(mg *Migration, v *Volume, m Meta) {
 
 	s.moveAttachments(s.Attachments(kept.ID), kept) // updates their project
 	s.replaceVolume(kept, m)
-	if s.news != nil {
-		s.tell(s.notice(ofVolume, kept.ID), "create.end")
+	if s.pendingNotices != nil {
+		s.postNotice(s.notice(ofVolume, kept.ID), "create.end")
 	}
 }
 

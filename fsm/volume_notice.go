@@ -141,39 +141,39 @@ func (k OperationKind) noticeVerb() string {
 	return ""
 }
 
-// tell adds a notice about a record to those of the current log entry, unless the record does not exist.
-func (s *State) tell(n Notice, suffix string) {
+// postNotice adds a notice about a record to those of the current log entry, unless the record does not exist.
+func (s *State) postNotice(n Notice, suffix string) {
 	if n.Event != "" {
 		n.Event += "." + suffix
-		*s.news = append(*s.news, n)
+		*s.pendingNotices = append(*s.pendingNotices, n)
 	}
 }
 
 // tellOperation posts a notice about each record that an operation changes.
 func (s *State) tellOperation(op *Operation, suffix string) {
 	if op.UsesBackupStore() {
-		s.tell(s.notice(ofBackup, op.Job.BackupID), suffix)
+		s.postNotice(s.notice(ofBackup, op.Job.BackupID), suffix)
 		return
 	}
 	switch op.Kind.rules().on { //nolint:exhaustive // the others have no verb
 	case aVolume:
-		s.tell(s.notice(ofVolume, op.VolumeID), suffix)
+		s.postNotice(s.notice(ofVolume, op.VolumeID), suffix)
 		if op.Kind == OpRevertVolume {
-			s.tell(s.notice(ofSnapshot, op.SnapshotID), suffix)
+			s.postNotice(s.notice(ofSnapshot, op.SnapshotID), suffix)
 		}
 	case aSnapshot:
-		s.tell(s.notice(ofSnapshot, op.SnapshotID), suffix)
+		s.postNotice(s.notice(ofSnapshot, op.SnapshotID), suffix)
 	case aGroupSnapshot:
-		s.tell(s.notice(ofGroupSnapshot, op.GroupSnapshotID), suffix)
+		s.postNotice(s.notice(ofGroupSnapshot, op.GroupSnapshotID), suffix)
 		for _, id := range op.Snapshots {
-			s.tell(s.notice(ofSnapshot, id), suffix)
+			s.postNotice(s.notice(ofSnapshot, id), suffix)
 		}
 	}
 }
 
 // tellBegun posts the start notices of a new operation.
 func (s *State) tellBegun(op *Operation) {
-	if verb := op.Kind.noticeVerb(); s.news != nil && verb != "" {
+	if verb := op.Kind.noticeVerb(); s.pendingNotices != nil && verb != "" {
 		s.tellOperation(op, verb+".start")
 	}
 }
@@ -181,7 +181,7 @@ func (s *State) tellBegun(op *Operation) {
 // tellEnded posts the end notices of an operation. As in Cinder, only a revert posts them after a failure too.
 // [State.tellGone] posts those of a removal.
 func (s *State) tellEnded(op *Operation, problem string) {
-	if s.news == nil {
+	if s.pendingNotices == nil {
 		return
 	}
 	verb := op.Kind.noticeVerb()
@@ -196,7 +196,7 @@ func (s *State) tellEnded(op *Operation, problem string) {
 
 // tellGone posts the notices for a record that is about to be dropped, whatever the cause.
 func (s *State) tellGone(kind, id string) {
-	if s.news == nil {
+	if s.pendingNotices == nil {
 		return
 	}
 	n, verb := s.notice(kind, id), "delete"
@@ -204,10 +204,10 @@ func (s *State) tellGone(kind, id string) {
 		verb = "unmanage"
 	}
 	if !s.announcesRemoval(kind, id) {
-		s.tell(n, verb+".start")
+		s.postNotice(n, verb+".start")
 	}
 	n.Gone = true
-	s.tell(n, verb+".end")
+	s.postNotice(n, verb+".end")
 }
 
 // announcesRemoval reports whether the start notice of a record's removal has been posted already.

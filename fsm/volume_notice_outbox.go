@@ -57,7 +57,7 @@ type outboxTable struct {
 	deleted tree.Map[string, *packedNotice] // kind/id of each record that the audit has yet to report
 	revived tree.Map[string, *string]       // kind/id of each deleted record that a restore has brought back
 
-	news *[]Notice // of the entry that is being applied; nil if it tells nothing
+	pendingNotices *[]Notice // of the entry that is being applied; nil if it posts none
 }
 
 func (t *outboxTable) copyFrom(s *State) {

@@ -248,8 +248,8 @@ func (s *State) undeleteGroup(g *Group) {
 
 // tellUndeleted makes billing resume, as for a new record.
 func (s *State) tellUndeleted(kind, id string) {
-	if s.news != nil {
-		s.tell(s.notice(kind, id), "create.start")
-		s.tell(s.notice(kind, id), "create.end")
+	if s.pendingNotices != nil {
+		s.postNotice(s.notice(kind, id), "create.start")
+		s.postNotice(s.notice(kind, id), "create.end")
 	}
 }
