@@ -38,32 +38,39 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	}
 
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
-		status := c.judged(s, v, seen)
+		status := c.effectiveStatus(s, v, seen)
+		reserving := c.Step == StepReserve
+
 		switch {
 		case c.Step == StepBeginDetaching && s.swapping(v.ID): // it stays in use, so that its server can be evacuated
-		case c.Step == StepReserve && s.checkAttachable(v) != nil:
+		case reserving && s.checkAttachable(v) != nil:
 			return s.checkAttachable(v)
-		case c.Step == StepReserve && s.RefuseUnconfirmed(v.ID) != nil:
+		case reserving && s.RefuseUnconfirmed(v.ID) != nil:
 			return s.RefuseUnconfirmed(v.ID)
 		case status == from:
 			v.Status = to
 			s.noteWriteAccess(v.ID)
-			if c.Step == StepUnreserve && s.attached(v.ID) {
+			if c.Step == StepUnreserve && s.attached(v.ID) { // another server still uses the volume
 				v.Status = StatusInUse
 			}
-		case c.Step == StepReserve && seen.Status == StatusInUse && v.Multiattach:
-		case c.Step == StepReserve || c.Step == StepBeginDetaching:
+		case reserving && seen.Status == StatusInUse && v.Multiattach: // it stays in use while a further server attaches it
+		case reserving || c.Step == StepBeginDetaching: // a step back from another status does nothing
 			return statusRefusal(seen.Status, from)
 		}
 		return nil
 	})
 }
 
-// judged returns the status that decides whether the step is allowed. A volume that a failover has left behind
+// effectiveStatus returns the status that decides whether the step is allowed. A volume that a failover has left behind
 // cannot be attached to a new server, but its servers can detach it.
-func (c MoveAttaching) judged(s *State, v, seen *Volume) VolumeStatus {
+func (c MoveAttaching) effectiveStatus(s *State, v, seen *Volume) VolumeStatus {
+	isStepBack := c.Step == StepUnreserve || c.Step == StepRollDetaching
+	mayStepBack := isStepBack && s.has(stepsBackOutOfReach)
+	mayDetach := c.Step == StepBeginDetaching && s.has(detachesOutOfReach)
+
+	// These steps go by the stored status, and all others by the status that clients see.
 	status := seen.Status
-	if (c.Step == StepUnreserve || c.Step == StepRollDetaching) && s.has(stepsBackOutOfReach) || c.Step == StepBeginDetaching && s.has(detachesOutOfReach) {
+	if mayStepBack || mayDetach {
 		status = v.Status //mutant:step-back-ignored-out-of-reach
 	}
 	return status
@@ -96,8 +103,14 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 			return refuseField(ErrOverQuota, TooManyAttachments, "volume_uuid", v.ID, maxAttachments)
 		}
 
-		a.ProjectID, a.VolumeID = s.projectOf(&a, v), v.ID // also when an administrator attaches it //mutant:attachment-of-another-project
-		a.CreatedAt, a.UpdatedAt, a.Index, a.AttachedAt, a.Export = m.At, m.At, s.place(m), 0, Export{}
+		a.ProjectID = s.projectOf(&a, v) // also when an administrator attaches it //mutant:attachment-of-another-project
+		a.VolumeID = v.ID
+		a.CreatedAt = m.At
+		a.UpdatedAt = m.At
+		a.Index = s.place(m)
+		a.AttachedAt = 0
+		a.Export = Export{}
+
 		v.Status = to
 		s.noteWriteAccess(v.ID)
 
@@ -107,7 +120,7 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 			s.connect(&a, v)
 			v.Status = StatusInUse
 			v.AdminMetadata = setPairs(v.AdminMetadata, []KeyValue{{Key: metadataAttachedMode, Value: a.Mode}})
-			if _, said := findPair(v.AdminMetadata, metadataReadonly); !said {
+			if _, found := findPair(v.AdminMetadata, metadataReadonly); !found {
 				v.AdminMetadata = setPairs(v.AdminMetadata, []KeyValue{{Key: metadataReadonly, Value: pyBool(nil)}})
 			}
 		} else {
@@ -127,8 +140,11 @@ func (s *State) reservation(a *Attachment, v, seen *Volume) (VolumeStatus, error
 	if err := s.RefuseUnconfirmed(v.ID); err != nil && !s.migrates(a, v) { // a recorded server may still move
 		return "", err
 	}
+
+	completesAttach := a.Status == AttachAttached && seen.Status == StatusAttaching
+	shareable := seen.Status == StatusInUse && v.Multiattach
 	switch {
-	case a.Status == AttachAttached && seen.Status == StatusAttaching, seen.Status == StatusAvailable, seen.Status == StatusInUse && v.Multiattach:
+	case completesAttach || seen.Status == StatusAvailable || shareable:
 		return StatusReserved, nil
 	case s.migrates(a, seen) && s.has(migratesServers): // the server migrates to another host
 		return seen.Status, nil
@@ -138,9 +154,9 @@ func (s *State) reservation(a *Attachment, v, seen *Volume) (VolumeStatus, error
 	return "", statusRefusal(seen.Status, StatusAvailable)
 }
 
-// maxOfOneServer bounds the attachments of a volume that only one server may use, because each can
+// maxSingleServerAttachments bounds the attachments of a volume that only one server may use, because each can
 // have a large connector. A live migration needs two, and Nova leaves one behind when a move fails.
-func (s *State) maxOfOneServer() int {
+func (s *State) maxSingleServerAttachments() int {
 	if !s.has(keepsStrayAttachments) {
 		return 2
 	}
@@ -151,7 +167,7 @@ func (s *State) maxOfOneServer() int {
 func (c CreateAttachment) screen(s *State) error {
 	v, _ := s.Volume(c.Attachment.VolumeID)
 	_, repeated := s.attachments.Get(c.Attachment.ID)
-	if !repeated && !v.Multiattach && len(s.Attachments(v.ID)) >= s.maxOfOneServer() { //mutant:third-attachment-of-a-migration
+	if !repeated && !v.Multiattach && len(s.Attachments(v.ID)) >= s.maxSingleServerAttachments() { //mutant:third-attachment-of-a-migration
 		return statusRefusal(v.Status, StatusAvailable)
 	}
 	return nil
@@ -160,15 +176,18 @@ func (c CreateAttachment) screen(s *State) error {
 // migrates reports whether a new attachment belongs to a server that already has the
 // volume. A live migration needs two until it ends.
 func (s *State) migrates(a *Attachment, seen *Volume) bool {
-	return a.Instance != "" && (seen.Status == StatusInUse || seen.Status == StatusReserved) &&
+	hasServer := seen.Status == StatusInUse || seen.Status == StatusReserved
+	return a.Instance != "" && hasServer &&
 		slices.ContainsFunc(s.Attachments(a.VolumeID), func(other Attachment) bool { return other.Instance == a.Instance }) //mutant:migration-refused
 }
 
-// connectedTwice refuses a second connection of a volume to the same host, if only one
+// checkSecondConnection refuses a second connection of a volume to the same host, if only one
 // server may use the volume at a time.
-func (s *State) connectedTwice(v *Volume, id, host string) error {
+func (s *State) checkSecondConnection(v *Volume, id, host string) error {
 	for _, other := range s.Attachments(v.ID) {
-		if !v.Multiattach && other.ID != id && other.Connected && host != "" && other.HostName == host { //mutant:connected-twice
+		otherConnection := other.ID != id && other.Connected
+		sameHost := host != "" && other.HostName == host //mutant:connected-twice
+		if !v.Multiattach && otherConnection && sameHost {
 			return refuseField(ErrConflict, VolumeConnected, "connector", host, v.ID, other.ID)
 		}
 	}
@@ -201,7 +220,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 	if c.Complete {
 		a.Status = AttachAttached
 	} else {
-		c.giveConnector(a, m)
+		c.setConnector(a, m)
 	}
 
 	return s.editVolumeWith(a.VolumeID, m, func(v, _ *Volume) error {
@@ -220,7 +239,7 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 
 		v.Status = StatusInUse
 		if !c.Complete {
-			if err := s.connectedTwice(v, a.ID, a.HostName); err != nil {
+			if err := s.checkSecondConnection(v, a.ID, a.HostName); err != nil {
 				return err
 			}
 			v.Status = StatusAttaching
@@ -242,15 +261,23 @@ func (c UpdateAttachment) connect(s *State, a *Attachment, v *Volume) {
 // forbiddenBy reports whether an error of the volume forbids the update. Completing an attachment clears an error
 // status, as in Cinder, but is refused for a partially written volume.
 func (c UpdateAttachment) forbiddenBy(v *Volume) bool {
-	return v.Partial || !c.Complete && strings.Contains(string(v.Status), "error")
+	inError := strings.Contains(string(v.Status), "error")
+	return v.Partial || (inError && !c.Complete)
 }
 
-func (c UpdateAttachment) giveConnector(a *Attachment, m Meta) {
+// setConnector records the connector. A different connector or mode invalidates the export.
+func (c UpdateAttachment) setConnector(a *Attachment, m Meta) {
 	if a.Connector != c.Connector || a.Mode != c.Mode {
 		a.Export = Export{}
 	}
-	a.Status, a.Connected, a.AttachedAt = AttachAttaching, true, m.At
-	a.HostName, a.Mountpoint, a.Mode, a.Connector = c.HostName, c.Mountpoint, c.Mode, c.Connector
+
+	a.Status = AttachAttaching
+	a.Connected = true
+	a.AttachedAt = m.At
+	a.HostName = c.HostName
+	a.Mountpoint = c.Mountpoint
+	a.Mode = c.Mode
+	a.Connector = c.Connector
 }
 
 // DeleteAttachments ends an attachment of a volume. Without an ID, it ends the volume's
@@ -263,9 +290,12 @@ type DeleteAttachments struct {
 }
 
 func (c DeleteAttachments) apply(s *State, m Meta) error {
-	if a, ok := s.attachments.Get(c.ID); c.ID != "" && (!ok || a.VolumeID != c.VolumeID) {
+	selected, ok := s.attachments.Get(c.ID)
+	belongsToVolume := ok && selected.VolumeID == c.VolumeID
+	if c.ID != "" && !belongsToVolume {
 		return noAttachment(c.ID)
 	}
+
 	return s.editVolumeWith(c.VolumeID, m, func(v, _ *Volume) error {
 		all := s.Attachments(v.ID)
 		if c.ID == "" && len(all) > 1 { //mutant:detached-from-all
@@ -287,7 +317,12 @@ func (c DeleteAttachments) end(s *State, a *Attachment, v *Volume) {
 		return
 	}
 	s.dropAttachment(a)
-	if c.Force && v.Status == StatusError && v.Nominal && !v.Partial && !v.Uncreated {
-		v.Status, v.Nominal = StatusInUse, false
+
+	// A forced detach clears an error that an administrator has set, if the volume's data is complete.
+	errorSetByAdmin := v.Status == StatusError && v.Nominal
+	dataComplete := !v.Partial && !v.Uncreated
+	if c.Force && errorSetByAdmin && dataComplete {
+		v.Status = StatusInUse
+		v.Nominal = false
 	}
 }

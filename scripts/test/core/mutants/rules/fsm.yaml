@@ -541,7 +541,7 @@
 - name: connected-twice
   guarantee: Cinder
   rule: two attachments of one server are on two hosts
-  new: 'if !v.Multiattach && other.ID != id && other.Connected && host == "" && other.HostName == host {'
+  new: 'sameHost := host == "" && other.HostName == host'
   tests: [./fsm ServerMigrates]
 
 - name: type-of-a-group-deleted
@@ -559,7 +559,7 @@
 - name: attachment-of-another-project
   guarantee: security
   rule: an attachment belongs to the project of its volume
-  new: 'a.ProjectID, a.VolumeID = a.ProjectID, v.ID'
+  new: '_ = a.ProjectID'
   tests: [./api/internal/cinder/attachment AttachmentBelongs]
 
 - name: detached-from-all
