@@ -245,7 +245,7 @@ func volumeKind() recordKind {
 		},
 		ascend: func(s *State, from string, yield func(Record) bool) {
 			s.volumes.Ascend(from, func(_ string, r *record) bool {
-				role := r.coldest().role
+				role := r.rare().role
 				isInternal := role != "" && role != RoleRetained
 				if isInternal {
 					return true

@@ -17,7 +17,7 @@ func (s *State) recordSites(m Meta) {
 
 	// Record the site of each volume that has missed a failover.
 	tree.Copy(s.volumes).Scan(func(_ string, r *record) bool {
-		if r.replicated && r.cold != nil && r.cold.failedEpoch != 0 {
+		if r.replicated && r.optional != nil && r.optional.failedEpoch != 0 {
 			s.recordMissed(new(r.unpack()))
 		}
 		return true
@@ -135,8 +135,8 @@ func (s *State) keepStorage(volumes tree.Map[string, *record], snapshots tree.Ma
 		if !exists {
 			v.Status, v.Uncreated, v.Nominal = StatusError, true, false //mutant:restored-volume-looks-whole
 			s.forgetFailure(id, "")
-		} else if v.FailedEpoch = 0; is.cold != nil {
-			v.FailedEpoch = is.cold.failedEpoch
+		} else if v.FailedEpoch = 0; is.optional != nil {
+			v.FailedEpoch = is.optional.failedEpoch
 		}
 		if !exists || v.FailedEpoch != was {
 			changed = append(changed, v)

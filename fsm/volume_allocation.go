@@ -60,7 +60,7 @@ func (s *State) portionOf(r *record) portion {
 	if r == nil {
 		return portion{}
 	}
-	more := r.coldest()
+	more := r.rare()
 	if more.uncreated || more.role == RoleDisk { // Nova has a pool of its own
 		return portion{}
 	}
@@ -72,7 +72,7 @@ func (s *State) portionOf(r *record) portion {
 	if more.role == RoleRetained {
 		p.Retained = p.GiB
 	}
-	if r.cold != nil && r.cold.coldest != nil {
+	if r.optional != nil && r.optional.rare != nil {
 		p.pool = poolOf(more.pool, more.origin.Value().Host, more.providerData)
 	}
 	return p

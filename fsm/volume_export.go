@@ -36,8 +36,8 @@ func (s *State) Sealed() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		more := true
 		s.volumes.Scan(func(_ string, r *record) bool {
-			if r.cold != nil && r.cold.coldest != nil && r.cold.coldest.providerAuth != "" {
-				more = yield(r.cold.coldest.providerAuth)
+			if r.optional != nil && r.optional.rare != nil && r.optional.rare.providerAuth != "" {
+				more = yield(r.optional.rare.providerAuth)
 			}
 			return more
 		})

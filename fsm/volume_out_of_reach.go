@@ -159,7 +159,7 @@ func (r *record) bound(id string) string {
 
 // noteBound adds a volume to boundVolumes if only one site stores it.
 func (s *State) noteBound(id string, r *record) {
-	if !r.replicated && r.backend != "" && r.coldest().role == "" {
+	if !r.replicated && r.backend != "" && r.rare().role == "" {
 		s.boundVolumes.Set(r.bound(id), struct{}{})
 	}
 }

@@ -2,8 +2,9 @@ package fsm
 
 import "unique"
 
-// record is the stored form of a [Volume]. Rare fields are kept apart and derived fields
-// are left out. A million volumes take a third less memory that way.
+// record is the stored form of a [Volume]. Derived fields are left out. Fields that are often empty are in three
+// nested parts, each allocated only if needed: [optionalFields], [rareFields] and [lifecycleFields]. A million volumes
+// take a third less memory that way.
 type record struct {
 	id, name, location        string
 	project, user, volumeType string // shared by many volumes, as are the following
@@ -12,12 +13,12 @@ type record struct {
 	size                      int64
 	created, updated          Time
 	index                     uint64
-	cold                      *coldFields // nil if all its fields are empty
+	optional                  *optionalFields // nil if all its fields are empty
 	replicated                bool
 }
 
-// coldFields holds the fields that most volumes leave empty.
-type coldFields struct {
+// optionalFields holds the fields that most volumes leave empty.
+type optionalFields struct {
 	description    string
 	previousStatus VolumeStatus
 	extendedStatus string
@@ -25,11 +26,11 @@ type coldFields struct {
 	providerID     string
 	metadata       []KeyValue
 	failedEpoch    uint64
-	coldest        *coldestFields
+	rare           *rareFields
 }
 
-// coldestFields holds the fields that most volumes with a cold part leave empty.
-type coldestFields struct {
+// rareFields holds the fields that most volumes with optional fields leave empty.
+type rareFields struct {
 	snapshotID, sourceVolumeID string
 	migrationStatus            string
 	group                      string // shared by few volumes
@@ -78,40 +79,82 @@ func (f *lifecycleFields) unpackInto(v *Volume) {
 	v.Disk = f.disk
 }
 
-// packColdest returns the coldest part of v, or nil if all its fields are empty.
-func packColdest(v *Volume) *coldestFields {
+// packRare returns the rare fields of v, or nil if they are all empty.
+func packRare(v *Volume) *rareFields {
 	lifecycle := packLifecycle(v)
-	if lifecycle == nil &&
-		v.SnapshotID == "" && v.SourceVolumeID == "" && v.MigrationStatus == "" && v.GroupID == "" && len(v.AdminMetadata) == 0 && !v.Bootable && !v.Multiattach &&
-		v.Reference == "" && !v.Nominal && !v.Uncreated && v.ProviderAuth == "" && v.ProviderData == "" && len(v.ImageMetadata) == 0 && !v.Copying && !v.Partial &&
-		v.NameID == "" && v.Pool == "" && v.KeyID == "" && v.Role == "" && v.Cached == "" && v.RescuedFrom == "" && v.Origin == (VolumeOrigin{}) {
+
+	noSource := v.SnapshotID == "" && v.SourceVolumeID == "" && v.Reference == "" && v.RescuedFrom == "" &&
+		v.Origin == (VolumeOrigin{})
+	noMetadata := len(v.AdminMetadata) == 0 && len(v.ImageMetadata) == 0
+	noStorageDetails := v.ProviderAuth == "" && v.ProviderData == "" && v.NameID == "" && v.Pool == "" && v.KeyID == ""
+	noSpecialUse := v.MigrationStatus == "" && v.GroupID == "" && v.Role == "" && v.Cached == ""
+	noFlags := !v.Bootable && !v.Multiattach && !v.Nominal && !v.Uncreated && !v.Copying && !v.Partial
+	if lifecycle == nil && noSource && noMetadata && noStorageDetails && noSpecialUse && noFlags {
 		return nil
 	}
-	return &coldestFields{
-		snapshotID: v.SnapshotID, sourceVolumeID: v.SourceVolumeID, migrationStatus: v.MigrationStatus, group: v.GroupID,
-		adminMetadata: v.AdminMetadata, bootable: v.Bootable, multiattach: v.Multiattach, reference: v.Reference, nominal: v.Nominal, uncreated: v.Uncreated,
-		providerAuth: v.ProviderAuth, providerData: v.ProviderData, imageMetadata: v.ImageMetadata, copying: v.Copying, partial: v.Partial,
-		nameID: v.NameID, pool: v.Pool, origin: unique.Make(v.Origin), keyID: v.KeyID, role: v.Role, cached: v.Cached,
-		rescuedFrom: v.RescuedFrom, lifecycle: lifecycle,
+
+	return &rareFields{
+		snapshotID:      v.SnapshotID,
+		sourceVolumeID:  v.SourceVolumeID,
+		migrationStatus: v.MigrationStatus,
+		group:           v.GroupID,
+		adminMetadata:   v.AdminMetadata,
+		bootable:        v.Bootable,
+		multiattach:     v.Multiattach,
+		reference:       v.Reference,
+		nominal:         v.Nominal,
+		uncreated:       v.Uncreated,
+		providerAuth:    v.ProviderAuth,
+		providerData:    v.ProviderData,
+		imageMetadata:   v.ImageMetadata,
+		copying:         v.Copying,
+		partial:         v.Partial,
+		nameID:          v.NameID,
+		pool:            v.Pool,
+		origin:          unique.Make(v.Origin),
+		keyID:           v.KeyID,
+		role:            v.Role,
+		cached:          v.Cached,
+		rescuedFrom:     v.RescuedFrom,
+		lifecycle:       lifecycle,
 	}
 }
 
 // pack returns the record of v.
 func pack(v *Volume) *record {
 	r := &record{
-		id: v.ID, name: v.Name, location: v.ProviderLocation,
-		project: v.ProjectID, user: v.UserID, volumeType: v.VolumeType,
-		host: v.Host, cluster: v.Cluster, backend: v.BackendID,
-		status: v.Status, size: v.Size, replicated: v.Replicated,
-		created: v.CreatedAt, updated: v.UpdatedAt, index: v.Index,
+		id:         v.ID,
+		name:       v.Name,
+		location:   v.ProviderLocation,
+		project:    v.ProjectID,
+		user:       v.UserID,
+		volumeType: v.VolumeType,
+		host:       v.Host,
+		cluster:    v.Cluster,
+		backend:    v.BackendID,
+		status:     v.Status,
+		size:       v.Size,
+		replicated: v.Replicated,
+		created:    v.CreatedAt,
+		updated:    v.UpdatedAt,
+		index:      v.Index,
 	}
-	more := packColdest(v)
-	if more != nil || v.Description != "" || v.PreviousStatus != "" || v.ReplicationExtendedStatus != "" ||
-		v.ReplicationDriverData != "" || v.ProviderID != "" || len(v.Metadata) > 0 || v.FailedEpoch != 0 {
-		r.cold = &coldFields{
-			description: v.Description, previousStatus: v.PreviousStatus, extendedStatus: v.ReplicationExtendedStatus,
-			driverData: v.ReplicationDriverData, providerID: v.ProviderID, metadata: v.Metadata, failedEpoch: v.FailedEpoch,
-			coldest: more,
+
+	// The rare fields are reached through the optional fields, so they need those too.
+	rare := packRare(v)
+	hasUserData := v.Description != "" || len(v.Metadata) > 0
+	hasDriverData := v.ReplicationExtendedStatus != "" || v.ReplicationDriverData != "" || v.ProviderID != ""
+	hasHistory := v.PreviousStatus != "" || v.FailedEpoch != 0
+	if rare != nil || hasUserData || hasDriverData || hasHistory {
+		r.optional = &optionalFields{
+			description:    v.Description,
+			previousStatus: v.PreviousStatus,
+			extendedStatus: v.ReplicationExtendedStatus,
+			driverData:     v.ReplicationDriverData,
+			providerID:     v.ProviderID,
+			metadata:       v.Metadata,
+			failedEpoch:    v.FailedEpoch,
+			rare:           rare,
 		}
 	}
 	return r
@@ -120,42 +163,69 @@ func pack(v *Volume) *record {
 // unpack is the inverse of pack.
 func (r *record) unpack() Volume {
 	v := Volume{
-		ID: r.id, Name: r.name, ProviderLocation: r.location,
-		ProjectID: r.project, UserID: r.user, VolumeType: r.volumeType,
-		Host: r.host, Cluster: r.cluster, BackendID: r.backend,
-		Status: r.status, Size: r.size, Replicated: r.replicated,
-		CreatedAt: r.created, UpdatedAt: r.updated, Index: r.index,
+		ID:               r.id,
+		Name:             r.name,
+		ProviderLocation: r.location,
+		ProjectID:        r.project,
+		UserID:           r.user,
+		VolumeType:       r.volumeType,
+		Host:             r.host,
+		Cluster:          r.cluster,
+		BackendID:        r.backend,
+		Status:           r.status,
+		Size:             r.size,
+		Replicated:       r.replicated,
+		CreatedAt:        r.created,
+		UpdatedAt:        r.updated,
+		Index:            r.index,
 	}
 
-	if r.cold == nil {
+	if r.optional == nil {
 		return v
 	}
 
-	v.Description, v.PreviousStatus, v.ReplicationExtendedStatus = r.cold.description, r.cold.previousStatus, r.cold.extendedStatus
-	v.ReplicationDriverData, v.ProviderID = r.cold.driverData, r.cold.providerID
-	v.Metadata, v.FailedEpoch = r.cold.metadata, r.cold.failedEpoch
+	v.Description = r.optional.description
+	v.PreviousStatus = r.optional.previousStatus
+	v.ReplicationExtendedStatus = r.optional.extendedStatus
+	v.ReplicationDriverData = r.optional.driverData
+	v.ProviderID = r.optional.providerID
+	v.Metadata = r.optional.metadata
+	v.FailedEpoch = r.optional.failedEpoch
 
-	if more := r.cold.coldest; more != nil {
-		v.SnapshotID, v.SourceVolumeID, v.MigrationStatus = more.snapshotID, more.sourceVolumeID, more.migrationStatus
-		v.GroupID = more.group
-		v.AdminMetadata, v.Bootable, v.Multiattach = more.adminMetadata, more.bootable, more.multiattach
-		v.Reference, v.Nominal, v.Uncreated = more.reference, more.nominal, more.uncreated
-		v.ProviderAuth, v.ProviderData = more.providerAuth, more.providerData
-		v.ImageMetadata, v.Copying, v.Partial = more.imageMetadata, more.copying, more.partial
-		v.NameID, v.Pool, v.Origin = more.nameID, more.pool, more.origin.Value()
-		v.KeyID, v.Role, v.Cached = more.keyID, more.role, more.cached
-		v.RescuedFrom = more.rescuedFrom
-		more.lifecycle.unpackInto(&v)
+	if rare := r.optional.rare; rare != nil {
+		v.SnapshotID = rare.snapshotID
+		v.SourceVolumeID = rare.sourceVolumeID
+		v.MigrationStatus = rare.migrationStatus
+		v.GroupID = rare.group
+		v.AdminMetadata = rare.adminMetadata
+		v.Bootable = rare.bootable
+		v.Multiattach = rare.multiattach
+		v.Reference = rare.reference
+		v.Nominal = rare.nominal
+		v.Uncreated = rare.uncreated
+		v.ProviderAuth = rare.providerAuth
+		v.ProviderData = rare.providerData
+		v.ImageMetadata = rare.imageMetadata
+		v.Copying = rare.copying
+		v.Partial = rare.partial
+		v.NameID = rare.nameID
+		v.Pool = rare.pool
+		v.Origin = rare.origin.Value()
+		v.KeyID = rare.keyID
+		v.Role = rare.role
+		v.Cached = rare.cached
+		v.RescuedFrom = rare.rescuedFrom
+		rare.lifecycle.unpackInto(&v)
 	}
 	return v
 }
 
-// coldest returns the rarest fields, which the caller must not change.
-func (r *record) coldest() *coldestFields {
-	if r.cold == nil || r.cold.coldest == nil {
-		return &coldestFields{}
+// rare returns the rare fields, which the caller must not change.
+func (r *record) rare() *rareFields {
+	if r.optional == nil || r.optional.rare == nil {
+		return &rareFields{}
 	}
-	return r.cold.coldest
+	return r.optional.rare
 }
 
 func (r *record) clusterName() string { return clusterNameOf(r.cluster, r.host) }

@@ -32,7 +32,7 @@ func (s *State) isRetained(volume string) bool {
 		return false
 	}
 	r, ok := s.volumes.Get(volume)
-	return ok && r.coldest().role == RoleRetained
+	return ok && r.rare().role == RoleRetained
 }
 
 // expiryKey orders the retained volumes of a cluster by expiry. Those without one come last.

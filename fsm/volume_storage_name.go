@@ -17,7 +17,7 @@ func (s *State) VolumeNamed(reference string) (id string, managed bool) {
 			id = volume
 			return false
 		})
-		if r, ok := s.volumes.Get(candidate); ok && (id == "" || r.coldest().nameID == "") { // a migration swaps two names
+		if r, ok := s.volumes.Get(candidate); ok && (id == "" || r.rare().nameID == "") { // a migration swaps two names
 			return candidate, true
 		}
 	}
