@@ -58,10 +58,12 @@ func compile(entries []*entry, files PolicyFiles) *Policies {
 
 	// The rules of oslo.policy apply with the old defaults, or if an effective entry is more than a list of roles
 	// for a route's policy. Setting isAdmin makes [Policies.HasRules] true.
-	routed := defaults()
-	if c.oldDefaults || slices.ContainsFunc(entries, func(e *entry) bool {
-		return c.set[e.name] == e && (e.form != formRoles || routed[e.name] == nil)
-	}) {
+	routePolicies := defaults()
+	needsRules := func(e *entry) bool {
+		effective := c.set[e.name] == e // no later entry overrides it
+		return effective && !isRouteRoleList(e, routePolicies[e.name])
+	}
+	if c.oldDefaults || slices.ContainsFunc(entries, needsRules) {
 		p.isAdmin = c.link(PolicyAllProjects).rule
 	}
 
@@ -70,13 +72,19 @@ func compile(entries []*entry, files PolicyFiles) *Policies {
 		pol := c.policy(p, name)
 		pol.use = cinderPolicies()[name].use
 		own := c.entryOf(name)
-		pol.everywhere = p.HasRules() && (own == nil || own.form != formRoles || routed[name] == nil)
+		pol.everywhere = p.HasRules() && !isRouteRoleList(own, routePolicies[name])
 		p.byName[name] = pol
 	}
 
 	c.review(p, entries)
 	p.findings = c.findings
 	return p
+}
+
+// isRouteRoleList reports whether an entry, which may be nil, is a plain list of roles for a route's policy.
+// Only a route's policy has default roles.
+func isRouteRoleList(e *entry, defaultRoles []string) bool {
+	return e != nil && e.form == formRoles && defaultRoles != nil
 }
 
 func (c *compiler) digest() string {
@@ -95,6 +103,8 @@ func (c *compiler) entryOf(name string) *entry {
 	if e := c.set[name]; e != nil {
 		return e
 	}
+
+	// An entry under the old name does not count if it only refers to the new name.
 	old := cinderPolicies()[name].oldName
 	if e := c.set[old]; old != "" && e != nil && strings.Trim(e.text, `()[]" `) != "rule:"+name { //mutant:old-policy-name-ignored
 		return e
@@ -119,12 +129,12 @@ func (c *compiler) policy(p *Policies, name string) *policy {
 	// With the rules of oslo.policy, a file can also change the policy through a rule that it refers to.
 	_, ofCinder := cinderPolicies()[name]
 	switch {
-	case !p.HasRules():
+	case !p.HasRules(): // the default applies, see below
 	case name == policyAdminMetadata: // it sees an administrator, whoever calls
-		return changed(name, c.link(name), roles)
+		return inheritedPolicy(name, c.link(name), roles)
 	case ofCinder:
 		if l := c.link(name); l.from != nil || l.widened { //mutant:base-rule-reaches-nothing
-			return changed(name, l, roles)
+			return inheritedPolicy(name, l, roles)
 		}
 	case slices.Contains(roles, RoleMember): // Cinder asks no policy here, and a cloud has its own roles
 		return &policy{rule: rule.All(), text: "@"}
@@ -139,48 +149,56 @@ func (c *compiler) policy(p *Policies, name string) *policy {
 	if p.HasRules() && cinderPolicies()[name].use == useRecord {
 		return onOwnRecords(name, roles)
 	}
-	return granted(roles)
+	return rolePolicy(roles)
 }
 
-func granted(roles []string) *policy {
+// rolePolicy returns a policy that allows the given roles.
+func rolePolicy(roles []string) *policy {
 	return &policy{rule: rule.Granted(roles...), text: listed(roles), roles: roles}
 }
 
 // onOwnRecords confines the roles of a project to its records, as Cinder's defaults do. A file may
 // let such callers see all projects.
 func onOwnRecords(name string, roles []string) *policy {
-	everywhere := kept(name, roles)
+	everywhere := lockstepRoles(name, roles)
 	if slices.Contains(roles, RoleAdmin) {
 		everywhere = append(everywhere, RoleAdmin)
 	}
 	if cinderPolicies()[name].rule == ruleReader && !slices.Contains(roles, RoleViewer) {
 		roles = Roles() // every caller reads the quota of their own project
 	}
+
 	owner, _ := rule.Parse("project_id:%(project_id)s") // it is valid
 	confined := rule.All(rule.Granted(roles...), owner) //mutant:member-acts-on-all-that-it-sees
 	return &policy{rule: rule.Any(rule.Granted(everywhere...), confined), text: listed(roles), roles: roles}
 }
 
-// kept returns the roles that no cloud's file knows of. They keep a policy unless a file names it.
-func kept(name string, roles []string) (ours []string) {
+// lockstepRoles returns the roles of a policy that no cloud's file knows of. They keep their access unless a file
+// sets the policy by name.
+func lockstepRoles(name string, roles []string) (exempt []string) {
 	if roles == nil || slices.Contains(roles, RoleOperator) {
-		ours = append(ours, RoleOperator)
+		exempt = append(exempt, RoleOperator)
 	}
 	if slices.Contains(observation(), name) {
-		ours = append(ours, RoleReader)
+		exempt = append(exempt, RoleReader)
 	}
-	return ours
+	return exempt
 }
 
-// changed returns a policy of Cinder whose default a file has changed through a base rule.
-func changed(name string, l *linked, roles []string) *policy {
+// inheritedPolicy returns a policy of Cinder whose default a file has changed through a base rule.
+func inheritedPolicy(name string, l *linked, roles []string) *policy {
 	pol := &policy{rule: l.rule, text: l.text, from: l.from}
+
 	// A group's replication concerns the whole cluster, so members get it only by name.
-	if cinderPolicies()[name].rule == ruleMember && !slices.Contains(roles, RoleMember) {
-		pol.rule, pol.text = rule.All(rule.Granted(RoleAdmin), pol.rule), "([admin] and ("+pol.text+"))"
+	stricterThanCinder := cinderPolicies()[name].rule == ruleMember && !slices.Contains(roles, RoleMember)
+	if stricterThanCinder {
+		pol.rule = rule.All(rule.Granted(RoleAdmin), pol.rule)
+		pol.text = "([admin] and (" + pol.text + "))"
 	}
-	if ours := kept(name, roles); len(ours) > 0 {
-		pol.rule, pol.text = rule.Any(rule.Granted(ours...), pol.rule), pol.text+" or "+listed(ours)
+
+	if exempt := lockstepRoles(name, roles); len(exempt) > 0 {
+		pol.rule = rule.Any(rule.Granted(exempt...), pol.rule)
+		pol.text += " or " + listed(exempt)
 	}
 	return pol
 }
@@ -188,20 +206,29 @@ func changed(name string, l *linked, roles []string) *policy {
 // ownPolicy returns one of Lockstep's own policies. An administrator must also pass each of its
 // counterparts that a file has changed.
 func (c *compiler) ownPolicy(name string, roles []string) *policy {
-	pol, admin, text := granted(roles), []*rule.Rule{rule.Granted(RoleAdmin)}, "[admin]"
+	pol := rolePolicy(roles)
+
+	// Collect the rules that an administrator must pass.
+	adminRules := []*rule.Rule{rule.Granted(RoleAdmin)}
+	text := "[admin]"
 	for _, other := range counterparts(name) {
 		_, isPolicy := c.roles[other]
-		if l := c.link(other); l.from != nil && (!isPolicy || l.own == nil || l.own.form != formRoles) {
-			admin, text = append(admin, l.rule), text+" and rule:"+other //mutant:v1-ignores-cinders-rules
+		l := c.link(other)
+		isRoleList := isPolicy && l.own != nil && l.own.form == formRoles
+		if l.from != nil && !isRoleList {
+			adminRules = append(adminRules, l.rule) //mutant:v1-ignores-cinders-rules
+			text += " and rule:" + other
 			pol.from = cmp.Or(l.own, pol.from, l.from)
 		}
 	}
-	if pol.from == nil {
+	if pol.from == nil { // no file has changed a counterpart
 		return pol
 	}
+
+	// The other roles keep their access without those rules.
 	others := slices.DeleteFunc(slices.Clone(roles), func(role string) bool { return role == RoleAdmin })
 	if len(others) > 0 {
 		text = "(" + text + ") or " + listed(others)
 	}
-	return &policy{rule: rule.Any(rule.Granted(others...), rule.All(admin...)), text: text, from: pol.from}
+	return &policy{rule: rule.Any(rule.Granted(others...), rule.All(adminRules...)), text: text, from: pol.from}
 }

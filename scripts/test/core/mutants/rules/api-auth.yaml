@@ -79,5 +79,5 @@
 - name: v1-ignores-cinders-rules
   guarantee: security
   rule: a restriction of Cinder's failover binds administrators in /v1 too
-  new: 'text += " and rule:" + other'
+  new: '_ = l.rule'
   tests: [./api/auth WhichRolesAFileLeaves]
