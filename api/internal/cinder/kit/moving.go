@@ -20,7 +20,7 @@ func (x *Exchange) Serving() error {
 // handle calls the handler of a route. During a move it refuses a change first, because the handler
 // might blame a record that has not arrived yet, and the client would not try again.
 func (x *Exchange) handle(rt Route) error {
-	if err := x.judge(); err != nil {
+	if err := x.authorizeSubject(); err != nil {
 		return err
 	}
 	if rt.Method != http.MethodGet && !rt.DuringMove {

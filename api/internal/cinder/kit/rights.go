@@ -68,31 +68,37 @@ type subject struct {
 	direct bool // Cinder loads it without asking the policy of its kind
 }
 
-// judge applies the route's policies to the record that the request acts on, together with the further policies that
-// Cinder checks for such a request. That is needed only with rules of oslo.policy, not with lists of roles.
-func (x *Exchange) judge() error {
+// authorizeSubject applies the route's policies to the record that the request acts on, together with the further
+// policies that Cinder checks for such a request. Only rules of oslo.policy need that, not lists of roles.
+func (x *Exchange) authorizeSubject() error {
 	if !x.HasRules() {
 		return nil
 	}
-	for _, guard := range x.Guards() {
-		s, err := x.aim(guard)
+	for _, routePolicy := range x.Guards() {
+		s, err := x.resolveSubject(routePolicy)
 		if err != nil {
 			return err
 		}
-		if err := x.alsoAll(x.needs(guard, s), x.ActsOn); err != nil { //mutant:rules-of-records-ignored
+
+		if err := x.checkPolicies(x.requiredPolicies(routePolicy, s), x.ActsOn); err != nil { //mutant:rules-of-records-ignored
 			return err
 		}
+
+		// Both checks run, and a refusal to read the subject takes precedence.
+		var readErr error
 		if !s.direct {
-			err = x.MayRead(s.kind, s.id)
+			readErr = x.MayRead(s.kind, s.id)
 		}
-		if err := cmp.Or(err, x.judgeParts(guard, s)); err != nil {
+		createErr := x.authorizeCreatedRecords(routePolicy, s)
+		if err := cmp.Or(readErr, createErr); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *Exchange) alsoAll(policies []string, record *auth.Target) error {
+// checkPolicies applies the policies to a record, and returns the first refusal.
+func (x *Exchange) checkPolicies(policies []string, record *auth.Target) error {
 	for _, policy := range policies {
 		if err := x.Also(policy, record); err != nil {
 			return err
@@ -101,15 +107,17 @@ func (x *Exchange) alsoAll(policies []string, record *auth.Target) error {
 	return nil
 }
 
-// aim returns the subject of the request, and sets ActsOn.
-func (x *Exchange) aim(guard string) (s subject, err error) {
+// resolveSubject returns the subject of the request, and sets ActsOn.
+func (x *Exchange) resolveSubject(routePolicy string) (s subject, err error) {
 	if project := x.Param("project"); project != "" {
 		x.ActsOn = &auth.Target{Project: project}
 		return s, nil
 	}
 
 	collection, _, _ := strings.Cut(strings.TrimPrefix(x.Route, "/v3/"), "/")
-	if s = x.named(guard, collection); s.kind == "" || s.id == "" || s.id == "detail" {
+	s = x.requestedSubject(routePolicy, collection)
+	namesRecord := s.kind != "" && s.id != "" && s.id != "detail" // "detail" is the path of a list
+	if !namesRecord {
 		return subject{}, nil
 	}
 	if err := x.EnsureFresh(); err != nil {
@@ -118,40 +126,41 @@ func (x *Exchange) aim(guard string) (s subject, err error) {
 
 	// For an attachment, and for deleting a transfer, the rules apply to the project of the volume.
 	if a, ok := x.State.Attachment(s.id); ok && collection == "attachments" {
-		if v, _ := x.State.Volume(a.VolumeID); x.Sees(a.ProjectID) {
+		v, _ := x.State.Volume(a.VolumeID)
+		if x.Sees(a.ProjectID) {
 			x.ActsOn = &auth.Target{Project: cmp.Or(v.ProjectID, a.ProjectID), User: x.User} // Cinder's attachments have no user
 		}
 		return s, nil
 	}
 
-	if t, ok := x.State.Transfer(s.id); ok && guard == "volume:delete_transfer" {
+	if t, ok := x.State.Transfer(s.id); ok && routePolicy == "volume:delete_transfer" {
 		s.id = t.VolumeID
 	}
 	x.ActsOn = x.owner(s.kind, s.id)
 	return s, nil
 }
 
-// named returns the record that the body or the path names. For an attachment or a transfer it has
+// requestedSubject returns the record that the body or the path names. For an attachment or a transfer it has
 // their ID, and the kind of their volume.
-func (x *Exchange) named(guard, collection string) subject {
-	switch guard {
+func (x *Exchange) requestedSubject(routePolicy, collection string) subject {
+	switch routePolicy {
 	case "volume:create_snapshot", "snapshot_extension:snapshot_manage":
-		return subject{kind: KindVolume, id: x.asked("snapshot", "volume_id")}
+		return subject{kind: KindVolume, id: x.bodyField("snapshot", "volume_id")}
 	case "volume:attachment_create":
-		return subject{KindVolume, x.asked("attachment", "volume_uuid"), true}
+		return subject{kind: KindVolume, id: x.bodyField("attachment", "volume_uuid"), direct: true}
 	case "backup:create":
-		return subject{kind: KindVolume, id: x.asked("backup", "volume_id")}
+		return subject{kind: KindVolume, id: x.bodyField("backup", "volume_id")}
 	case "volume:create_transfer":
-		return subject{KindVolume, x.asked("transfer", "volume_id"), true}
+		return subject{kind: KindVolume, id: x.bodyField("transfer", "volume_id"), direct: true}
 	case "volume:delete_transfer":
-		return subject{KindVolume, x.Param("id"), true}
+		return subject{kind: KindVolume, id: x.Param("id"), direct: true}
 	case "group:create_group_snapshot":
-		return subject{kind: KindGroup, id: x.asked("group_snapshot", "group_id")}
+		return subject{kind: KindGroup, id: x.bodyField("group_snapshot", "group_id")}
 	case "group:create":
-		if id := x.asked("create-from-src", "group_snapshot_id"); id != "" {
+		if id := x.bodyField("create-from-src", "group_snapshot_id"); id != "" {
 			return subject{kind: KindGroupSnapshot, id: id}
 		}
-		return subject{kind: KindGroup, id: x.asked("create-from-src", "source_group_id")}
+		return subject{kind: KindGroup, id: x.bodyField("create-from-src", "source_group_id")}
 	}
 
 	// Any other request acts on the record in its path.
@@ -159,70 +168,74 @@ func (x *Exchange) named(guard, collection string) subject {
 		"volumes": KindVolume, "attachments": KindVolume, "snapshots": KindSnapshot, "groups": KindGroup, "group_snapshots": KindGroupSnapshot,
 		"backups": KindBackup,
 	}
-	return subject{kinds[collection], x.Param("id"), collection == "attachments"}
+	return subject{kind: kinds[collection], id: x.Param("id"), direct: collection == "attachments"}
 }
 
-// asked returns a text of the body. The handler refuses a body that is malformed.
-func (x *Exchange) asked(noun, field string) string {
+// bodyField returns a text field of an object in the body. The handler refuses a body that is malformed.
+func (x *Exchange) bodyField(object, field string) string {
 	body, _ := x.Body()
-	return body.Sub(noun).Text(field)
+	return body.Sub(object).Text(field)
 }
 
-// needs returns the policies that Cinder checks for the subject. The guard is a policy that the route declares.
-func (x *Exchange) needs(guard string, s subject) []string {
-	const act, admin = "volume_extension:volume_actions:", "volume_extension:volume_admin_actions:"
-	const image = "volume_extension:volume_image_metadata:"
+// requiredPolicies returns the policies that Cinder checks for the subject, given a policy that the route declares.
+func (x *Exchange) requiredPolicies(routePolicy string, s subject) []string {
+	// Prefixes of policy names.
+	const (
+		action = "volume_extension:volume_actions:"
+		admin  = "volume_extension:volume_admin_actions:"
+		image  = "volume_extension:volume_image_metadata:"
+	)
 
 	var v fsm.Volume
 	if s.kind == KindVolume && x.ActsOn != nil {
 		v, _ = x.State.Volume(s.id)
 	}
 
-	// For these guards, the policies depend on the request or on the volume.
+	// In these cases, the policies depend on the request or on the volume.
 	switch {
-	case guard == string(UsedLimits):
+	case routePolicy == string(UsedLimits):
 		return nil
-	case guard == "volume:get" && s.id == "summary":
+	case routePolicy == "volume:get" && s.id == "summary":
 		return []string{"volume:get_all"}
-	case guard == "volume:extend" && v.Status == fsm.StatusInUse:
+	case routePolicy == "volume:extend" && v.Status == fsm.StatusInUse:
 		return []string{"volume:extend_attached_volume"}
-	case guard == "volume:reimage" && v.Status == fsm.StatusReserved:
+	case routePolicy == "volume:reimage" && v.Status == fsm.StatusReserved:
 		return []string{"volume:reimage_reserved"}
-	case guard == "volume:attachment_create" && v.Multiattach && v.Bootable && v.Status == fsm.StatusInUse:
-		return []string{guard, "volume:multiattach_bootable_volume"}
+	case routePolicy == "volume:attachment_create" && v.Multiattach && v.Bootable && v.Status == fsm.StatusInUse:
+		return []string{routePolicy, "volume:multiattach_bootable_volume"}
 	}
 
 	// For these, Cinder always checks further policies.
-	switch guard {
+	switch routePolicy {
 	case admin + "force_delete", "volume_extension:volume_unmanage":
-		return []string{guard, "volume:delete"}
+		return []string{routePolicy, "volume:delete"}
 	case "volume_extension:snapshot_admin_actions:force_delete", "snapshot_extension:snapshot_unmanage":
-		return []string{guard, "volume:delete_snapshot"}
+		return []string{routePolicy, "volume:delete_snapshot"}
 	case "volume_extension:backup_admin_actions:force_delete":
-		return []string{guard, "backup:delete"}
+		return []string{routePolicy, "backup:delete"}
 	case admin + "force_detach":
-		return []string{guard, act + "terminate_connection", act + "detach"}
-	case act + "attach", "volume:update_readonly_flag":
-		return []string{guard, "volume:update_volume_admin_metadata"}
+		return []string{routePolicy, action + "terminate_connection", action + "detach"}
+	case action + "attach", "volume:update_readonly_flag":
+		return []string{routePolicy, "volume:update_volume_admin_metadata"}
 	case image + "show", "volume:delete_volume_metadata":
-		return []string{guard, "volume:get_volume_metadata"}
+		return []string{routePolicy, "volume:get_volume_metadata"}
 	case image + "set":
-		return []string{guard, "volume:update_volume_metadata"}
+		return []string{routePolicy, "volume:update_volume_metadata"}
 	case image + "remove":
-		return []string{guard, "volume:get_volume_metadata", "volume:delete_volume_metadata"}
+		return []string{routePolicy, "volume:get_volume_metadata", "volume:delete_volume_metadata"}
 	case "volume:delete_snapshot_metadata":
-		return []string{guard, "volume:get_snapshot_metadata"}
+		return []string{routePolicy, "volume:get_snapshot_metadata"}
 	}
-	return []string{guard}
+	return []string{routePolicy}
 }
 
-// judgeParts applies the policies for the other records that a request creates.
-func (x *Exchange) judgeParts(guard string, s subject) (err error) {
+// authorizeCreatedRecords applies the policies for the other records that a request creates.
+func (x *Exchange) authorizeCreatedRecords(routePolicy string, s subject) (err error) {
 	if x.ActsOn == nil {
 		return nil
 	}
 
-	switch guard {
+	switch routePolicy {
 	case "volume:attachment_create":
 		if body, _ := x.Body(); len(body.Sub("attachment").Sub("connector")) > 0 {
 			return x.Also("volume:attachment_update", &auth.Target{Project: x.ActsOn.Project, User: x.User})
@@ -232,7 +245,7 @@ func (x *Exchange) judgeParts(guard string, s subject) (err error) {
 			err = cmp.Or(err, x.Also("volume:create_snapshot", x.owner(KindVolume, id)))
 		}
 	case "group:create":
-		for _, id := range x.copied(s) {
+		for _, id := range x.sourceVolumes(s) {
 			v, _ := x.State.Volume(id)
 			t, _ := VolumeType(x.State, v.VolumeType)
 			err = cmp.Or(err, x.Also("volume:create", nil), x.MayShare(&t, nil))
@@ -241,8 +254,8 @@ func (x *Exchange) judgeParts(guard string, s subject) (err error) {
 	return err
 }
 
-// copied returns the volumes that a copy of a group or of a group snapshot is made from.
-func (x *Exchange) copied(s subject) (volumes []string) {
+// sourceVolumes returns the volumes that a copy of a group or of a group snapshot is made from.
+func (x *Exchange) sourceVolumes(s subject) (volumes []string) {
 	if s.kind == KindGroup {
 		return x.State.GroupVolumes(s.id)
 	}

@@ -176,7 +176,7 @@
 - name: rules-of-records-ignored
   guarantee: security
   rule: a rule of oslo.policy sees the record that the request acts on
-  new: 'if err := x.alsoAll(x.needs(guard, s), nil); err != nil {'
+  new: 'if err := x.checkPolicies(x.requiredPolicies(routePolicy, s), nil); err != nil {'
   tests: [./api RulesSeeTheRecord]
 
 - name: source-read-against-the-rules
