@@ -24,13 +24,18 @@ type reopening struct {
 func (s *site) inUseSince(st siteState) (driverhost.Token, error) {
 	note, err := s.readNote(reopenedFile)
 	var r reopening
-	if note != "" && json.Unmarshal([]byte(note), &r) == nil && !r.Last.Less(st.Opened) {
+	decodeErr := json.Unmarshal([]byte(note), &r)
+
+	// An empty note does not decode. A note that ends before the latest opening is out of date.
+	noteIsCurrent := decodeErr == nil && !r.Last.Less(st.Opened)
+	if noteIsCurrent {
 		return r.First, nil
 	}
 	return st.Opened, err
 }
 
-// noteReopening comes before a site is opened under its token. The caller holds its lock.
+// noteReopening extends the range of tokens that inUseSince reads. Call it before the site is opened
+// under its token, with the site's lock held.
 func (s *site) noteReopening(st siteState) error {
 	if st.Role == roleSecondary || st.Opened == st.Token {
 		return nil
@@ -54,22 +59,28 @@ type origin struct {
 	inode    uint64    // likewise
 }
 
+// originOf returns the origin of a source without reading the source's data.
 func (p *pair) originOf(name string) origin {
-	l := p.src.readSeal(name)
-	if l.exists() && !p.src.lacksReplica(name) {
-		l = seal{} // that replica was not promoted
+	promoted := p.src.readSeal(name)
+	if promoted.exists() && !p.src.lacksReplica(name) {
+		promoted = seal{} // the seal belongs to a replica that was not promoted
 	}
-	return origin{promoted: l, line: fmt.Sprintf("%s.%d.%d.%s", p.srcID, p.since.Epoch, p.since.Claim, l.Fork)}
+
+	line := fmt.Sprintf("%s.%d.%d.%s", p.srcID, p.since.Epoch, p.since.Claim, promoted.Fork)
+	return origin{promoted: promoted, line: line}
 }
 
 // originAfter is originOf for a source that was just read, and then had this state. If it differs
 // from its seal without a write, it was damaged when it was promoted, and has no ancestors.
 func (p *pair) originAfter(name string, content blockMap, state fileState) (o origin, err error) {
 	o = p.originOf(name)
-	o.content, o.inode = &content, state.Inode
+	o.content = &content
+	o.inode = state.Inode
+
 	if state.unwrittenSince(o.promoted.Replica) && !o.promoted.describes(content.digest()) { //mutant:rotten-source-keeps-its-ancestors
 		p.log.Error("promoted file is damaged", "site", p.src.id, "name", name)
-		o.promoted, err = seal{}, p.src.breakSeal(name)
+		o.promoted = seal{}
+		err = p.src.breakSeal(name)
 	}
 	return o, err
 }
@@ -80,8 +91,9 @@ func (p *pair) readOrigin(ctx context.Context, name string) (origin, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return p.originOf(name), nil
 	}
-	state, _, gone := look(p.src.place(name))
-	if err := errors.Join(err, gone); err != nil {
+
+	state, _, stateErr := look(p.src.place(name))
+	if err := errors.Join(err, stateErr); err != nil {
 		return origin{}, err
 	}
 	return p.originAfter(name, content, state)
@@ -126,20 +138,30 @@ func (p *pair) ancestor(e examined, o origin) bool {
 	if e.altered() && e.state.unwrittenSince(e.seal.Replica) { //mutant:late-write-taken-for-damage
 		e.content = *e.recorded // damage is no write
 	}
-	if len(e.content.Sums) == 0 || o.content != nil && o.content.sameData(e.content) {
+
+	// An empty copy has nothing to lose, and neither has one that equals its source.
+	empty := len(e.content.Sums) == 0
+	sourceWasRead := o.content != nil
+	if empty || (sourceWasRead && o.content.sameData(e.content)) {
 		return true
 	}
-	if o.content != nil && isSnapshot(e.name) {
+	if sourceWasRead && isSnapshot(e.name) {
 		return false // a snapshot never changes, so one of the two is damaged
 	}
+
+	// The copy is an ancestor if it was replicated from the source's current line, and is unchanged since.
 	digest := e.content.digest()
 	sealed := e.seal.describes(digest)
-	if sealed && o.line != "" && e.seal.Line == o.line || p.copiedFrom(e, o) {
+	sealedOnCurrentLine := sealed && o.line != "" && e.seal.Line == o.line
+	if sealedOnCurrentLine || p.copiedFrom(e, o) {
 		return true
 	}
+
+	// Otherwise the copy must equal a version in the source's history, or precede one on the same line.
 	return slices.ContainsFunc(p.sinceParting(e, o.promoted.History), func(v contentVersion) bool {
 		behind := 0 < e.seal.NoWritesAfter && e.seal.NoWritesAfter < v.AllWritesBefore //mutant:newer-replica-overwritten
-		return v.Digest == digest || sealed && v.Line == e.seal.Line && behind
+		precedesVersion := sealed && v.Line == e.seal.Line && behind
+		return v.Digest == digest || precedesVersion
 	})
 }
 
@@ -158,23 +180,31 @@ func (p *pair) sinceParting(e examined, history []contentVersion) []contentVersi
 // copiedFrom reports whether the map of a replica shows that it follows this source. That counts
 // after a crash has left its seal behind, and for the replicas of a release without seals.
 func (p *pair) copiedFrom(e examined, o origin) bool {
-	switch {
-	case e.recorded == nil || e.altered() || !p.ofSource(e.recorded.Source):
+	matchesMap := e.recorded != nil && !e.altered()
+	if !matchesMap || !p.ofSource(e.recorded.Source) {
 		return false
-	case e.seal.Line != "" || len(e.seal.History) > 0 || o.promoted.Fork != "":
+	}
+
+	// If the replica has a seal, or the source has begun a new line, only the line counts.
+	hasSeal := e.seal.Line != "" || len(e.seal.History) > 0
+	sourceForked := o.promoted.Fork != ""
+	if hasSeal || sourceForked {
 		return e.seal.Line == o.line
 	}
-	return p.caughtUp || o.inode != 0 && e.recorded.Source.Inode == o.inode
+
+	sameSourceFile := o.inode != 0 && e.recorded.Source.Inode == o.inode
+	return p.caughtUp || sameSourceFile
 }
 
-// keepOwn sets aside the target's copy at a path, unless it is an ancestor of its source. The caller
+// keepOwn quarantines the target's copy at a path, unless it is an ancestor of its source. The caller
 // holds the target's lock, and is about to remove that copy.
 func (p *pair) keepOwn(ctx context.Context, name, path string) error {
 	e := examined{name: name, seal: p.dst.readSeal(name)}
 	if m, err := p.dst.readMap(name); err == nil && path == p.dst.replica(name) {
 		e.recorded = &m
 	}
-	open := path == p.dst.place(name) && hasWriter(path)
+
+	openForWriting := path == p.dst.place(name) && hasWriter(path)
 	if err := e.examine(ctx, path, p.blockSize); errors.Is(err, fs.ErrNotExist) || errors.Is(err, errLink) {
 		return nil
 	} else if err != nil {
@@ -190,6 +220,7 @@ func (p *pair) keepOwn(ctx context.Context, name, path string) error {
 		}
 	}
 
+	// A copy from another line may need a comparison with the source's data.
 	var err error
 	if e.seal.Line != o.line {
 		o, err = p.readOrigin(ctx, name)
@@ -199,7 +230,7 @@ func (p *pair) keepOwn(ctx context.Context, name, path string) error {
 		return err
 	case !p.ancestor(e, o): //mutant:note-deletes-own-data
 		return p.dst.moveAside(name, path)
-	case open:
+	case openForWriting:
 		return p.dst.hold(e)
 	}
 	return nil
