@@ -13,21 +13,23 @@ import (
 // update changes the blocks of a replica that differ from the source, whose status is stat.
 func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	// Skip the reading if the source is unchanged and the replica can be trusted.
-	r, small, err := c.dst.peekMap(c.name)
-	if err == nil && (c.upToDate(r, stampOf(c.srcID, stat, time.Now())) || c.rested(stateFrom(stat))) && c.trusted(small) {
-		c.next.Source = r
-		return nil
+	lastReading, wholeMap, err := c.dst.peekMap(c.name)
+	if err == nil && c.sourceUnchanged(lastReading, stat) {
+		trusted := c.checkTrusted(wholeMap)
+		if trusted {
+			c.next.Source = lastReading
+			return nil
+		}
 	}
 
-	base, err := c.base(ctx, small)
+	base, err := c.base(ctx, wholeMap)
 	if err != nil {
 		return err
 	}
 	if err := c.begin(); err != nil {
 		return err
 	}
-	// A replica that was never compared may be an old volume of any size, and so may that of another source.
-	if base.Compared && c.next.Size < base.Size && c.ofSource(base.Source) && (c.old.seal.Line == "" || c.onLine()) {
+	if c.sourceShrank(base) {
 		return fmt.Errorf("source has %d bytes, less than the %d of its replica: volumes do not shrink", c.next.Size, base.Size)
 	}
 
@@ -41,7 +43,8 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 
 	// Without changes, nothing needs space: sites that mirror each other are full at the same time,
 	// and a planned failover must still be possible then.
-	if err == nil && w.blocks == 0 && c.next.Size == base.Size {
+	noChanges := w.blocks == 0 && c.next.Size == base.Size
+	if err == nil && noChanges {
 		return c.confirm(ctx, base.Source)
 	}
 
@@ -52,30 +55,50 @@ func (c *comparison) update(ctx context.Context, stat *unix.Stat_t) error {
 	return errors.Join(err, remove(w.path)) // the file still exists only if it was not published
 }
 
-// rested reports whether a planned switchover finds the source unchanged since a round read it at rest, that is,
-// without a writer.
-func (c *comparison) rested(now fileState) bool {
+// sourceUnchanged reports whether the source, whose status is stat, is as the last reading found it.
+func (c *comparison) sourceUnchanged(lastReading reading, stat *unix.Stat_t) bool {
+	current := stampOf(c.srcID, stat, time.Now())
+	return c.upToDate(lastReading, current) || c.unchangedSinceReadAtRest(stateFrom(stat))
+}
+
+// sourceShrank reports whether the source is smaller than a replica that was made from it. A replica that
+// was never compared may be an old volume of any size, and so may the replica of another source.
+func (c *comparison) sourceShrank(base blockMap) bool {
+	smaller := base.Compared && c.next.Size < base.Size
+	if !smaller || !c.ofSource(base.Source) {
+		return false
+	}
+	return c.old.seal.Line == "" || c.onSourceLine()
+}
+
+// unchangedSinceReadAtRest reports whether a planned switchover finds the source unchanged since a round
+// read it at rest, that is, without a writer.
+func (c *comparison) unchangedSinceReadAtRest(now fileState) bool {
 	if before, ok := c.beforeClosing[now]; ok {
 		now = before
 	}
 	return c.last && now == c.old.seal.Source //mutant:restored-time-trusted
 }
 
-func (c *comparison) onLine() bool { return c.old.seal.Line == c.originOf(c.name).line }
+// onSourceLine reports whether the replica was copied from the source's current line (see [origin]).
+func (c *comparison) onSourceLine() bool { return c.old.seal.Line == c.originOf(c.name).line }
 
-// trusted reports whether the replica of an unchanged source needs no reading. Only a failover looks
-// at the file, which would double the work of an idle round.
-func (c *comparison) trusted(small *blockMap) bool {
-	empty := small != nil && len(small.Sums) == 0
-	if c.old.seal.Suspect || (!empty && !c.onLine()) {
+// checkTrusted reports whether the replica of an unchanged source needs no reading. Only a failover looks
+// at the file, which would double the work of an idle round. It then notes the file's state for the new seal.
+// wholeMap is the replica's map, or nil if peekMap did not read all of it.
+func (c *comparison) checkTrusted(wholeMap *blockMap) bool {
+	empty := wholeMap != nil && len(wholeMap.Sums) == 0
+	if c.old.seal.Suspect || (!empty && !c.onSourceLine()) {
 		return false
 	}
 	if !c.hurried {
 		return true
 	}
+
 	now, hole, err := look(c.dst.replica(c.name))
 	c.sealed.Replica = now
-	return err == nil && (c.old.seal.intact(now) || empty && hole && now.Size == small.Size)
+	stillEmpty := empty && hole && now.Size == wholeMap.Size
+	return err == nil && (c.old.seal.intact(now) || stillEmpty)
 }
 
 // base returns the map of the replica. Without one of the right block size, it reads the replica.
@@ -93,6 +116,9 @@ func (c *comparison) base(ctx context.Context, known *blockMap) (blockMap, error
 	if m := c.old.recorded; m != nil && m.BlockSize == c.blockSize {
 		return *m, nil
 	}
+
+	// Without any map, examine uses the right block size. With a map of another block size, it uses that
+	// size, so the replica must be read here.
 	c.unmapped = true
 	if err := c.examine(ctx); err != nil || c.old.recorded == nil {
 		return c.old.content, err
@@ -145,7 +171,7 @@ func (c *comparison) checkUntouched() error {
 // existing map, so it stores the replica's current one first if necessary.
 func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) error {
 	err := c.checkUntouched()
-	c.keepDoubt()
+	c.keepSuspectMark()
 	if err == nil && c.old.seal.Line != c.origin.line {
 		err = c.announce()
 	}
@@ -169,18 +195,20 @@ func (c *comparison) apply(ctx context.Context, w *deltaWriter, base blockMap) e
 	return c.sealWritten()
 }
 
-// keepDoubt keeps the suspect mark that a drill has set during this comparison. The caller holds the target's lock.
-func (c *comparison) keepDoubt() {
+// keepSuspectMark keeps the suspect mark that a drill has set during this comparison. The caller holds the target's lock.
+func (c *comparison) keepSuspectMark() {
 	c.sealed.Suspect = !c.old.seal.Suspect && c.dst.readSeal(c.name).Suspect
 }
 
-// worthRecording is the data, in bytes, that take as long to read as a map takes to write.
-const worthRecording = 1 << 20
+// minBytesWorthRecording is the data, in bytes, that take as long to read as a map takes to write.
+const minBytesWorthRecording = 1 << 20
 
 // confirm ends the work on a replica whose map equals the source. It repairs one that differs from its map.
 func (c *comparison) confirm(ctx context.Context, known reading) error {
 	c.sealed.Replica = c.old.seal.Replica
-	if c.hurried || c.unmapped || c.old.seal.Suspect || c.old.seal.Line != c.sealed.Line { //mutant:planned-promotes-by-the-map
+
+	needsCheck := c.unmapped || c.old.seal.Suspect || c.old.seal.Line != c.sealed.Line
+	if c.hurried || needsCheck { //mutant:planned-promotes-by-the-map
 		if err := c.examine(ctx); err != nil {
 			return err
 		}
@@ -189,7 +217,11 @@ func (c *comparison) confirm(ctx context.Context, known reading) error {
 		}
 		c.sealed.Replica = c.old.state
 	}
-	if !c.savesReading(known) && (!c.sealed.exists() && !c.old.seal.exists() || reflect.DeepEqual(c.sealed, c.old.seal)) {
+
+	// Write to the target only if the map is worth storing or the seal has changed.
+	neitherSealExists := !c.sealed.exists() && !c.old.seal.exists()
+	sealUnchanged := neitherSealExists || reflect.DeepEqual(c.sealed, c.old.seal)
+	if !c.savesReading(known) && sealUnchanged {
 		return nil
 	}
 	return c.commit(ctx, func() error { return c.record(known) })
@@ -197,23 +229,30 @@ func (c *comparison) confirm(ctx context.Context, known reading) error {
 
 // savesReading reports whether a new map of an unchanged replica saves a read later.
 func (c *comparison) savesReading(known reading) bool {
-	if c.hurried && int64(len(c.next.Sums))*c.blockSize < worthRecording {
+	dataBytes := int64(len(c.next.Sums)) * c.blockSize
+	if c.hurried && dataBytes < minBytesWorthRecording {
 		return false
 	}
-	return c.unmapped || len(c.next.Sums) > 0 && c.next.Source.stamp != (stamp{}) && c.next.Source != known
+
+	hasData := len(c.next.Sums) > 0
+	hasNewReading := c.next.Source.stamp != (stamp{}) && c.next.Source != known
+	return c.unmapped || (hasData && hasNewReading)
 }
 
 // record notes that the replica equals the source as it is now. On a full target, the earlier map
 // stays, which is also right.
 func (c *comparison) record(known reading) error {
-	c.keepDoubt()
+	c.keepSuspectMark()
 	if err := c.dst.writeSeal(c.name, c.sealed); err != nil || !c.savesReading(known) {
 		return err
 	}
-	if err := c.dst.writeMap(c.name, c.next); !full(err) || !unchangedBy(err) {
-		return err
+
+	err := c.dst.writeMap(c.name, c.next)
+	earlierMapStays := full(err) && unchangedBy(err)
+	if earlierMapStays {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // allocate reserves the space that a delta needs in its replica, and checks that the map
@@ -232,18 +271,23 @@ func (c *comparison) allocate(fresh runs) error {
 func (c *comparison) writeChanges(ctx context.Context, w *deltaWriter, base blockMap) error {
 	recorded := map[int64]bool{}
 	err := c.readSource(ctx, func(index int64, data []byte) error {
-		was, had := base.Sums[index]
-		if !recorded[index] && (len(data) == 0 || was == c.next.Sums[index]) {
+		baseSum, inBase := base.Sums[index]
+		emptyOrUnchanged := len(data) == 0 || baseSum == c.next.Sums[index]
+		if !recorded[index] && emptyOrUnchanged {
 			return nil
 		}
-		if !had && !recorded[index] {
-			w.fresh.add(index)
+
+		if !inBase && !recorded[index] {
+			w.fresh.add(index) // the replica needs space for this block
 		}
 		recorded[index] = true
 		return w.block(index, data)
 	})
+
+	// Clear the blocks that have data in the replica, but no longer in the source.
 	for index := range base.Sums {
-		if _, ok := c.next.Sums[index]; err == nil && !ok && index < blocksOf(c.next.Size, c.blockSize) {
+		_, inSource := c.next.Sums[index]
+		if err == nil && !inSource && index < blocksOf(c.next.Size, c.blockSize) {
 			err = w.block(index, nil)
 		}
 	}

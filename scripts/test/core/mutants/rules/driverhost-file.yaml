@@ -429,7 +429,7 @@
 - name: planned-promotes-by-the-map
   guarantee: G17
   rule: a planned failover examines the replica, and not only its map
-  new: 'if c.unmapped || c.old.seal.Suspect || c.old.seal.Line != c.sealed.Line {'
+  new: 'if needsCheck {'
   tests: [./driverhost/file DamagedReplicaCosts]
 
 - name: suspect-not-compared
