@@ -22,7 +22,7 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 	if err := errors.Join(err, checkID("volume", v.StorageID()), checkSize(v.SizeGiB)); err != nil {
 		return err
 	}
-	s := settling{d: d, req: req, name: volumePrefix + v.StorageID(), entry: d.volumeEntry(CallSettleVolume, req.Token, v)}
+	s := reconciliation{d: d, req: req, name: volumePrefix + v.StorageID(), entry: d.volumeEntry(CallSettleVolume, req.Token, v)}
 	sites, err := d.sitesOf(v.Group)
 	if err == nil {
 		s.layout, err = layoutOf(sites, home.id)
@@ -36,8 +36,8 @@ func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest)
 	return nil
 }
 
-// settling is one call of SettleVolume.
-type settling struct {
+// reconciliation is one call of SettleVolume.
+type reconciliation struct {
 	layout
 
 	d     *Driver
@@ -46,18 +46,23 @@ type settling struct {
 	entry JournalEntry
 }
 
-func (s *settling) run(ctx context.Context) error {
-	if _, is := s.stray(s.name); !is {
+func (s *reconciliation) run(ctx context.Context) error {
+	if _, isStray := s.stray(s.name); !isStray {
+		// There is nothing to reconcile, so make an empty call at the volume's site.
 		return s.d.callAt(ctx, s.home.site, s.req.Token, s.entry, func(*site) error { return nil })
 	}
-	open := slices.DeleteFunc(slices.Clone(s.others), func(other siteSeen) bool { return !other.tookOver(s.home, s.name) })
-	if len(open) == 0 && s.home.lacks(s.name) && s.home.lacksReplica(s.name) {
+
+	// Find the sites at which the volume was promoted by hand.
+	promotedSites := slices.DeleteFunc(slices.Clone(s.others), func(other siteSeen) bool { return !other.tookOver(s.home, s.name) })
+	missing := len(promotedSites) == 0 && s.home.lacks(s.name) && s.home.lacksReplica(s.name)
+	if missing {
 		return fmt.Errorf("%s is missing: put it back, or move a replica into volumes/ of its site, and try again", s.home.place(s.name))
 	}
+
 	if err := s.restoreRoles(ctx); err != nil {
 		return err
 	}
-	for _, other := range open {
+	for _, other := range promotedSites {
 		if err := s.takeBack(ctx, other.site); err != nil {
 			return err
 		}
@@ -69,12 +74,14 @@ func (s *settling) run(ctx context.Context) error {
 }
 
 // restoreRoles undoes edits of the token files.
-func (s *settling) restoreRoles(ctx context.Context) error {
+func (s *reconciliation) restoreRoles(ctx context.Context) error {
 	for _, at := range append(s.others, s.home) {
-		if s.req.Token.Less(at.st.Token) && (at.st.opened() || at.site == s.home.site) {
-			return at.st.admit(at.id, s.req.Token)
+		requestIsStale := s.req.Token.Less(at.st.Token)
+		if requestIsStale && (at.st.opened() || at.site == s.home.site) {
+			return at.st.admit(at.id, s.req.Token) // refuses the stale token
 		}
 	}
+
 	for _, other := range s.others {
 		if err := other.followAgain(ctx); err != nil {
 			return err
@@ -84,7 +91,7 @@ func (s *settling) restoreRoles(ctx context.Context) error {
 }
 
 // restoreHome makes the volume's site active, and puts back a volume that was moved among its replicas.
-func (s *settling) restoreHome(ctx context.Context) error {
+func (s *reconciliation) restoreHome(ctx context.Context) error {
 	return s.home.exclusive(ctx, func(st siteState) (err error) {
 		if st.closedByHand() && !s.req.Token.Less(st.Token) {
 			st.Role = roleActive
@@ -112,12 +119,13 @@ func (s *site) followAgain(ctx context.Context) error {
 }
 
 // takeBack closes the volume at another site. Replication then treats that file like any other in place.
-func (s *settling) takeBack(ctx context.Context, other *site) error {
-	base := s.inCommon(other)
-	ours, theirs := examined{name: s.name}, examined{name: s.name, seal: other.readSeal(s.name)}
+func (s *reconciliation) takeBack(ctx context.Context, other *site) error {
+	base := s.lastReplicated(other)
+	ours := examined{name: s.name}                                 // the volume at its own site
+	theirs := examined{name: s.name, seal: other.readSeal(s.name)} // the other site's file
 	err := ours.examine(ctx, s.home.place(s.name), base.BlockSize)
-	gone := errors.Is(err, fs.ErrNotExist)
-	if err == nil || gone {
+	oursMissing := errors.Is(err, fs.ErrNotExist)
+	if err == nil || oursMissing {
 		err = theirs.examine(ctx, other.place(s.name), base.BlockSize)
 	}
 	if err != nil {
@@ -126,36 +134,38 @@ func (s *settling) takeBack(ctx context.Context, other *site) error {
 
 	// Compare both files with their last common content. The other site's file replaces the volume if the volume is
 	// gone, or if only that file has writes and it is not damaged.
-	own := !theirs.content.sameData(base) && !theirs.content.sameData(ours.content)
-	damaged := theirs.state.unwrittenSince(theirs.seal.Replica) || theirs.state.Size < base.Size
-	bring := gone || own && !damaged && ours.content.sameData(base) //mutant:settling-overwrites-own-writes
-	if own && damaged {
+	theirsDiverged := !theirs.content.sameData(base) && !theirs.content.sameData(ours.content)
+	theirsDamaged := theirs.state.unwrittenSince(theirs.seal.Replica) || theirs.state.Size < base.Size
+	useTheirs := oursMissing || (theirsDiverged && !theirsDamaged && ours.content.sameData(base)) //mutant:settling-overwrites-own-writes
+	if theirsDiverged && theirsDamaged {
 		theirs.seal = seal{}
 	}
-	if bring {
-		if err := s.bring(ctx, other, ours, theirs); err != nil {
+	if useTheirs {
+		if err := s.replaceVolume(ctx, other, ours, theirs); err != nil {
 			return err
 		}
 	}
 
 	// Close the other site's file. If it has data that the volume did not get, quarantine it.
+	needsQuarantine := theirsDiverged && !useTheirs
 	return other.exclusive(ctx, func(st siteState) error {
-		if err := s.closeAt(siteSeen{other, st}); err != nil || !own || bring {
+		if err := s.closeAt(siteSeen{other, st}); err != nil || !needsQuarantine {
 			return err
 		}
 		return other.setAside(s.name)
 	})
 }
 
-// inCommon returns what the volume held when it was last replicated to a site, or an empty map.
-func (s *settling) inCommon(other *site) blockMap {
+// lastReplicated returns what the volume held when it was last replicated to a site, or an empty map.
+func (s *reconciliation) lastReplicated(other *site) blockMap {
 	if base, err := other.readMap(s.name); err == nil {
 		return base
 	}
 	return blockMap{BlockSize: s.d.cfg.BlockSize}
 }
 
-func (s *settling) closeAt(other siteSeen) error {
+// closeAt makes the volume's file at another site read-only, if the file exists. The caller holds that site's lock.
+func (s *reconciliation) closeAt(other siteSeen) error {
 	if err := other.st.admitReplica(other.id, s.req.Token); err != nil || other.lacks(s.name) {
 		return err
 	}
@@ -165,9 +175,9 @@ func (s *settling) closeAt(other siteSeen) error {
 	return other.closeCreated(openRead(other.place(s.name)))
 }
 
-// bring replaces the volume with the other site's file. That begins a new line (see [origin]), because a third site
-// may have writes of the old one.
-func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined) error {
+// replaceVolume replaces the volume with the other site's file. That begins a new line (see [origin]), because a
+// third site may have writes of the old one.
+func (s *reconciliation) replaceVolume(ctx context.Context, other *site, ours, theirs examined) error {
 	v := s.req.Volume
 	f, err := s.home.fillDraft(ctx, s.req.Token, v, func(dst *os.File) error { return other.captureFile(ctx, dst, other.place(s.name)) })
 	defer f.discard()
@@ -176,16 +186,21 @@ func (s *settling) bring(ctx context.Context, other *site, ours, theirs examined
 	}
 
 	return s.d.callAt(ctx, s.home.site, s.req.Token, s.entry, func(home *site) error {
+		// Quarantine the volume first, unless it is certain that replacing it loses no write.
 		path := home.place(s.name)
 		now, _, _ := look(path)
-		moved := theirs.state.Inode == theirs.seal.Replica.Inode || len(ours.content.Sums) == 0 // a copy may be of any age
+		changedSinceExamined := now != ours.state
+		theirsIsTheReplica := theirs.state.Inode == theirs.seal.Replica.Inode // a copy of it may be of any age
+		oursEmpty := len(ours.content.Sums) == 0
+		replaceable := theirsIsTheReplica || oursEmpty
 		var err error
-		if now != ours.state || !moved || hasWriter(path) {
+		if changedSinceExamined || !replaceable || hasWriter(path) {
 			err = home.setAside(s.name)
 		}
 
 		if err == nil {
-			err = home.commitSeal(s.name, seal{Fork: rand.Text(), History: theirs.seal.historyWith(contentVersion{Digest: theirs.content.digest()})})
+			history := theirs.seal.historyWith(contentVersion{Digest: theirs.content.digest()})
+			err = home.commitSeal(s.name, seal{Fork: rand.Text(), History: history})
 		}
 		if err != nil {
 			return err

@@ -483,7 +483,7 @@
 - name: settling-overwrites-own-writes
   guarantee: G17
   rule: settling keeps the writes of both sites
-  new: 'bring := gone || own && !damaged'
+  new: 'useTheirs := oursMissing || (theirsDiverged && !theirsDamaged)'
   tests: [./driverhost/file StrayIsReported]
 
 - name: read-only-file-connected
