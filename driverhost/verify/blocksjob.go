@@ -74,7 +74,7 @@ func (j *blocksJob) open(ctx context.Context) error {
 func (j *blocksJob) resume(ctx context.Context) error {
 	err := j.r.reopen(ctx)
 	if err == nil && j.r.driver.Capabilities().ActiveActive {
-		err = j.r.told(ctx)
+		err = j.r.announceActiveSite(ctx)
 	}
 	if err != nil {
 		return err

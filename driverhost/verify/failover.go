@@ -17,28 +17,28 @@ import (
 // is lost, because a driver may be tempted to need it for its start.
 func (r *run) failoverChecks() []check {
 	can := r.driver.Capabilities()
-	fails := func(run func(context.Context) error) func(context.Context) error {
+	needsFailover := func(run func(context.Context) error) func(context.Context) error {
 		return r.targeted(can.Failover && can.ActiveActive, "failover and active_active", run)
 	}
-	follows := func(after string) check {
+	reprotectCheck := func(after string) check {
 		return check{"the old site is closed and follows again after " + after, r.targeted(can.Reprotect, "reprotect", r.reprotects)}
 	}
 
 	return []check{
-		{"the driver is told the active site, twice", fails(r.told)},
-		{"an unknown target is refused, and the active site still works", fails(r.withFirst(r.refusesTarget))},
-		{"a planned failover loses nothing", r.targeted(can.Demote, "demote", r.withFirst(r.plans))},
-		{"a call with an older token is refused", fails(r.refusesOldToken)},
-		follows("a planned failover"),
+		{"the driver is told the active site, twice", needsFailover(r.announceActiveSite)},
+		{"an unknown target is refused, and the active site still works", needsFailover(r.withFirst(r.refusesTarget))},
+		{"a planned failover loses nothing", r.targeted(can.Demote, "demote", r.withFirst(r.checkPlannedFailover))},
+		{"a call with an older token is refused", needsFailover(r.refusesOldToken)},
+		reprotectCheck("a planned failover"),
 		{"the last owner of a volume is found at the active site", r.needs(can.Owners, "owners", r.findsOwner)},
 		{"sound storage has no strays, and settling a volume harms nothing", r.targeted(can.Settle, "settle", r.withFirst(r.settlesSound))},
-		{"a forced failover survives the death of its process", fails(r.killed)},
-		follows("a forced failover"),
-		{"the driver opens and fails over while the active site is down", fails(r.loses)},
-		follows("an outage"),
-		{"10,000 volumes that the storage lacks do not end a failover", fails(r.lacksVolumes)},
-		follows("a failover with missing volumes"),
-		{"a volume that misses a failover survives the resync, and returns with a failback", fails(r.keepsMissed)},
+		{"a forced failover survives the death of its process", needsFailover(r.killed)},
+		reprotectCheck("a forced failover"),
+		{"the driver opens and fails over while the active site is down", needsFailover(r.checkActiveSiteOutage)},
+		reprotectCheck("an outage"),
+		{"10,000 volumes that the storage lacks do not end a failover", needsFailover(r.lacksVolumes)},
+		reprotectCheck("a failover with missing volumes"),
+		{"a volume that misses a failover survives the resync, and returns with a failback", needsFailover(r.keepsMissed)},
 		{"volumes are found where they are", r.needs(can.Find, "find", r.withFirst(r.finds))},
 	}
 }
@@ -59,7 +59,8 @@ func (r *run) other() string {
 	return r.Target
 }
 
-func (r *run) told(ctx context.Context) error {
+// announceActiveSite tells the driver which site is active. It calls twice, because the call must be idempotent.
+func (r *run) announceActiveSite(ctx context.Context) error {
 	identities, err := r.identities(ctx)
 	if err != nil {
 		return err
@@ -104,11 +105,11 @@ func (r *run) promote(ctx context.Context, req driverhost.FailoverRequest) error
 
 // switched tells the driver of a switch.
 func (r *run) switched(ctx context.Context) error {
-	err := r.told(ctx)
+	err := r.announceActiveSite(ctx)
 	if errors.Is(err, driverhost.ErrDriverLost) { // a driver may switch by ending: the agent opens the next one at the new site
 		err = r.reopen(ctx)
 		if err == nil {
-			err = r.told(ctx)
+			err = r.announceActiveSite(ctx)
 		}
 	}
 	if err != nil {
@@ -170,7 +171,8 @@ func ifReachable(err error) error {
 	return err
 }
 
-func (r *run) plans(ctx context.Context, v *driverhost.Volume) error {
+// checkPlannedFailover makes a switchover, and checks that the last write before it reaches the new site.
+func (r *run) checkPlannedFailover(ctx context.Context, v *driverhost.Volume) error {
 	req, err := r.request(ctx)
 	if err != nil {
 		return err
@@ -226,7 +228,7 @@ func (r *run) prepares(ctx context.Context, req driverhost.FailoverRequest) erro
 	if err == nil && before && !after {
 		err = fmt.Errorf("the driver no longer reports site %q as in use", req.From)
 	}
-	return errors.Join(err, r.told(ctx))
+	return errors.Join(err, r.announceActiveSite(ctx))
 }
 
 // closed returns an error if the driver still reports a site as in use.
@@ -381,17 +383,19 @@ func (r *run) reprotectsBeside(ctx context.Context, others []driverhost.Volume, 
 	}
 }
 
-// loses interrupts the active site. A service must start in the middle of a disaster.
-func (r *run) loses(ctx context.Context) error {
+// checkActiveSiteOutage interrupts the active site, fails over, and ends the interruption. A service must be
+// able to start in the middle of a disaster.
+func (r *run) checkActiveSiteOutage(ctx context.Context) error {
 	restore, err := r.Lab.interrupt(ctx, r.active)
 	if err != nil {
 		return err
 	}
-	err = r.flees(ctx)
+	err = r.failOverDuringOutage(ctx)
 	return errors.Join(err, restore())
 }
 
-func (r *run) flees(ctx context.Context) error {
+// failOverDuringOutage restarts the driver and forces a failover. The caller has interrupted the active site.
+func (r *run) failOverDuringOutage(ctx context.Context) error {
 	if err := r.reopen(ctx); err != nil {
 		return fmt.Errorf("open: %w", err)
 	}

@@ -9,18 +9,20 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-const onlyHere = "written while the target was down"
+const unreplicatedData = "written while the target was down"
 
-// keepsMissed has a volume miss a forced failover. Its only copy must outlive the resync of its
-// site, and be the volume again after a failback.
+// keepsMissed checks a volume that had no replica at the time of a forced failover. Its only copy must
+// survive the resync of the former primary, and be usable again after a failback.
 func (r *run) keepsMissed(ctx context.Context) error {
 	v := r.newVolume(1)
-	if err := r.miss(ctx, &v); err != nil {
+	if err := r.createMissedVolume(ctx, &v); err != nil {
 		return err
 	}
 
-	v.Missed, v.Site = true, r.other()
-	if err := r.recovers(ctx, &v); err != nil {
+	// The volume stayed at the former primary.
+	v.Missed = true
+	v.Site = r.other()
+	if err := r.resumeReplication(ctx, &v); err != nil {
 		return err
 	}
 
@@ -36,19 +38,24 @@ func (r *run) keepsMissed(ctx context.Context) error {
 		}
 	}
 
+	// The request lists the volume as missed. The run's own list has it as an ordinary volume again, and in
+	// first place, because arrive checks the data of the first volume.
 	req.Volumes = append(req.Volumes, v)
-	v.Missed, v.Site = false, ""
+	v.Missed = false
+	v.Site = ""
 	r.volumes = slices.Insert(r.volumes, 0, v)
 	if err := r.promote(ctx, req); err != nil {
 		r.volumes = r.volumes[1:]
-		return errors.Join(fmt.Errorf("the resync or the failback has lost the volume: %w", err), r.arrive(ctx, req, ""))
+		lostErr := fmt.Errorf("the resync or the failback has lost the volume: %w", err)
+		arriveErr := r.arrive(ctx, req, "") // complete the failback without the volume, for the later checks
+		return errors.Join(lostErr, arriveErr)
 	}
-	return r.arrive(ctx, req, onlyHere)
+	return r.arrive(ctx, req, unreplicatedData)
 }
 
-// recovers makes all sites follow again. It looks for the lost write at each as late as the contract
-// keeps it there.
-func (r *run) recovers(ctx context.Context, missed *driverhost.Volume) error {
+// resumeReplication waits until all sites replicate again. It looks for the unreplicated write at each
+// site at the last moment at which the driver contract still guarantees that the write is there.
+func (r *run) resumeReplication(ctx context.Context, missed *driverhost.Volume) error {
 	resyncs := r.driver.Capabilities().Reprotect
 	if resyncs {
 		if err := r.reprotectsBeside(ctx, []driverhost.Volume{*missed}, r.seekAtOld); err != nil {
@@ -65,48 +72,57 @@ func (r *run) recovers(ctx context.Context, missed *driverhost.Volume) error {
 	return nil
 }
 
-// miss creates a volume while the target is down, and fails over while the old site is. Both
-// are up again afterwards.
-func (r *run) miss(ctx context.Context, v *driverhost.Volume) error {
+// createMissedVolume creates a volume while the target is down, and then fails over while the active site
+// is down. Both sites are up again afterwards.
+func (r *run) createMissedVolume(ctx context.Context, v *driverhost.Volume) error {
 	if err := r.followed(ctx); err != nil {
 		return err
 	}
 
-	targetUp, err := r.Lab.interrupt(ctx, r.other())
+	restoreTarget, err := r.Lab.interrupt(ctx, r.other())
 	if err != nil {
 		return err
 	}
 	err = r.create(ctx, v)
 	if err == nil {
-		r.volumes = r.volumes[:len(r.volumes)-1] // it cannot follow
-		err = errors.Join(r.writes(ctx, v, onlyHere), r.writeToLose(ctx))
+		r.volumes = r.volumes[:len(r.volumes)-1] // create has listed the volume, but it cannot fail over
+		writeErr := r.writes(ctx, v, unreplicatedData)
+		lostWriteErr := r.writeToLose(ctx)
+		err = errors.Join(writeErr, lostWriteErr)
 	}
 	if err != nil {
-		return errors.Join(err, targetUp())
+		return errors.Join(err, restoreTarget())
 	}
 
 	// Interrupt the active site before the target returns, so that the volume cannot be replicated.
-	oldUp, err := r.Lab.interrupt(ctx, r.active)
+	restoreFormerPrimary, err := r.Lab.interrupt(ctx, r.active)
 	if err != nil {
-		return errors.Join(err, targetUp())
+		return errors.Join(err, restoreTarget())
 	}
-	err = targetUp()
+	err = restoreTarget()
 	if err == nil {
-		err = r.flees(ctx)
+		err = r.failOverDuringOutage(ctx)
 	}
-	return errors.Join(err, oldUp())
+	return errors.Join(err, restoreFormerPrimary())
 }
 
-// finds asks for a volume that exists, as a record that is out of date, and for one that does not.
+// finds checks Find with two records: an outdated record of an existing volume, and a volume that was never created.
 func (r *run) finds(ctx context.Context, v *driverhost.Volume) error {
 	finder, ok := r.driver.(driverhost.Finder)
 	if !ok {
 		return errors.New("the driver has the capability find, but no method Find")
 	}
 
-	old, absent := *v, r.newVolume(1)
-	old.Site, old.SizeGiB, old.ProviderLocation, absent.Site = r.active, v.SizeGiB+1, "", r.active
-	res, err := finder.Find(ctx, driverhost.FindRequest{ActiveBackendID: r.active, Volumes: []driverhost.Volume{old, absent}})
+	// The outdated record has the wrong size and no location, which the driver's answer must correct.
+	outdated := *v
+	outdated.Site = r.active
+	outdated.SizeGiB = v.SizeGiB + 1
+	outdated.ProviderLocation = ""
+
+	absent := r.newVolume(1)
+	absent.Site = r.active
+
+	res, err := finder.Find(ctx, driverhost.FindRequest{ActiveBackendID: r.active, Volumes: []driverhost.Volume{outdated, absent}})
 	if err != nil {
 		return err
 	}
@@ -115,18 +131,18 @@ func (r *run) finds(ctx context.Context, v *driverhost.Volume) error {
 	for _, one := range res.Volumes {
 		found[one.ID] = one
 	}
-	is := found[v.ID]
-	set(&old.ProviderLocation, is.ProviderLocation)
+	got := found[v.ID]
+	set(&outdated.ProviderLocation, got.ProviderLocation)
 
 	switch {
 	case found[absent.ID].Site != "":
 		return fmt.Errorf("a volume that was never created is found at site %q", found[absent.ID].Site)
-	case is.Site != r.active || is.Closed:
-		return fmt.Errorf("a volume that is open at site %q is found at %q, closed: %t", r.active, is.Site, is.Closed)
-	case is.SizeGiB != 0 && is.SizeGiB != v.SizeGiB:
-		return fmt.Errorf("a volume of %d GiB is found with %d", v.SizeGiB, is.SizeGiB)
-	case old.ProviderLocation != v.ProviderLocation:
-		return fmt.Errorf("a volume at %q is found at %q", v.ProviderLocation, old.ProviderLocation)
+	case got.Site != r.active || got.Closed:
+		return fmt.Errorf("a volume that is open at site %q is found at %q, closed: %t", r.active, got.Site, got.Closed)
+	case got.SizeGiB != 0 && got.SizeGiB != v.SizeGiB:
+		return fmt.Errorf("a volume of %d GiB is found with %d", v.SizeGiB, got.SizeGiB)
+	case outdated.ProviderLocation != v.ProviderLocation:
+		return fmt.Errorf("a volume at %q is found at %q", v.ProviderLocation, outdated.ProviderLocation)
 	}
 	return nil
 }
