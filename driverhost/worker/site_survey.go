@@ -15,14 +15,14 @@ import (
 // surveyLock is the lock of a cluster that lets one member at a time make a survey.
 const surveyLock = "lockstep survey"
 
-// snapshotsWithin bounds how long a failover looks for snapshots without progress before it switches.
-const snapshotsWithin = 10 * time.Second
+// snapshotSearchTimeout bounds how long a failover looks for snapshots without progress before it switches.
+const snapshotSearchTimeout = 10 * time.Second
 
-// surveyWithin is how long a survey may make no progress, so that a hung call does not keep the
+// surveyTimeout is how long a survey may make no progress, so that a hung call does not keep the
 // lock. It doubles after each timeout, for a large backend whose driver reports no progress.
 const (
-	surveyWithin  = time.Minute
-	mostDoublings = 8
+	surveyTimeout       = time.Minute
+	maxTimeoutDoublings = 8
 )
 
 // surveyor asks the storage where the groups, volumes and snapshots are, and commits what differs from the
@@ -33,7 +33,7 @@ type surveyor struct {
 	status  *conditionReporter
 	records *recordConverter
 
-	slowSurveys int // surveys that timed out
+	timeoutDoublings int // one for each survey that timed out, up to maxTimeoutDoublings
 }
 
 // survey asks the driver where the volumes are, and commits what differs from the records. The
@@ -47,12 +47,14 @@ func (sv *surveyor) survey(ctx context.Context, driver driverhost.Driver, task f
 
 	cl, _ := sv.cfg.State.Applied().Cluster(task.Cluster)
 	if cl.Survey.AskedIn == 0 {
-		return nil // another member has made it
+		return nil // another member has completed the survey
 	}
 
 	// Each survey that has timed out gives the next twice as long.
-	ctx, cancel := driverhost.WithProgressTimeout(ctx, surveyWithin<<sv.slowSurveys)
+	ctx, cancel := driverhost.WithProgressTimeout(ctx, surveyTimeout<<sv.timeoutDoublings)
 	defer cancel()
+
+	// The survey's driver calls do not pass the gate, so they are counted separately.
 	sv.gate.ungated.Add(1)
 	defer sv.gate.ungated.Add(-1)
 
@@ -63,7 +65,7 @@ func (sv *surveyor) survey(ctx context.Context, driver driverhost.Driver, task f
 		err = sv.promoteAgain(ctx, driver, task, report)
 	}
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		sv.slowSurveys = min(sv.slowSurveys+1, mostDoublings)
+		sv.timeoutDoublings = min(sv.timeoutDoublings+1, maxTimeoutDoublings)
 	}
 	if err != nil {
 		return fmt.Errorf("compare the records with the storage: %w", err)
@@ -74,6 +76,7 @@ func (sv *surveyor) survey(ctx context.Context, driver driverhost.Driver, task f
 	return sv.report(ctx, report)
 }
 
+// finderOf returns the driver as a Finder, and whether the driver supports Find.
 func finderOf(driver driverhost.Driver) (driverhost.Finder, bool) {
 	finder, ok := driver.(driverhost.Finder)
 	return finder, ok && driver.Capabilities().Find
@@ -84,37 +87,37 @@ func finderOf(driver driverhost.Driver) (driverhost.Finder, bool) {
 func (sv *surveyor) findAll(
 	ctx context.Context, finder driverhost.Finder, task fsm.Task, report fsm.ReportFound,
 ) (unreached []string, err error) {
-	for _, ask := range []func(*fsm.State, *driverhost.FindRequest){
-		func(s *fsm.State, req *driverhost.FindRequest) {
-			req.Groups = driverhost.GroupSites{}
-			for g := range s.Moves(task.Cluster, "") {
-				req.Groups[g.ID] = g.From
+	addGroups := func(s *fsm.State, req *driverhost.FindRequest) {
+		req.Groups = driverhost.GroupSites{}
+		for g := range s.Moves(task.Cluster, "") {
+			req.Groups[g.ID] = g.From
+		}
+	}
+	addVolumes := func(s *fsm.State, req *driverhost.FindRequest) {
+		for v := range s.ReplicatedVolumes(task.Cluster) {
+			req.Volumes = append(req.Volumes, listed(s, v))
+		}
+		for v := range s.UnreplicatedVolumes(task.Cluster) {
+			req.Volumes = append(req.Volumes, volumeOf(v))
+		}
+	}
+	addSnapshots := func(s *fsm.State, req *driverhost.FindRequest) {
+		for sn := range s.SnapshotsIn(task.Cluster) {
+			if _, lost := s.LostAt(sn.VolumeID); !lost {
+				req.Snapshots = append(req.Snapshots, describer{State: s}.snapshot(sn.ID))
 			}
-		},
-		func(s *fsm.State, req *driverhost.FindRequest) {
-			for v := range s.ReplicatedVolumes(task.Cluster) {
-				req.Volumes = append(req.Volumes, listed(s, v))
-			}
-			for v := range s.UnreplicatedVolumes(task.Cluster) {
-				req.Volumes = append(req.Volumes, volumeOf(v))
-			}
-		},
-		func(s *fsm.State, req *driverhost.FindRequest) {
-			for sn := range s.SnapshotsIn(task.Cluster) {
-				if _, lost := s.LostAt(sn.VolumeID); !lost {
-					req.Snapshots = append(req.Snapshots, describer{State: s}.snapshot(sn.ID))
-				}
-			}
-		},
-	} {
+		}
+	}
+
+	for _, addRecords := range []func(*fsm.State, *driverhost.FindRequest){addGroups, addVolumes, addSnapshots} {
 		// Build each request from the current state, which includes the corrections of the previous answer.
 		req := driverhost.FindRequest{ActiveBackendID: task.Target}
-		ask(sv.cfg.State.Applied(), &req)
-		silent, err := sv.findAndReport(ctx, finder, req, report)
+		addRecords(sv.cfg.State.Applied(), &req)
+		unreachedNow, err := sv.findAndReport(ctx, finder, req, report)
 		if err != nil {
 			return nil, err
 		}
-		unreached = append(unreached, silent...)
+		unreached = append(unreached, unreachedNow...)
 	}
 
 	slices.Sort(unreached)
@@ -136,8 +139,9 @@ func (sv *surveyor) findAndReport(
 }
 
 // promoteAgain surveys a storage that has failed over, with a driver that cannot find volumes.
-// A failover to the site in use changes nothing, and its result says where the volumes are.
-// No drain precedes it, and a driver expects no cancelled call to run beside a promotion.
+// A failover to the active site changes nothing, and its result says where the volumes are.
+// No drain precedes this failover, so it first waits for running calls: a driver does not expect
+// a cancelled call to be still running during a promotion.
 func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, task fsm.Task, report fsm.ReportFound) error {
 	if err := sv.gate.awaitIdle(ctx); err != nil { //mutant:promoted-again-beside-a-call
 		return err
@@ -164,10 +168,12 @@ func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, 
 
 	// The result says nothing about the other sites, so they count as unreached.
 	allSites := append(s.Targets(task.Cluster), fsm.DefaultBackendID)
-	found := driverhost.FindResult{Unreached: slices.DeleteFunc(allSites, func(site string) bool { return site == task.Target })}
+	otherSites := slices.DeleteFunc(allSites, func(site string) bool { return site == task.Target })
+	found := driverhost.FindResult{Unreached: otherSites}
 	for _, r := range result.Volumes {
 		one := driverhost.FoundVolume{ID: r.VolumeID}
-		if v, _ := s.Volume(r.VolumeID); !r.Failed {
+		if !r.Failed {
+			v, _ := s.Volume(r.VolumeID)
 			one.Site = listed(s, v).Site
 			one.VolumeUpdate = r.VolumeUpdate
 		}
@@ -176,8 +182,9 @@ func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, 
 	return sv.reportFound(ctx, driverhost.FindRequest{}, found, report)
 }
 
-// findSnapshots commits which snapshots the target of a promotion has. A forced one may lack
-// the newest, and any may bring back one that the old site lacked. No failure stops the switch.
+// findSnapshots commits which snapshots the target of a promotion has. After a forced failover, the
+// newest snapshots may be missing. Any failover may bring back a snapshot that the former primary lacked.
+// Errors are only logged, because they must not stop the switch.
 func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver, a claimedAttempt, result driverhost.FailoverResult) {
 	finder, ok := finderOf(driver)
 	if !ok || !sv.supports(fsm.ReportFound{}) {
@@ -194,7 +201,9 @@ func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver,
 	s := sv.cfg.State.Applied()
 	req := driverhost.FindRequest{ActiveBackendID: a.task.Target}
 	for sn := range s.SnapshotsIn(a.task.Cluster) {
-		if v, _ := s.Volume(sn.VolumeID); a.promotes(&v) && !failed[v.ID] {
+		v, _ := s.Volume(sn.VolumeID)
+		promoted := a.promotes(&v) && !failed[v.ID]
+		if promoted {
 			one := describer{State: s}.snapshot(sn.ID)
 			one.Volume.Site = a.task.Target
 			req.Snapshots = append(req.Snapshots, one)
@@ -202,7 +211,7 @@ func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver,
 	}
 
 	// The switch is not committed yet, so the report carries the old epoch.
-	ctx, cancel := driverhost.WithProgressTimeout(ctx, snapshotsWithin)
+	ctx, cancel := driverhost.WithProgressTimeout(ctx, snapshotSearchTimeout)
 	defer cancel()
 	report := fsm.ReportFound{Host: sv.svc.Host, Epoch: a.task.Epoch - 1}
 	if _, err := sv.findAndReport(ctx, finder, req, report); err != nil {
@@ -213,9 +222,16 @@ func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver,
 // promotes reports whether the attempt concerns a volume.
 func (a claimedAttempt) promotes(v *fsm.Volume) bool {
 	if a.completes {
-		return v.Missed() // those that stay so have a failed result
+		return v.Missed() // a volume that is still missed afterwards has a failed result
 	}
-	return v.Replicated && (a.task.Group == "" || a.task.Group == v.ReplicaGroup)
+
+	inScope := a.task.Group == "" || a.task.Group == v.ReplicaGroup
+	return v.Replicated && inScope
+}
+
+// supportsOwners reports whether the finalized log format can record the owners that a survey finds.
+func (sv *surveyor) supportsOwners() bool {
+	return sv.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}})
 }
 
 // reportFound commits the findings that differ from the records.
@@ -236,12 +252,15 @@ func (sv *surveyor) reportFound(
 		all.Volumes = append(all.Volumes, fsm.VolumeFound{
 			ID: v.ID, Site: v.Site, Closed: v.Closed, Size: v.SizeGiB, Replicated: v.Replicated, VolumeUpdate: update,
 		})
-		if o := v.Owner; o.Since > 0 && sv.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}}) {
+
+		owner := v.Owner
+		ownerKnown := owner.Since > 0
+		if ownerKnown && sv.supportsOwners() {
 			all.Owners = append(all.Owners, fsm.Owner{
 				ID:        v.ID,
-				ProjectID: sanitizeLabel(o.ProjectID),
-				UserID:    sanitizeLabel(o.UserID),
-				Since:     fsm.Time(o.Since),
+				ProjectID: sanitizeLabel(owner.ProjectID),
+				UserID:    sanitizeLabel(owner.UserID),
+				Since:     fsm.Time(owner.Since),
 			})
 		}
 	}
@@ -258,24 +277,24 @@ func (sv *surveyor) reportFound(
 	}
 
 	// Most findings confirm the records. Only the others go into the log.
-	news := sv.cfg.State.Applied().News(all)
+	changes := sv.cfg.State.Applied().News(all)
 	return errors.Join(
-		reportChunks(ctx, sv.member, news.Groups, func(part []fsm.GroupFound) fsm.Command {
+		reportChunks(ctx, sv.member, changes.Groups, func(part []fsm.GroupFound) fsm.Command {
 			c := report
 			c.Groups = part
 			return c
 		}),
-		reportChunks(ctx, sv.member, news.Owners, func(part []fsm.Owner) fsm.Command {
+		reportChunks(ctx, sv.member, changes.Owners, func(part []fsm.Owner) fsm.Command {
 			c := report
 			c.Owners = part
 			return c
 		}),
-		reportChunks(ctx, sv.member, news.Volumes, func(part []fsm.VolumeFound) fsm.Command {
+		reportChunks(ctx, sv.member, changes.Volumes, func(part []fsm.VolumeFound) fsm.Command {
 			c := report
 			c.Volumes = part
 			return c
 		}),
-		reportChunks(ctx, sv.member, news.Snapshots, func(part []fsm.SnapshotFound) fsm.Command {
+		reportChunks(ctx, sv.member, changes.Snapshots, func(part []fsm.SnapshotFound) fsm.Command {
 			c := report
 			c.Snapshots = part
 			return c
