@@ -52,21 +52,27 @@ func (m *move) watch(ctx context.Context, c *client.Client, j *journal) {
 	}
 }
 
-// foresee fills in the row from the dry run. The result stays empty if the failover would begin.
-func (m *move) foresee() {
+// fillFromDryRun fills in the row from the dry run. The result stays empty if the failover would begin.
+func (m *move) fillFromDryRun() {
 	m.Plan = m.Checked
 	if m.Begun.ID != "" {
-		m.Failover, m.Result = m.Begun.ID, resultRunning
-	} else if why, refused := m.Obstacle(); refused {
-		m.Result, m.Why, m.code = resultRefused, why, term.ExitRefused
+		m.Failover = m.Begun.ID
+		m.Result = resultRunning
+		return
+	}
+
+	if why, refused := m.Obstacle(); refused {
+		m.Result = resultRefused
+		m.Why = why
+		m.code = term.ExitRefused
 	}
 }
 
-// settle fills in the row: how the failover went, and what to do next.
-func (m *move) settle() {
+// fillFromOutcome fills in the row: how the failover went, and what to do next.
+func (m *move) fillFromOutcome() {
 	f := m.Begun
 	if f.ID == "" {
-		m.settleWithout()
+		m.fillFromError()
 		return
 	}
 
@@ -75,27 +81,36 @@ func (m *move) settle() {
 		m.code = term.ExitCode(err)
 	}
 
+	var runErr error
+	if m.Run != nil {
+		runErr = runVerdict(*m.Run)
+	}
+	isRunPending := m.Run == nil && f.Run != ""
+	runEnablesCluster := m.Run != nil && m.Run.Asked.Enable
+
 	switch {
-	case m.Run != nil && runVerdict(*m.Run) != nil:
+	case runErr != nil:
 		m.Result = client.PhaseFailed
 		m.Why = cmp.Or(m.Run.Error, advice.Run(*m.Run).Text)
 		m.Next = "lockstep history runs show " + f.Run
-		m.code = term.ExitCode(runVerdict(*m.Run))
+		m.code = term.ExitCode(runErr)
 		if f.Phase == client.PhaseDone {
 			m.Result = resultPartly
 		}
-	case m.Run == nil && f.Run != "":
-		m.Result, m.Why, m.Next, m.code = resultRunning, "its run has not ended", watchCommand(f), term.ExitRunning
+	case isRunPending:
+		m.markRunning("its run has not ended")
 	case !f.Finished():
-		m.Result, m.Why, m.Next, m.code = resultRunning, advice.Progress(f), watchCommand(f), term.ExitRunning
+		m.markRunning(advice.Progress(f))
 	case f.Partial():
 		m.Result = resultPartly
 		m.Why = laggards(f, firstFailed(f))
 		m.Next = "lockstep history failovers show " + f.ID
 	case f.Phase != client.PhaseDone:
-		m.Why, m.Next = f.Error, m.alone()+" --wait"
-	case m.Run != nil && m.Run.Asked.Enable:
-	case !advice.Unneeded(f) && !f.Completes && f.Target != primary && m.Group == "": // a failback enables the cluster
+		m.Why = f.Error
+		m.Next = m.retryCommand() + " --wait"
+	case runEnablesCluster:
+		// Nothing is left for the operator to do.
+	case m.leavesClusterDisabled():
 		m.Next = "lockstep cluster enable " + m.Cluster
 	}
 
@@ -104,21 +119,41 @@ func (m *move) settle() {
 	}
 }
 
-// settleWithout fills in the row of a cluster whose failover has not begun.
-func (m *move) settleWithout() {
-	m.Result, m.Why, m.code = resultRefused, m.Err.Error(), term.ExitCode(m.Err)
+// markRunning reports that the failover or its run continues without this command.
+func (m *move) markRunning(why string) {
+	m.Result = resultRunning
+	m.Why = why
+	m.Next = watchCommand(m.Begun)
+	m.code = term.ExitRunning
+}
+
+// leavesClusterDisabled reports whether the failover has switched the whole cluster to a site other than the primary.
+// A failback enables the cluster.
+func (m *move) leavesClusterDisabled() bool {
+	f := m.Begun
+	switchedSite := !advice.Unneeded(f) && !f.Completes
+	return switchedSite && f.Target != primary && m.Group == ""
+}
+
+// fillFromError fills in the row of a cluster whose failover has not begun.
+func (m *move) fillFromError() {
+	m.Result = resultRefused
+	m.Why = m.Err.Error()
+	m.code = term.ExitCode(m.Err)
 	if _, refused := errors.AsType[departure.RefusedError](m.Err); refused {
 		m.code = term.ExitRefused
 	}
+
 	switch {
-	case m.To == "" && len(advice.SiteNames(m.Before)) > 2:
+	case m.To == "" && len(advice.SiteNames(m.Before)) > 2: // the operator must choose among several targets
 		m.Next = m.siteCommand() + " --to SITE" + m.runFlags()
 	case m.To == "":
 		m.Next = "lockstep cluster show " + m.Cluster
 	case m.code == term.ExitRefused:
-		m.Next = m.alone() + " --dry-run"
+		m.Next = m.retryCommand() + " --dry-run"
 	default:
-		m.Result, m.Next = resultUnknown, m.siteCommand()+m.runFlags()
+		m.Result = resultUnknown
+		m.Next = m.siteCommand() + m.runFlags()
 	}
 }
 
@@ -131,9 +166,9 @@ func (m *move) siteCommand() string {
 	return command
 }
 
-// alone returns the command that fails over only this cluster. If its instances must be recovered together with
-// those of other clusters, it returns the command for the whole site.
-func (m *move) alone() string {
+// retryCommand returns the command that fails over only this cluster. If its instances must be recovered
+// together with those of other clusters, it returns the command for the whole site.
+func (m *move) retryCommand() string {
 	command := "lockstep failover " + m.Cluster + " " + m.SiteLabel(m.To)
 	if len(m.Options.With) > 0 {
 		command = m.siteCommand() + " --to " + m.SiteLabel(m.To)

@@ -102,7 +102,7 @@ func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failove
 		})
 	case f.plan:
 		for _, m := range moves {
-			m.foresee()
+			m.fillFromDryRun()
 		}
 		if err := a.Show(report, func(w *term.Screen) { printMoves(w, plan) }); err != nil {
 			return err
@@ -211,7 +211,7 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 	}
 
 	for _, m := range moves {
-		m.settle()
+		m.fillFromOutcome()
 		if m.Result == resultUnknown && cmd.Context().Err() != nil {
 			m.Why = "interrupted before a node answered"
 		}
