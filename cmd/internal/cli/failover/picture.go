@@ -18,17 +18,17 @@ import (
 type picture struct {
 	canvas term.Canvas
 
-	seen client.Moment // of the last answer
-	at   time.Duration // when it arrived
+	lastAnswer client.Moment
+	answeredAt time.Duration // the elapsed time at which lastAnswer arrived
 
 	mu      sync.Mutex
-	stopped []string // why the failover cannot continue; empty if it can
+	warning []string // lines that say why the failover cannot continue; empty if it can
 }
 
 func (p *picture) warn(reason []string, _ time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.stopped = reason // the next redraw shows it
+	p.warning = reason // the next redraw shows it
 }
 
 func (p *picture) show(f client.Failover, elapsed time.Duration) {
@@ -40,21 +40,26 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 	defer p.mu.Unlock()
 
 	// Note when each new answer arrived, so that the displayed times can advance between answers.
-	if !f.Now.At.Equal(p.seen.At) {
-		p.seen, p.at = f.Now, elapsed
+	if !f.Now.At.Equal(p.lastAnswer.At) {
+		p.lastAnswer = f.Now
+		p.answeredAt = elapsed
 	}
+	sinceAnswer := elapsed - p.answeredAt
 
-	rows := []term.Row{{Before: fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, advice.Duration(elapsed))}, {}}
-	rows = append(rows, p.phases(f, elapsed-p.at)...)
+	title := fmt.Sprintf("%s  %s -> %s  %s  %s", f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, advice.Duration(elapsed))
+	blankRow := term.Row{}
+	rows := []term.Row{{Before: title}, blankRow}
+	rows = append(rows, p.phaseRows(f, sinceAnswer)...)
 	if why := advice.Trouble(f); why != "" && !f.Finished() {
 		for _, line := range term.Wrap("before: "+why, p.canvas.Width()-3) {
 			rows = append(rows, term.Row{Before: "  " + line})
 		}
 	}
 
-	rows = append(append(rows, term.Row{}), p.members(f, elapsed-p.at)...)
+	rows = append(rows, blankRow)
+	rows = append(rows, p.memberRows(f, sinceAnswer)...)
 	if !f.Finished() {
-		for _, line := range p.stopped {
+		for _, line := range p.warning {
 			rows = append(rows, term.Row{Word: line, Colour: term.Red})
 		}
 	}
@@ -62,36 +67,49 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 	p.canvas.Draw(rows)
 }
 
-// phases returns a row for each phase that has begun. since is the time since the last
+// phaseRows returns a row for each phase that has begun. sinceAnswer is the time since the last
 // answer. All other times are by the clocks of the nodes.
-func (p *picture) phases(f client.Failover, since time.Duration) (rows []term.Row) {
-	now := f.FinishedAt
-	if !f.Finished() && !p.seen.At.IsZero() {
-		now = p.seen.At.Add(since)
+func (p *picture) phaseRows(f client.Failover, sinceAnswer time.Duration) (rows []term.Row) {
+	// The latest phase ends with the failover. Until then, it lasts up to the estimated current time.
+	end := f.FinishedAt
+	if !f.Finished() && !p.lastAnswer.At.IsZero() {
+		end = p.lastAnswer.At.Add(sinceAnswer)
 	}
 
 	// Go through the phases from the last to the first, because each phase ends when the next one begins.
-	begun := []struct {
-		name string
-		at   time.Time
-	}{{client.PhaseSwitching, f.SwitchedAt}, {client.PhasePromoting, f.PromotingAt}, {client.PhaseDraining, f.RequestedAt}}
-	for _, b := range begun {
-		if b.at.IsZero() && b.name != f.Phase {
+	phases := []struct {
+		name  string
+		start time.Time
+	}{
+		{client.PhaseSwitching, f.SwitchedAt},
+		{client.PhasePromoting, f.PromotingAt},
+		{client.PhaseDraining, f.RequestedAt},
+	}
+	for _, phase := range phases {
+		isCurrent := phase.name == f.Phase
+		if phase.start.IsZero() && !isCurrent {
 			continue
 		}
 
-		r := term.Row{Before: "  ", Word: fmt.Sprintf("%-9s", b.name), After: fmt.Sprintf("  %6s  ", lasted(b.at, now)), Colour: term.Cyan}
+		row := term.Row{
+			Before: "  ",
+			Word:   fmt.Sprintf("%-9s", phase.name),
+			After:  fmt.Sprintf("  %6s  ", lasted(phase.start, end)),
+			Colour: term.Cyan,
+		}
 		switch {
-		case b.name != f.Phase:
-			r.Colour, r.After = term.Green, r.After+"ended"
-		case len(p.stopped) > 0:
-			r.Colour, r.After = term.Yellow, r.After+"last seen: "+advice.Phase(f, f.Phase)
+		case !isCurrent:
+			row.Colour = term.Green
+			row.After += "ended"
+		case len(p.warning) > 0:
+			row.Colour = term.Yellow
+			row.After += "last seen: " + advice.Phase(f, f.Phase)
 		default:
-			r.After += advice.Phase(f, f.Phase)
+			row.After += advice.Phase(f, f.Phase)
 		}
 
-		rows = append(rows, r)
-		now = b.at // the end of the phase before
+		rows = append(rows, row)
+		end = phase.start
 	}
 
 	slices.Reverse(rows)
@@ -106,37 +124,58 @@ func lasted(from, to time.Time) string {
 	return advice.Duration(to.Sub(from))
 }
 
-// members returns a row for each member: whether it waits, was told of the new site, fails
+// memberRows returns a row for each member: whether it waits, was told of the new site, fails
 // or is down, and when the failover continues without it.
-func (p *picture) members(f client.Failover, since time.Duration) (rows []term.Row) {
-	longest := 0
+func (p *picture) memberRows(f client.Failover, sinceAnswer time.Duration) (rows []term.Row) {
+	hostWidth := 0
 	for _, m := range f.Members {
-		longest = max(longest, utf8.RuneCountInString(m.Host))
+		hostWidth = max(hostWidth, utf8.RuneCountInString(m.Host))
 	}
+
 	for _, m := range f.Members {
-		s := advice.Standing(f, m)
-		word, colour, note := s.Text, colourOf(s.Level), s.More
-		if len(p.stopped) > 0 && !f.Finished() { // the member may have been lost with the leader
-			word, colour, note = "unknown", term.Yellow, "last seen: "+word
+		standing := advice.Standing(f, m)
+		status := standing.Text
+		colour := colourOf(standing.Level)
+		note := standing.More
+		if len(p.warning) > 0 && !f.Finished() { // the member may have been lost with the leader
+			note = "last seen: " + status
+			status = "unknown"
+			colour = term.Yellow
 		}
-		if left := p.left(m.Host, since); left > 0 && !f.Finished() {
-			note = strings.TrimPrefix(note+", given up in "+advice.Duration(left), ", ")
+
+		remaining := p.remainingWait(m.Host, sinceAnswer)
+		if remaining > 0 && !f.Finished() {
+			note += ", given up in " + advice.Duration(remaining)
+			note = strings.TrimPrefix(note, ", ") // the note may have been empty
 		}
-		rows = append(rows, term.Row{Before: fmt.Sprintf("  %-*s  ", longest, m.Host), Word: fmt.Sprintf("%-7s", word), After: "  " + note, Colour: colour})
+
+		rows = append(rows, term.Row{
+			Before: fmt.Sprintf("  %-*s  ", hostWidth, m.Host),
+			Word:   fmt.Sprintf("%-7s", status),
+			After:  "  " + note,
+			Colour: colour,
+		})
 	}
 	return rows
 }
 
-// left returns for how long the failover still waits for a member. Without a leader, no
+// remainingWait returns for how long the failover still waits for a member. Without a leader, no
 // member is given up.
-func (p *picture) left(host string, since time.Duration) time.Duration {
-	i := slices.IndexFunc(p.seen.WaitsFor, func(a client.Awaited) bool { return a.Host == host })
-	if i < 0 || len(p.stopped) > 0 {
+func (p *picture) remainingWait(host string, sinceAnswer time.Duration) time.Duration {
+	i := slices.IndexFunc(p.lastAnswer.WaitsFor, func(a client.Awaited) bool { return a.Host == host })
+	if i < 0 || len(p.warning) > 0 {
 		return 0
 	}
-	return p.seen.WaitsFor[i].Left() - since
+	return p.lastAnswer.WaitsFor[i].Left() - sinceAnswer
 }
 
 func colourOf(level advice.Level) term.Colour {
-	return map[advice.Level]term.Colour{advice.Unknown: term.Plain, advice.Good: term.Green, advice.Busy: term.Cyan, advice.Warn: term.Yellow, advice.Bad: term.Red}[level]
+	colours := map[advice.Level]term.Colour{
+		advice.Unknown: term.Plain,
+		advice.Good:    term.Green,
+		advice.Busy:    term.Cyan,
+		advice.Warn:    term.Yellow,
+		advice.Bad:     term.Red,
+	}
+	return colours[level]
 }
