@@ -39,39 +39,41 @@ exit code is 1 if a check fails.
 With --bundle, also write a support archive. The archive contains no driver option values,
 keys, tokens or passwords.`,
 		Example: "  sudo -u lockstep lockstep doctor /etc/lockstep/lockstep.yaml --bundle /tmp/node1.tar.gz",
-		RunE:    func(cmd *cobra.Command, args []string) error { return examine(a, cmd, args[0], bundle) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return runDoctor(a, cmd, args[0], bundle) },
 	}
 	cmd.Flags().StringVar(&bundle, "bundle", "", "archive to write (.tar.gz); it must not exist yet")
 	return cmd
 }
 
-func examine(a *term.App, cmd *cobra.Command, file, bundle string) error {
+// runDoctor runs all checks, writes the support archive if bundle names one, and prints the findings.
+func runDoctor(a *term.App, cmd *cobra.Command, file, bundle string) error {
 	cfg, err := config.Load(file)
 	findings := []doctor.Finding{doctor.Found("configuration", err, doctor.Broken, file+" is valid")}
-	var seen *health
+	var agentHealth *health
 	if err == nil {
 		findings = append(findings, doctor.Files(cfg)...)
 		findings = append(findings, doctor.Directories(cmd.Context(), file, cfg)...)
 		findings = append(findings, doctor.Clock())
 
 		// Ask the agent. Even a refusal shows that it runs, so the ports are checked only if it does not answer.
-		seen, err = ownHealth(a, cmd, cfg)
-		findings = append(findings, doctor.Ways(cmd.Context(), cfg, gossipNames(seen))...)
+		agentHealth, err = localAgentHealth(a, cmd, cfg)
+		findings = append(findings, doctor.Ways(cmd.Context(), cfg, gossipNames(agentHealth))...)
 		findings = append(findings, doctor.Patience(cfg)...)
-		if missing := (*client.Error)(nil); err != nil && !errors.As(err, &missing) {
+		_, isErrorResponse := errors.AsType[*client.Error](err)
+		if err != nil && !isErrorResponse {
 			findings = append(findings, doctor.Finding{Check: "agent", Result: doctor.Broken, Message: "it does not answer: " + err.Error()})
 			findings = append(findings, doctor.Ports(cmd.Context(), cfg)...)
 		} else {
-			findings = append(findings, diagnosis(cfg.Node, seen, err)...)
+			findings = append(findings, diagnosis(cfg.Node, agentHealth, err)...)
 		}
 
-		findings = append(findings, backupsAndSites(cfg, seen)...)
-		findings = append(findings, catalogFindings(cfg, seen)...)
+		findings = append(findings, backupsAndSites(cfg, agentHealth)...)
+		findings = append(findings, catalogFindings(cfg, agentHealth)...)
 		findings = append(findings, doctor.Nova(cmd.Context(), cfg)...)
 	}
 
 	if bundle != "" {
-		if err := writeBundle(bundle, file, a.Release, findings, seen); err != nil {
+		if err := writeBundle(bundle, file, a.Release, findings, agentHealth); err != nil {
 			return err
 		}
 	}
@@ -116,8 +118,8 @@ func printFindings(w *term.Screen, findings []doctor.Finding) {
 	w.Table(t)
 }
 
-// ownHealth asks the agent of this machine, and no other node.
-func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, error) {
+// localAgentHealth asks the agent of this machine, and no other node.
+func localAgentHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, error) {
 	address := "http://" + cfg.API.Endpoint().Address()
 	if cfg.TLS.On() {
 		address = "https://" + cfg.API.Endpoint().Address()
@@ -142,19 +144,20 @@ func ownHealth(a *term.App, cmd *cobra.Command, cfg config.Config) (*health, err
 }
 
 // diagnosis says what the agent of a node knows about itself and the deployment.
-func diagnosis(node string, h *health, refused error) []doctor.Finding {
-	if answer, ok := errors.AsType[*client.Error](refused); ok && answer.Status >= http.StatusInternalServerError {
-		return []doctor.Finding{{Check: "agent", Result: doctor.Broken, Message: "it is up, but fails: " + refused.Error() + " Its log has the cause."}}
+// If the agent has answered with an error, agentErr is that error and h is nil.
+func diagnosis(node string, h *health, agentErr error) []doctor.Finding {
+	if answer, ok := errors.AsType[*client.Error](agentErr); ok && answer.Status >= http.StatusInternalServerError {
+		return []doctor.Finding{{Check: "agent", Result: doctor.Broken, Message: "it is up, but fails: " + agentErr.Error() + " Its log has the cause."}}
 	}
-	if refused != nil {
-		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + refused.Error()}}
+	if agentErr != nil {
+		return []doctor.Finding{{Check: "agent", Result: doctor.Warning, Message: "it is up, but refuses this user: " + agentErr.Error()}}
 	}
 
-	var unready error
+	var notReadyErr error
 	if !h.Ready {
-		unready = fmt.Errorf("it is not ready: %s", cmp.Or(h.NotStarted, notReady(*h)))
+		notReadyErr = fmt.Errorf("it is not ready: %s", cmp.Or(h.NotStarted, notReady(*h)))
 	}
-	all := []doctor.Finding{doctor.Found("agent", unready, doctor.Broken, "it is ready, version "+h.Version)}
+	all := []doctor.Finding{doctor.Found("agent", notReadyErr, doctor.Broken, "it is ready, version "+h.Version)}
 
 	switch {
 	case h.NotCurrent != "":
@@ -174,10 +177,17 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
 	}
 
-	all = slices.Concat(all, warnings("policies", advice.Policies(h.Peers)), warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
-		warnings("jobs", advice.Jobs(h.StalledJobs)), warnings("backup stores", advice.BackupStores(h.UnavailableStores)),
-		warnings("retention", advice.Retention(h.Retention)), warnings("default type", advice.DefaultType(h.UnreplicatedDefaultType)),
-		warnings("restore", advice.Unconfirmed(h.UnconfirmedVolumes)), warnings("transfers", advice.Untransferred(h.UntransferredVolumes)))
+	all = slices.Concat(
+		all,
+		warnings("policies", advice.Policies(h.Peers)),
+		warnings("notifications", advice.Notifications(h.Notifications, time.Now())),
+		warnings("jobs", advice.Jobs(h.StalledJobs)),
+		warnings("backup stores", advice.BackupStores(h.UnavailableStores)),
+		warnings("retention", advice.Retention(h.Retention)),
+		warnings("default type", advice.DefaultType(h.UnreplicatedDefaultType)),
+		warnings("restore", advice.Unconfirmed(h.UnconfirmedVolumes)),
+		warnings("transfers", advice.Untransferred(h.UntransferredVolumes)),
+	)
 	all = append(all, keystoneFindings(node, h.Peers)...)
 	all = append(all, servicesOn(node, h.Membership)...)
 
@@ -186,8 +196,9 @@ func diagnosis(node string, h *health, refused error) []doctor.Finding {
 	}
 
 	for _, cl := range h.Membership {
-		if slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node }) {
-			all = append(all, sitesOf(cl)...)
+		hasLocalMember := slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.Node == node })
+		if hasLocalMember {
+			all = append(all, siteFindings(cl)...)
 			all = append(all, warnings("replication", advice.ReplicationFaults(cl))...)
 		}
 	}
@@ -231,6 +242,7 @@ func catalogFindings(cfg config.Config, h *health) (all []doctor.Finding) {
 	return all
 }
 
+// warnings turns each piece of advice into a warning of the given check.
 func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
 	for _, s := range steps {
 		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem + ": " + s.String()})
@@ -238,16 +250,17 @@ func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
 	return all
 }
 
-// sitesOf returns a finding for each site of a cluster. A target with a problem is only a
+// siteFindings returns a finding for each site of a cluster. A target with a problem is only a
 // warning, because the node works without it.
-func sitesOf(cl client.Cluster) (all []doctor.Finding) {
+func siteFindings(cl client.Cluster) (all []doctor.Finding) {
 	for _, s := range advice.Strays(cl) {
 		all = append(all, doctor.Finding{Check: "site", Result: doctor.Broken, Message: s.Problem + "; type: " + s.Command})
 	}
 	for _, s := range advice.Sites(cl) {
 		f := doctor.Finding{Check: "site", Result: doctor.Sound, Message: term.WithReason(fmt.Sprintf("%s of %s is %s", s.InProse(), cl.Name, s.State), s.Error)}
 		if s.Level != advice.Good {
-			f.Result, f.Message = doctor.Warning, f.Message+": see 'lockstep cluster show "+cl.Name+"'"
+			f.Result = doctor.Warning
+			f.Message += ": see 'lockstep cluster show " + cl.Name + "'"
 		}
 		if s.InUse && s.Level == advice.Bad {
 			f.Result = doctor.Broken
@@ -257,6 +270,7 @@ func sitesOf(cl client.Cluster) (all []doctor.Finding) {
 	return all
 }
 
+// servicesOn returns a finding for each volume service on a node.
 func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 	var all []doctor.Finding
 	for _, cl := range clusters {
@@ -268,15 +282,20 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 			f := doctor.Finding{Check: "service", Result: doctor.Sound, Message: fmt.Sprintf("%s is %s", m.Host, m.State)}
 			switch m.State {
 			case client.StateCurrent, client.StateStandby:
+				// The service is healthy.
 			case client.StateUnknown:
-				f.Result, f.Message = doctor.Broken, f.Message+", because no leader answers"
+				f.Result = doctor.Broken
+				f.Message += ", because no leader answers"
 			case client.StateError:
-				f.Result, f.Message = doctor.Broken, m.Host+" cannot work: "+m.Error
+				f.Result = doctor.Broken
+				f.Message = m.Host + " cannot work: " + m.Error
 			default:
-				f.Result, f.Message = doctor.Broken, f.Message+": "+cmp.Or(m.Error, "see its driver's log")
+				f.Result = doctor.Broken
+				f.Message += ": " + cmp.Or(m.Error, "see its driver's log")
 			}
 			if cl.Held {
-				f.Result, f.Message = doctor.Broken, fmt.Sprintf("%s does not serve, because %s is held: 'lockstep status' says what to do", m.Host, cl.Name)
+				f.Result = doctor.Broken
+				f.Message = fmt.Sprintf("%s does not serve, because %s is held: 'lockstep status' says what to do", m.Host, cl.Name)
 			}
 
 			all = append(all, f)
@@ -286,7 +305,7 @@ func servicesOn(node string, clusters []client.Cluster) []doctor.Finding {
 }
 
 // writeBundle writes an archive that an operator can send to support.
-func writeBundle(name, file, release string, findings []doctor.Finding, seen *health) (err error) {
+func writeBundle(name, file, release string, findings []doctor.Finding, agentHealth *health) (err error) {
 	out, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("--bundle: %w", err)
@@ -295,7 +314,7 @@ func writeBundle(name, file, release string, findings []doctor.Finding, seen *he
 	archive := tar.NewWriter(zipped)
 	defer func() { err = errors.Join(err, archive.Close(), zipped.Close(), out.Close()) }()
 
-	add := func(name string, content []byte) error {
+	addFile := func(name string, content []byte) error {
 		head := &tar.Header{Name: path.Join("lockstep", name), Mode: 0o600, Size: int64(len(content)), ModTime: time.Now()}
 		if err := archive.WriteHeader(head); err != nil {
 			return fmt.Errorf("--bundle: %w", err)
@@ -304,25 +323,29 @@ func writeBundle(name, file, release string, findings []doctor.Finding, seen *he
 		return err
 	}
 
-	if findings[0].Result == doctor.Sound { // an invalid file may hold a secret anywhere
+	// The first finding is that of the configuration. An invalid file is left out, because it may hold a secret anywhere.
+	isConfigValid := findings[0].Result == doctor.Sound
+	if isConfigValid {
 		text, err := userfile.Read(file, userfile.MaxText)
-		if err == nil {
-			text, err = doctor.Redacted(text)
-		}
-		if err == nil {
-			err = add("config.yaml", text)
-		}
 		if err != nil {
+			return err
+		}
+		redacted, err := doctor.Redacted(text)
+		if err != nil {
+			return err
+		}
+		if err := addFile("config.yaml", redacted); err != nil {
 			return err
 		}
 	}
 
-	for name, v := range map[string]any{"version.json": release, "findings.json": findings, "status.json": seen} {
-		content, err := json.MarshalIndent(v, "", "  ")
-		if err == nil {
-			err = add(name, content)
-		}
+	documents := map[string]any{"version.json": release, "findings.json": findings, "status.json": agentHealth}
+	for name, document := range documents {
+		content, err := json.MarshalIndent(document, "", "  ")
 		if err != nil {
+			return err
+		}
+		if err := addFile(name, content); err != nil {
 			return err
 		}
 	}
