@@ -167,7 +167,8 @@ func (s *snapshots) keep(now time.Time) error {
 	return s.keepState(state, now, s.lacksMilestone(state))
 }
 
-// keepState is like keep. An urgent state is saved without waiting for the interval.
+// keepState saves the given state if a snapshot is due and the state has changed, and removes old snapshots.
+// An urgent state is saved without waiting for the interval.
 func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error { //nolint:revive // the flag describes the state
 	if err := writable.Check(s.Directory); err != nil {
 		return err
@@ -176,8 +177,9 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 		return err
 	}
 
-	ahead := storageAhead(state)
-	if ahead && state.VolumeCount() == 0 { // it would pass for the last one //mutant:empty-deployment-saves-the-last-snapshot
+	// A deployment that has formed anew on used storage saves nothing: its empty snapshot would pass for the latest.
+	isStorageAhead := storageAhead(state)
+	if isStorageAhead && state.VolumeCount() == 0 { //mutant:empty-deployment-saves-the-last-snapshot
 		return errors.New("the deployment has no volumes, and its storage is ahead of its log: restore a backup, or adopt the storage")
 	}
 
@@ -187,12 +189,15 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 		return err
 	}
 
+	// Within the interval, only an urgent state is saved. The time of the last save comes from
+	// the file's name, because the agent may have restarted since then.
 	isEarly := false
 	if len(all) > 0 {
-		// The agent may have restarted since that save.
 		newest := all[len(all)-1]
-		isEarly = now.Sub(s.savedAt(newest)) < s.Every
-		if isEarly && (!isUrgent || s.savedAt(newest).After(now)) {
+		newestAt := s.savedAt(newest)
+		isEarly = now.Sub(newestAt) < s.Every
+		maySaveEarly := isUrgent && !newestAt.After(now)
+		if isEarly && !maySaveEarly {
 			return s.relyOn(newest, now)
 		}
 	} else {
@@ -204,11 +209,14 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 	if err := atomicfile.RemoveLeft(s.Directory, s.prefix()); err != nil {
 		return fmt.Errorf("remove an unfinished snapshot: %w", err)
 	}
+
+	// Write a snapshot only if the state has changed since the last one.
 	if state.Index() != s.index {
 		about := s.about
 		about.At = fsm.TimeOf(now)
 		path := filepath.Join(s.Directory, s.prefix()+now.UTC().Format(snapshotTime)+suffix)
-		if _, _, err := snapshotfile.Replace(path, func(w io.Writer) error { return fsm.WriteBackup(w, about, state) }); err != nil {
+		write := func(w io.Writer) error { return fsm.WriteBackup(w, about, state) }
+		if _, _, err := snapshotfile.Replace(path, write); err != nil {
 			return err
 		}
 		s.index = state.Index()
@@ -219,11 +227,12 @@ func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) er
 	s.saved.Set(float64(now.Unix()))
 
 	// Keep all older snapshots while the storage is ahead, because a restore may need one of them.
-	if ahead {
+	if isStorageAhead {
 		return nil
 	}
 	if isEarly {
-		if all, err = s.removeSuperseded(all); err != nil {
+		all, err = s.removeSuperseded(all)
+		if err != nil {
 			return err
 		}
 	}
