@@ -95,7 +95,9 @@ func (b backend) rows(now *fsm.Backend) []row {
 		member := *now
 		if clustered {
 			reason := service.Text("disabled_reason")
-			member.Disabled, member.DisabledReason = service.Bool("disabled") && reason != fsm.ReasonFailedOver && reason != fsm.ReasonFrozen, reason
+			isOperatorReason := reason != fsm.ReasonFailedOver && reason != fsm.ReasonFrozen
+			member.Disabled = service.Bool("disabled") && isOperatorReason
+			member.DisabledReason = reason
 		}
 		rows = append(rows, row{table: "services", values: siteColumns(service, member)})
 	}
@@ -106,31 +108,41 @@ func (b backend) rows(now *fsm.Backend) []row {
 // would leave them.
 func siteColumns(stored dump.Row, b fsm.Backend) columns {
 	values := columns{"id": stored.Int("id"), "frozen": b.Frozen}
-	away := b.Site != fsm.DefaultBackendID
-	moved := b.Site != cmp.Or(stored.Text("active_backend_id"), fsm.DefaultBackendID)
-	was := stored.Text("disabled_reason")
 
+	// Compare the active site with the one in Cinder's database.
+	storedSite := cmp.Or(stored.Text("active_backend_id"), fsm.DefaultBackendID)
+	isFailedOver := b.Site != fsm.DefaultBackendID
+	hasFailedBack := !isFailedOver && b.Site != storedSite
 	switch {
-	case away:
-		values["active_backend_id"], values["replication_status"] = b.Site, string(fsm.ReplicationFailedOver)
-	case moved:
-		values["active_backend_id"], values["replication_status"] = "", string(fsm.ReplicationEnabled)
+	case isFailedOver:
+		values["active_backend_id"] = b.Site
+		values["replication_status"] = string(fsm.ReplicationFailedOver)
+	case hasFailedBack:
+		values["active_backend_id"] = ""
+		values["replication_status"] = string(fsm.ReplicationEnabled)
 	}
 
+	// A freeze is the reason for disabling if Cinder already has that reason, if the freeze is
+	// new to Cinder, or after a failback.
+	storedReason := stored.Text("disabled_reason")
+	isDisabledByFreeze := b.Frozen && (storedReason == fsm.ReasonFrozen || !stored.Bool("frozen") || hasFailedBack)
 	disabled, reason := true, ""
 	switch {
 	case b.Disabled:
 		reason = b.DisabledReason
-	case b.Frozen && (was == fsm.ReasonFrozen || !stored.Bool("frozen") || moved && !away):
+	case isDisabledByFreeze:
 		reason = fsm.ReasonFrozen
-	case away && !b.Enabled:
+	case isFailedOver && !b.Enabled:
 		reason = fsm.ReasonFailedOver
 	default:
 		disabled = false
 	}
 
-	if disabled != stored.Bool("disabled") || disabled && reason != was {
-		values["disabled"], values["disabled_reason"] = disabled, optional(reason)
+	// Set these two columns only if they change.
+	hasNewReason := disabled && reason != storedReason
+	if disabled != stored.Bool("disabled") || hasNewReason {
+		values["disabled"] = disabled
+		values["disabled_reason"] = optional(reason)
 	}
 	return values
 }
