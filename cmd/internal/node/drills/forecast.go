@@ -15,11 +15,11 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// novaPatience bounds the list of all servers.
-const novaPatience = 5 * time.Minute
+// novaListTimeout limits the time for listing all instances.
+const novaListTimeout = 5 * time.Minute
 
-// keysWithin bounds one question about keys, like any request to another node.
-const keysWithin = 10 * time.Second
+// keyCheckTimeout limits one check of encryption keys, like any request to another node.
+const keyCheckTimeout = 10 * time.Second
 
 // stragglers holds the volumes or instances that a failover would leave behind, by ID.
 type stragglers map[string]fsm.Straggler
@@ -41,16 +41,21 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 		v, _ := state.Volume(id)
 		return optOuts.Has(&v)
 	})
-	o := outlook{volumes: a.stayingVolumes(state, staying), servers: stragglers{}, unknown: stragglers{}, warnings: missingSteps(state, a.run.Cluster)}
-	a.addKeys(ctx, state, &o, replicated)
+	o := outlook{
+		volumes:  a.stayingVolumes(state, staying),
+		servers:  stragglers{},
+		unknown:  stragglers{},
+		warnings: missingSteps(state, a.run.Cluster),
+	}
+	a.addMissingKeys(ctx, state, &o, replicated)
 
 	// An instance stays behind with any of its volumes.
-	for server, volume := range usersOf(state, slices.Sorted(maps.Keys(o.volumes))) {
+	for server, volume := range instancesUsing(state, slices.Sorted(maps.Keys(o.volumes))) {
 		o.servers[server] = fsm.Straggler{ID: short(server), Why: short("its " + volume + " stays behind")}
 	}
 
 	// Nova may know of further blockers for the instances that use the cluster.
-	users := usersOf(state, slices.Concat(replicated, staying))
+	users := instancesUsing(state, slices.Concat(replicated, staying))
 	owners := a.diskOwners(state)
 	for id := range owners {
 		users[id] = cmp.Or(users[id], "disk")
@@ -60,50 +65,65 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 		if err != nil {
 			o.warnings = append(o.warnings, short("Nova could not be asked about "+explain.Count(len(users), "instance")+": "+err.Error()))
 		}
-		o.add(plan, users)
+		o.addPlan(plan, users)
 		if err == nil {
 			o.addUnreplicated(plan, owners)
 		}
 	}
 
-	if state.Supports(fsm.ReportDrill{Warnings: []string{""}}) != nil { // log format 3 has only the message
+	// Log format 3 has no fields for warnings or unknown instances, so both go into the message.
+	supportsWarnings := state.Supports(fsm.ReportDrill{Warnings: []string{""}}) == nil
+	if !supportsWarnings {
 		if len(o.unknown) > 0 {
 			o.warnings = append(o.warnings, "the readiness of "+explain.Count(len(o.unknown), "instance")+" is unknown: see lockstep instances list")
 		}
-		message, o.warnings, o.unknown = strings.Join(o.warnings, "; "), nil, nil
+		message = strings.Join(o.warnings, "; ")
+		o.warnings = nil
+		o.unknown = nil
 	}
-	return message, cmp.Or(a.reportOutlook(ctx, o), ctx.Err())
+
+	reportErr := a.reportOutlook(ctx, o)
+	return message, cmp.Or(reportErr, ctx.Err())
 }
 
-// addKeys counts a volume as staying if its key would be unavailable at the target. It repeats the request for as
-// long as the number of unchecked keys falls.
-func (a *attempt) addKeys(ctx context.Context, state *fsm.State, o *outlook, drilled []string) {
+// addMissingKeys counts a volume as staying if its key would be unavailable at the target. It repeats the request
+// for as long as the number of unchecked keys falls.
+func (a *attempt) addMissingKeys(ctx context.Context, state *fsm.State, o *outlook, drilled []string) {
 	if preflight.NeedKeys(state, a.run.Cluster, "") == nil {
 		return
 	}
+
 	var report preflight.KeyReport
-	for left := math.MaxInt; ; left = len(report.Unchecked) + report.More {
-		if report = a.Keys(ctx, a.run.Cluster, "", a.run.Target, keysWithin); len(report.Unchecked) == 0 || len(report.Unchecked)+report.More >= left {
+	unchecked := math.MaxInt
+	for {
+		uncheckedBefore := unchecked
+		report = a.Keys(ctx, a.run.Cluster, "", a.run.Target, keyCheckTimeout)
+		unchecked = len(report.Unchecked) + report.More
+		if len(report.Unchecked) == 0 || unchecked >= uncheckedBefore {
 			break
 		}
 	}
+
 	for _, v := range report.Lacking {
-		if v.Why = short(v.Why); slices.Contains(drilled, v.ID) {
+		v.Why = short(v.Why)
+		if slices.Contains(drilled, v.ID) {
 			o.volumes[v.ID] = v
 		}
 	}
-	if n := len(report.Unchecked) + report.More; n > 0 {
-		o.warnings = append(o.warnings, "further keys may be out of reach: Barbican has not given those of "+explain.Count(n, "volume"))
+	if unchecked > 0 {
+		o.warnings = append(o.warnings, "further keys may be out of reach: Barbican has not given those of "+explain.Count(unchecked, "volume"))
 	}
 }
 
+// reportOutlook writes the outlook to the Raft log in batches. It writes one batch even if nothing stays behind.
 func (a *attempt) reportOutlook(ctx context.Context, o outlook) error {
 	volumes, staying, unknown := o.volumes.named(), o.servers.named(), o.unknown.named()
-	for at := 0; at < max(len(volumes), len(staying), len(unknown), 1); at += fsm.MaxDrillBatch {
+	end := max(len(volumes), len(staying), len(unknown), 1)
+	for offset := 0; offset < end; offset += fsm.MaxDrillBatch {
 		err := a.report(ctx, fsm.ReportDrill{
-			StayingVolumes: fsm.Stragglers{Count: len(o.volumes), Named: batchAt(volumes, at)},
-			StayingServers: fsm.Stragglers{Count: len(o.servers), Named: batchAt(staying, at)},
-			UnknownServers: fsm.Stragglers{Count: len(o.unknown), Named: batchAt(unknown, at)},
+			StayingVolumes: fsm.Stragglers{Count: len(o.volumes), Named: batchAt(volumes, offset)},
+			StayingServers: fsm.Stragglers{Count: len(o.servers), Named: batchAt(staying, offset)},
+			UnknownServers: fsm.Stragglers{Count: len(o.unknown), Named: batchAt(unknown, offset)},
 			Warnings:       o.warnings[:min(len(o.warnings), fsm.MaxDrillBatch)],
 		})
 		if err != nil {
@@ -113,16 +133,16 @@ func (a *attempt) reportOutlook(ctx context.Context, o outlook) error {
 	return nil
 }
 
-// usersOf returns the servers that use some volumes, each with the words for one of these, as in "volume ID".
-func usersOf(state *fsm.State, volumes []string) map[string]string {
+// instancesUsing maps each instance that uses any of the volumes to a label for one of them, such as "volume ID".
+func instancesUsing(state *fsm.State, volumes []string) map[string]string {
 	users := map[string]string{}
 	for _, id := range volumes {
 		if v, _ := state.Volume(id); v.Disk != nil {
 			users[v.Disk.Owner.ID] = "disk " + explain.VolumeName(&v)
 		}
-		for _, at := range state.Attachments(id) {
-			if at.Instance != "" {
-				users[strings.ToLower(at.Instance)] = "volume " + id
+		for _, attachment := range state.Attachments(id) {
+			if attachment.Instance != "" {
+				users[strings.ToLower(attachment.Instance)] = "volume " + id
 			}
 		}
 	}
@@ -139,6 +159,7 @@ func missingSteps(state *fsm.State, cluster string) (warnings []string) {
 	return warnings
 }
 
+// stayingVolumes gives the reason for each staying volume, and adds the drilled volumes that would not fail over.
 func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers {
 	all := stragglers{}
 	for _, id := range staying {
@@ -162,40 +183,51 @@ func (a *attempt) askNova(ctx context.Context, state *fsm.State) (instances.Plan
 	if a.Compute == nil {
 		return instances.Plan{}, errNoNova
 	}
-	ctx, cancel := context.WithTimeout(ctx, novaPatience)
+	ctx, cancel := context.WithTimeout(ctx, novaListTimeout)
 	defer cancel()
 	return instances.Look(ctx, a.Compute, state, instances.Question{Cluster: a.run.Cluster, Target: a.run.Target, Forced: true, SiteLost: true})
 }
 
-// add takes what a plan says about some servers.
-func (o *outlook) add(plan instances.Plan, users map[string]string) {
+// addPlan adds the warnings of a recovery plan, and its problems with the instances in users.
+func (o *outlook) addPlan(plan instances.Plan, users map[string]string) {
 	for _, note := range plan.Warnings {
 		o.warnings = append(o.warnings, short(note.Message))
 	}
 	for _, s := range plan.Servers {
-		because := func(why string) fsm.Straggler { return fsm.Straggler{ID: s.ID, Name: short(s.Name), Why: short(why)} }
-		switch known, stays := o.servers[s.ID]; {
-		case stays:
-			o.servers[s.ID] = because(known.Why)
+		withReason := func(why string) fsm.Straggler {
+			return fsm.Straggler{ID: s.ID, Name: short(s.Name), Why: short(why)}
+		}
+
+		known, staysWithVolume := o.servers[s.ID]
+		switch {
+		case staysWithVolume:
+			// Keep the reason, and add the name from Nova.
+			o.servers[s.ID] = withReason(known.Why)
 		case users[s.ID] == "":
+			// The instance uses none of the volumes in question.
 		case s.Outlook == instances.Blocked:
-			o.servers[s.ID] = because(s.Obstacles[0].Message)
+			o.servers[s.ID] = withReason(s.Obstacles[0].Message)
 		case s.Deletes():
-			o.servers[s.ID] = because(s.Losses[0].Message)
+			o.servers[s.ID] = withReason(s.Losses[0].Message)
 		case s.Outlook == instances.Unknown:
-			o.unknown[s.ID] = because(s.Doubts[0].Message)
+			o.unknown[s.ID] = withReason(s.Doubts[0].Message)
 		}
 	}
 }
 
-// named returns as many as the log keeps.
+// named returns the first stragglers in the order of their IDs, as many as the Raft log keeps.
 func (all stragglers) named() (first []fsm.Straggler) {
-	for _, id := range slices.Sorted(maps.Keys(all))[:min(len(all), fsm.MaxStragglers)] {
+	ids := slices.Sorted(maps.Keys(all))
+	count := min(len(ids), fsm.MaxStragglers)
+	for _, id := range ids[:count] {
 		first = append(first, all[id])
 	}
 	return first
 }
 
-func batchAt(all []fsm.Straggler, at int) []fsm.Straggler {
-	return all[min(at, len(all)):min(at+fsm.MaxDrillBatch, len(all))]
+// batchAt returns the batch that starts at offset. Beyond the end of the list, the batch is empty.
+func batchAt(all []fsm.Straggler, offset int) []fsm.Straggler {
+	start := min(offset, len(all))
+	end := min(offset+fsm.MaxDrillBatch, len(all))
+	return all[start:end]
 }
