@@ -16,7 +16,7 @@ lint-tags: ## Static checks of the Go files that lint does not see: the Ceph dri
 #step 90 scripts; ci: lint-scripts
 .PHONY: lint-scripts
 lint-scripts: ## Lint JavaScript, new Python and shell files, and check the types of new Python source
-	$(INSTALL) /usr/bin/flake8=flake8 /usr/bin/mypy=mypy shellcheck=shellcheck npm=npm
+	$(INSTALL) /usr/bin/flake8=flake8 /usr/bin/mypy=mypy shellcheck=shellcheck
 	scripts/dev/lint/test
 	scripts/dev/lint/run
 	scripts/dev/lint/javascript

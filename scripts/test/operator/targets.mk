@@ -22,7 +22,7 @@ terminal: build ## Compare what an operator sees at a terminal with the truth, t
 
 .PHONY: browser
 browser: build
-	$(INSTALL) chromium=chromium npm=npm
+	$(INSTALL) chromium=chromium
 	scripts/test/operator/ui/install
 	cp scripts/test/operator/ui/*.mjs bin/ui
 
@@ -46,11 +46,10 @@ readme-test: ## Type the commands of the README and the Ceph tutorial, on three 
 #step 480 openapi; all: openapi
 .PHONY: openapi
 openapi: build ## Lint the description of the API, and call a node with clients that are generated from it
-	$(INSTALL) npm=npm
 	@mkdir -p bin/openapi
 	cp -r scripts/test/operator/openapi/. bin/openapi
 	rm bin/openapi/openapi_test.go # or it would be a package of this module
-	npm ci --prefix bin/openapi --ignore-scripts --no-audit --no-fund --silent
+	npm ci --prefix bin/openapi --engine-strict --ignore-scripts --no-audit --no-fund --loglevel=error
 	go test -count=1 -tags=openapi -timeout=8m ./scripts/test/operator/openapi -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/openapi
 
 #step 570 deploy; all: deploy-test; limit: 1h
