@@ -49,8 +49,10 @@ func shortenHelp(a *term.App, root *cobra.Command) {
 		case all:
 			root.InitDefaultHelpFlag()
 			root.InitDefaultVersionFlag()
+			term.ShortenSwitches(root.LocalFlags())
 			usual(root, args)
 		default:
+			term.ShortenSwitches(cmd.LocalFlags())
 			usual(cmd, args)
 		}
 	})

@@ -5,6 +5,9 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
 const referenceIntroduction = `# Command-line reference
@@ -34,11 +37,17 @@ func commandsPage(root *cobra.Command) string {
 		}
 	}
 
-	fmt.Fprintf(&b, "\n## Common flags\n\n```text\n%s```\n", root.PersistentFlags().FlagUsagesWrapped(referenceWidth))
+	fmt.Fprintf(&b, "\n## Common flags\n\n```text\n%s```\n", flagHelp(root.PersistentFlags(), referenceWidth))
 	for _, cmd := range commands {
 		writeSection(&b, "##", cmd)
 	}
 	return b.String()
+}
+
+// flagHelp describes some flags as the command's own help does.
+func flagHelp(flags *pflag.FlagSet, columns int) string {
+	term.ShortenSwitches(flags)
+	return flags.FlagUsagesWrapped(columns)
 }
 
 // writeSection writes the help of cmd under a heading, and then that of its subcommands.
@@ -52,7 +61,7 @@ func writeSection(b *strings.Builder, heading string, cmd *cobra.Command) {
 	if cmd.Long != "" {
 		parts = append(parts, cmd.Long)
 	}
-	if flags := cmd.NonInheritedFlags().FlagUsagesWrapped(referenceWidth); flags != "" {
+	if flags := flagHelp(cmd.NonInheritedFlags(), referenceWidth); flags != "" {
 		parts = append(parts, "Flags:\n"+strings.TrimRight(flags, "\n"))
 	}
 	if cmd.Example != "" {

@@ -149,7 +149,7 @@ func (p *page) command(cmd *cobra.Command) {
 		p.macro("PP")
 		p.text(cmd.Long)
 	}
-	if flags := cmd.NonInheritedFlags().FlagUsagesWrapped(width); flags != "" {
+	if flags := flagHelp(cmd.NonInheritedFlags(), width); flags != "" {
 		p.macro("PP")
 		p.text(flags)
 	}

@@ -189,7 +189,7 @@ func TestCompileSeesErrorsInAndOutsideTheMutatedFile(t *testing.T) {
 func writeModule(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
-	files["go.mod"] = "module example.com/m\n\ngo 1.26\n"
+	files["go.mod"] = "module example.com/m\n\ngo 1.27\n"
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
