@@ -147,7 +147,7 @@ func TestG20_ARequestThatHasOutlastedItsClientBeginsNothing(t *testing.T) {
 	s := apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Audit = func(d api.Decision) { status = d.Status; close(answered) } })
 	ctx, stop := context.WithCancel(t.Context())
 	go func() { <-answered; stop() }()
-	if err := s.Serve(ctx, connlimit.New(slowListener{l, answered}, connlimit.Config{Limits: connlimit.Limits{Total: 8, PerAddress: 8, Unproven: 8}})); err != nil {
+	if err := s.Serve(ctx, connlimit.New(slowListener{l, answered}, connlimit.Config{Total: 8, PerAddress: 8, Unproven: 8})); err != nil {
 		t.Fatal(err)
 	}
 	if status != http.StatusServiceUnavailable || n.Count() != before {

@@ -143,7 +143,7 @@ func TestG17_AdoptionAsksTheStorage(t *testing.T) {
 	l.refused(fsm.ReportFound{Host: n1, Epoch: cl.Epoch - 1, Survey: cl.Survey.AskedIn, Done: true}, fsm.ErrStale)
 	l.survey(fsm.ReportFound{
 		Unreached: []string{"default"}, Groups: []fsm.GroupFound{{ID: "g1", Site: "site-c"}},
-		Volumes: []fsm.VolumeFound{{ID: "moved", Site: "site-b", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "b/moved"}}, {ID: "missed"}},
+		Volumes: []fsm.VolumeFound{{ID: "moved", Site: "site-b", ProviderLocation: "b/moved"}, {ID: "missed"}},
 	})
 	equal(t, "where servers are sent", l.vol("moved").ProviderLocation, "b/moved")
 	equal(t, "volume that only the lost site has", l.at("missed"), "error at default")

@@ -8,7 +8,7 @@ import (
 )
 
 func sickIsPending() fsm.VolumeResult {
-	return fsm.VolumeResult{VolumeID: "sick", Failed: true, PendingAt: "site-b", VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: "no answer"}}
+	return fsm.VolumeResult{VolumeID: "sick", Failed: true, PendingAt: "site-b", ReplicationExtendedStatus: "no answer"}
 }
 
 // promotesWith takes a requested failover to its end.

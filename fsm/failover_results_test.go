@@ -46,7 +46,7 @@ func TestVolumeBeingDeletedNeedNotFollow(t *testing.T) {
 	l.do(fsm.DeleteVolume{ID: "deleted", Host: n1})
 	l.failsOver("f1", "site-b",
 		fsm.VolumeResult{VolumeID: "kept", Failed: true},
-		fsm.VolumeResult{VolumeID: "deleted", Failed: true, VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: "no complete replica"}})
+		fsm.VolumeResult{VolumeID: "deleted", Failed: true, ReplicationExtendedStatus: "no complete replica"})
 	f := l.failover("f1")
 	if f.FailedCount != 1 || len(f.NamedFailed) != 1 || f.NamedFailed[0].ID != "kept" {
 		t.Errorf("%d volumes failed: %v", f.FailedCount, f.NamedFailed)

@@ -103,7 +103,7 @@ func TestEarlierResultsAreSettledFirst(t *testing.T) {
 	t.Parallel()
 	l := newDeployment(t)
 	l.volume("v", true)
-	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "/b/v"}})
+	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", ProviderLocation: "/b/v"})
 	l.ask("f2", "site-c")
 	l.drain("f2")
 	equal(t, "location, not settled yet", l.vol("v").ProviderLocation, "/b/v")
@@ -229,7 +229,7 @@ func TestVolumeThatWasNeverCreatedIsNotPromoted(t *testing.T) {
 func TestVolumesThatFailedAreNamedWithReasons(t *testing.T) {
 	t.Parallel()
 	failed := func(id, reason string) fsm.VolumeResult {
-		return fsm.VolumeResult{VolumeID: id, Failed: true, VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: reason}}
+		return fsm.VolumeResult{VolumeID: id, Failed: true, ReplicationExtendedStatus: reason}
 	}
 	l := newDeployment(t)
 	l.claimed("f1", "site-b")

@@ -136,7 +136,7 @@ func (l *log) endsFailovers() {
 	l.do(l.ended("done"))
 	l.assign("done", n2)
 	l.claim("done")
-	l.stage("done", fsm.VolumeResult{VolumeID: "v0", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "/b/v0", ReplicationDriverData: "d"}},
+	l.stage("done", fsm.VolumeResult{VolumeID: "v0", ProviderLocation: "/b/v0", ReplicationDriverData: "d"},
 		fsm.VolumeResult{VolumeID: "v1", Failed: true})
 	l.do(l.completed("done", 2))
 	l.tell()

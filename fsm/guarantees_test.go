@@ -123,7 +123,7 @@ func TestG6_ReadersSeeNoneOfTheSwitchOrAllOfIt(t *testing.T) {
 	l.claimed("f1", "site-b")
 	before := l.read()
 	l.stage("f1", fsm.VolumeResult{VolumeID: "bad", Failed: true})
-	l.stage("f1", fsm.VolumeResult{VolumeID: "moved", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "/b/moved"}})
+	l.stage("f1", fsm.VolumeResult{VolumeID: "moved", ProviderLocation: "/b/moved"})
 	equal(t, "state before the switch", l.read(), before)
 	if r := l.refusal(l.completed("f1", 3), fsm.ErrConflict); r.Field != "results" || r.Value != "3" {
 		t.Errorf("the refusal names %s %q", r.Field, r.Value)

@@ -202,7 +202,7 @@ func (l *log) held() {
 
 func (l *log) unsettled() {
 	l.snapshots()
-	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", VolumeUpdate: fsm.VolumeUpdate{ProviderID: "p"}})
+	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", ProviderID: "p"})
 }
 
 func TestRefusalsOfADriverAreOfTwoKinds(t *testing.T) {

@@ -353,7 +353,7 @@ func (g *generator) step(s *fsm.State) fsm.Command {
 			return fsm.PromotionProgressed{Failover: f.ID, Attempt: attempt, ClaimIndex: claim}
 		}
 		for i := range results {
-			results[i] = fsm.VolumeResult{VolumeID: g.volume(), Failed: g.odds(3), VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: pick(g, "", "/c")}}
+			results[i] = fsm.VolumeResult{VolumeID: g.volume(), Failed: g.odds(3), ProviderLocation: pick(g, "", "/c")}
 		}
 		return fsm.StageResults{Failover: f.ID, Attempt: attempt, ClaimIndex: claim, Results: results}
 	case 7, 8, 9:

@@ -56,7 +56,7 @@ func TestCorrectedOwnerKeepsTheResultOfAFailover(t *testing.T) {
 	l := newDeployment(t)
 	l.volume("v", true)
 	l.do(l.upload(backup(t, l.s)))
-	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "at site-b"}})
+	l.committed("f1", "site-b", fsm.VolumeResult{VolumeID: "v", ProviderLocation: "at site-b"})
 	l.survey(fsm.ReportFound{Owners: []fsm.Owner{{ID: "v", ProjectID: "new", Since: 1}}})
 	equal(t, "owner", l.vol("v").ProjectID, "new")
 	equal(t, "location", l.vol("v").ProviderLocation, "at site-b")

@@ -178,7 +178,7 @@ func TestAnUnknownFieldIsIgnored(t *testing.T) {
 
 func TestAnEntryIsBounded(t *testing.T) {
 	t.Parallel()
-	large := fsm.VolumeResult{VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: strings.Repeat("x", 4000)}}
+	large := fsm.VolumeResult{ProviderLocation: strings.Repeat("x", 4000)}
 	_, err := fsm.Encode(fsm.Meta{}, fsm.StageResults{Results: slices.Repeat([]fsm.VolumeResult{large}, 300)})
 	if !errors.Is(err, fsm.ErrTooLarge) {
 		t.Errorf("got %v", err)

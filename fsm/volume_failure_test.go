@@ -58,7 +58,7 @@ func TestVolumeInErrorSaysWhy(t *testing.T) {
 			l.failsOver("f1", "site-b")
 		}, fsm.StatusError, `it is not replicated, so it stays at site "default"`},
 		"promotion failed": {func(l *log) {
-			l.failsOver("f1", "site-b", fsm.VolumeResult{VolumeID: "v", Failed: true, VolumeUpdate: fsm.VolumeUpdate{ReplicationExtendedStatus: "no image"}})
+			l.failsOver("f1", "site-b", fsm.VolumeResult{VolumeID: "v", Failed: true, ReplicationExtendedStatus: "no image"})
 		}, fsm.StatusError, `failover f1 did not promote it, so it stays at site "default", which is out of reach until the cluster returns there: no image`},
 		"deleted since the backup": {func(l *log) {
 			file := backup(l.tb, l.s)

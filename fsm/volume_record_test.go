@@ -167,7 +167,7 @@ func TestChangeMergesTheUnsettledResult(t *testing.T) {
 			l.volume("v", true)
 			l.volume("w", true)
 			l.committed("f1", "site-b",
-				fsm.VolumeResult{VolumeID: "v", VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "/b/v", ProviderID: "p"}},
+				fsm.VolumeResult{VolumeID: "v", ProviderLocation: "/b/v", ProviderID: "p"},
 				fsm.VolumeResult{VolumeID: "w", Failed: true})
 			if settled {
 				l.settle()

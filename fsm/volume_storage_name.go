@@ -34,8 +34,8 @@ func (s *State) VolumeStoredAs(uuid string) (Volume, bool) {
 func (s *State) SnapshotNamedBy(reference string) (id string, managed bool) {
 	const prefix = "snapshot-" // drivers may put a volume or an underscore before it
 	ids := s.idsIn(reference)
-	if at := strings.LastIndex(reference, prefix); at >= 0 {
-		ids = append(ids, reference[at+len(prefix):])
+	if _, after, ok := strings.CutLast(reference, prefix); ok {
+		ids = append(ids, after)
 	}
 	for _, candidate := range ids {
 		if _, ok := s.snapshots.Get(candidate); ok {

@@ -259,7 +259,7 @@ const segmentCommands = 64 << 20 >> 19
 // bulk returns a command of half a megabyte that fills the log without changing the
 // state. It refers to no existing failover.
 func bulk() fsm.Command {
-	result := fsm.VolumeResult{VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: strings.Repeat("x", 4096)}}
+	result := fsm.VolumeResult{ProviderLocation: strings.Repeat("x", 4096)}
 	return fsm.StageResults{Results: slices.Repeat([]fsm.VolumeResult{result}, 128)}
 }
 

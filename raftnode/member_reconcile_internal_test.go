@@ -96,12 +96,12 @@ func TestPeersAreChangedOneAtATime(t *testing.T) {
 		err = lead.withMembershipLock(t.Context(), func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			return leader.removePeer(ctx, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}})
+			return leader.removePeer(ctx, nodeRemoval{ID: n.id})
 		})
 		if _, member := suffrage(t, f)[n.id]; !errors.Is(err, fsm.ErrNoLeader) || !member {
 			t.Errorf("removePeer = %v, want %v; still a peer: %v", err, fsm.ErrNoLeader, member)
 		}
-		if err := leader.removePeer(t.Context(), nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}}); err != nil {
+		if err := leader.removePeer(t.Context(), nodeRemoval{ID: n.id}); err != nil {
 			t.Errorf("afterwards: %v", err)
 		}
 	})

@@ -28,7 +28,7 @@ type nodeRemoval struct {
 // be empty.
 func (n *Node) RemovePeer(ctx context.Context, request, id string) error {
 	node, _ := n.registration(id)
-	removal := nodeRemoval{RemoveNode: fsm.RemoveNode{ID: id, Directory: node.Directory.ID}, Request: request}
+	removal := nodeRemoval{ID: id, Directory: node.Directory.ID, Request: request}
 	asked := false
 	return n.retry(ctx, func() error {
 		_, err := askLeader[struct{}](ctx, n, methodRemove, removal)

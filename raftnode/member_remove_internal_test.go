@@ -32,7 +32,7 @@ func undecidedRemoval(t *testing.T, f *fleet) (leader, n *fleetNode, host string
 	f.unplug(leader)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if err := leader.removePeer(ctx, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}}); !errors.Is(err, fsm.ErrNoLeader) {
+	if err := leader.removePeer(ctx, nodeRemoval{ID: n.id}); !errors.Is(err, fsm.ErrNoLeader) {
 		t.Fatalf("removePeer = %v, want %v", err, fsm.ErrNoLeader)
 	}
 	return leader, n, host
@@ -191,7 +191,7 @@ func TestRemovePeerWithholdsLeasesOnlyWhileUndecided(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.unplug(leader)
-		if err := leader.removePeer(t.Context(), nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}}); !errors.Is(err, fsm.ErrNotLeader) {
+		if err := leader.removePeer(t.Context(), nodeRemoval{ID: n.id}); !errors.Is(err, fsm.ErrNotLeader) {
 			t.Fatalf("removePeer = %v, want %v", err, fsm.ErrNotLeader)
 		}
 		if lead.leases.Reserve(host, 0, 0, leader.clock.now()) {
@@ -207,7 +207,7 @@ func TestRemovePeerWithholdsLeasesOnlyWhileUndecided(t *testing.T) {
 		f.unplug(leader)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		defer cancel()
-		if err := leader.removePeer(ctx, nodeRemoval{RemoveNode: fsm.RemoveNode{ID: n.id}}); !errors.Is(err, fsm.ErrNoLeader) {
+		if err := leader.removePeer(ctx, nodeRemoval{ID: n.id}); !errors.Is(err, fsm.ErrNoLeader) {
 			t.Fatalf("removePeer = %v, want %v", err, fsm.ErrNoLeader)
 		}
 		f.connect(leader)
@@ -292,8 +292,8 @@ func TestARemovalDoesNotConcernTheNodeThatHasComeBack(t *testing.T) {
 			f.until("it is registered", func() bool { return directoryAt(f.leader(), n.id) == n.directory })
 		}
 		leader, node := f.leader(), f.follower()
-		late := nodeRemoval{RemoveNode: fsm.RemoveNode{ID: node.id, Directory: node.directory}}
-		unknowing := nodeRemoval{RemoveNode: fsm.RemoveNode{ID: node.id}} // from a node that did not know the registration yet
+		late := nodeRemoval{ID: node.id, Directory: node.directory}
+		unknowing := nodeRemoval{ID: node.id} // from a node that did not know the registration yet
 		f.kill(node)
 		<-time.After(2 * fleetLease().Grace)
 		if err := leader.RemovePeer(t.Context(), "", node.id); err != nil {

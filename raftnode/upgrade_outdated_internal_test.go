@@ -61,10 +61,10 @@ func outdatedAnswer(address string, format uint8) ([]byte, error) {
 	if format == 1 { // 0.1.0 does not know the question
 		return nil, &fsm.Refusal{Code: fsm.ErrInvalid, Message: "unknown method"}
 	}
-	return answerOf(roster.Response{Identity: roster.Identity{
+	return answerOf(roster.Response{
 		Node: strings.TrimSuffix(address, ":80"),
 		Meta: Meta{Deployment: "east", Raft: "x:81", API: address, Format: int(format)},
-	}})
+	})
 }
 
 func TestARollingUpgradeFromAnOutdatedReleaseEndsAtTheFirstNode(t *testing.T) {

@@ -25,7 +25,7 @@ func TestASiteFailsOverThroughANodeThatKnowsNoOtherClusters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f, err := c.RequestRun(t.Context(), client.RunRequest{RunOptions: client.RunOptions{Servers: true, With: []string{"b"}}}, ""); f.ID != "f" {
+	if f, err := c.RequestRun(t.Context(), client.RunRequest{Servers: true, With: []string{"b"}}, ""); f.ID != "f" {
 		t.Errorf("got %+v, %v", f, err)
 	}
 }

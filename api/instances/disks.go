@@ -69,7 +69,7 @@ func (v *Survey) SitesOfHosts(state *fsm.State, cluster string) map[string]strin
 	if v.cloud == nil {
 		return sites
 	}
-	p := planner{Survey: v, state: state, topology: topology{hostsAt: map[site]hostSet{}}}
+	p := planner{Survey: v, state: state, hostsAt: map[site]hostSet{}}
 	seen := hostSet{}
 	for _, id := range state.BackendIDs(cluster) {
 		p.locateSite(site{cluster, id})

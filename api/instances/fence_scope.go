@@ -11,9 +11,10 @@ import (
 // HostsToFence returns the compute hosts that some clusters leave in a failover between two of their
 // sites, sorted. It returns nil unless the sites of each cluster have compute hosts of their own.
 func (v *Survey) HostsToFence(state *fsm.State, clusters []string, from, to string) []string {
-	p := planner{Survey: v, state: state, topology: topology{
+	p := planner{
+		Survey: v, state: state,
 		hostsAt: map[site]hostSet{}, routes: map[string]*route{}, originalHosts: map[string]string{},
-	}}
+	}
 	p.locateSites()
 	for _, cluster := range clusters {
 		if !p.addRoute(cluster, from, to).changesHosts() {

@@ -179,17 +179,15 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 	step := run.Steps[task.Step]
 	retried := step.Tries < step.Attempt
 	return &stepWorker{
-		Mover: m,
-		planner: planner{
-			Question:     q,
-			Survey:       &Survey{nova: m.Compute, isForOnePlan: true, isForRun: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
-			peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
-		},
-		task:     task,
-		run:      *run,
-		options:  run.Options,
-		began:    time.Now(),
-		requests: requests,
+		Mover:        m,
+		Question:     q,
+		Survey:       &Survey{nova: m.Compute, isForOnePlan: true, isForRun: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
+		peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
+		task:         task,
+		run:          *run,
+		options:      run.Options,
+		began:        time.Now(),
+		requests:     requests,
 
 		reachabilityNoted: map[string]bool{},
 	}

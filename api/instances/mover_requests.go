@@ -71,7 +71,7 @@ func (w *stepWorker) noteRequests(t *trackedServer) {
 	}
 
 	detach := slices.Compact(slices.Sorted(slices.Values(slices.Concat(strings.Fields(t.Detach), own))))
-	if len(own) > 0 && w.canDetachLater(&candidate{differences: differences{detach: detach}}) {
+	if len(own) > 0 && w.canDetachLater(&candidate{detach: detach}) {
 		t.Detach = strings.Join(detach, " ")
 		own = nil
 	}

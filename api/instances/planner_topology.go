@@ -149,7 +149,7 @@ func (p *planner) locateSite(at site) {
 
 // HasHostAt reports whether a compute host takes servers at a site. If the site has no hosts of its own, any counts.
 func (v *Survey) HasHostAt(state *fsm.State, cluster, id string) bool {
-	p := planner{Survey: v, state: state, topology: topology{hostsAt: map[site]hostSet{}}}
+	p := planner{Survey: v, state: state, hostsAt: map[site]hostSet{}}
 	if v.cloud != nil {
 		p.locateSite(site{cluster, id})
 	}

@@ -54,7 +54,7 @@ func TestVolumeOfAnEarlierLogIsAdopted(t *testing.T) {
 			for range 2 { // the answer to the first call may be lost
 				did, err := manage(t, d, epoch(1), replicated("v1"), "volume-old")
 				must(t, err)
-				want := driverhost.ManagedVolume{SizeGiB: 1, VolumeUpdate: driverhost.VolumeUpdate{ProviderID: new("volume-old"), ProviderLocation: new(b.volume(primary, "v1"))}}
+				want := driverhost.ManagedVolume{SizeGiB: 1, ProviderID: new("volume-old"), ProviderLocation: new(b.volume(primary, "v1"))}
 				if !reflect.DeepEqual(did, want) {
 					t.Fatalf("got %+v, want %+v", did, want)
 				}

@@ -40,7 +40,7 @@ func TestManageVolume(t *testing.T) {
 	for range 2 { // the answer to the first call may be lost
 		did, err := manage(t, d, epoch(1), replicated("v1"), "lun")
 		must(t, err)
-		want := driverhost.ManagedVolume{SizeGiB: 2, VolumeUpdate: driverhost.VolumeUpdate{ProviderID: new("lun"), ProviderLocation: new(b.volume(primary, "v1"))}}
+		want := driverhost.ManagedVolume{SizeGiB: 2, ProviderID: new("lun"), ProviderLocation: new(b.volume(primary, "v1"))}
 		if !reflect.DeepEqual(did, want) {
 			t.Fatalf("got %+v, want %+v", did, want)
 		}

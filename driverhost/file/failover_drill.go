@@ -37,7 +37,7 @@ func (d *Driver) BeginDrill(ctx context.Context, req driverhost.DrillRequest) ([
 	}
 	all, until := make([]driverhost.DrillCopy, len(req.Volumes)), time.Now().Add(min(req.Within, d.overdue()))
 	for i, v := range req.Volumes {
-		one := &drilling{d: d, req: req, volume: v, target: target, DrillCopy: driverhost.DrillCopy{Age: -1}}
+		one := &drilling{d: d, req: req, volume: v, target: target, Age: -1}
 		err := one.run(ctx, until)
 		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, driverhost.ErrFenced) || driverhost.Allowed(ctx) != nil {
 			return nil, errors.Join(err, driverhost.Allowed(ctx))

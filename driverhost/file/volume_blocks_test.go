@@ -11,7 +11,7 @@ import (
 )
 
 func rangeOf(job driverhost.BlocksJob, offset, length int64) driverhost.BlocksRequest {
-	return driverhost.BlocksRequest{Token: job.Token, Job: job.Job, Extent: driverhost.Extent{Offset: offset, Length: length}}
+	return driverhost.BlocksRequest{Token: job.Token, Job: job.Job, Offset: offset, Length: length}
 }
 
 func TestWrittenBlocksFollowAFailoverWithTheirJobOpen(t *testing.T) {

@@ -76,7 +76,7 @@ func TestWrongAnswersAboutBlocksAreRefused(t *testing.T) {
 		{15, 5, 10, 5}: false, {10, 0, 15, 5}: false, {10, 5, 15, math.MaxInt64}: false,
 	} {
 		a := answers{extents: []driverhost.Extent{{Offset: e[0], Length: e[1]}, {Offset: e[2], Length: e[3]}}}
-		if _, err := a.remote().Extents(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Offset: 10, Length: 10}}); (err == nil) != sound {
+		if _, err := a.remote().Extents(t.Context(), driverhost.BlocksRequest{Offset: 10, Length: 10}); (err == nil) != sound {
 			t.Errorf("%v: %v", a.extents, err)
 		}
 	}
@@ -95,7 +95,7 @@ func TestAReadOfBlocksFillsItsBufferOrFails(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := make([]byte, 4)
-		err = answers{read: encoded}.remote().ReadBlocks(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Length: 4}}, got)
+		err = answers{read: encoded}.remote().ReadBlocks(t.Context(), driverhost.BlocksRequest{Length: 4}, got)
 		if (err == nil) != sound || sound && string(got) != "data" {
 			t.Errorf("%v: got %q, %v", answer, got, err)
 		}
@@ -129,7 +129,7 @@ func TestASumIsTheSameWhicheverSideComputesIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		withUnknownField := append(encoded.Materialize(), 15<<3, 1)
-		got, err := answers{read: withUnknownField}.remote().SumBlocks(t.Context(), driverhost.BlocksRequest{Extent: driverhost.Extent{Length: 3}})
+		got, err := answers{read: withUnknownField}.remote().SumBlocks(t.Context(), driverhost.BlocksRequest{Length: 3})
 		if (err == nil) != sound || sound && got != sumOfABC {
 			t.Errorf("%v: got %x, %v", heard, got, err)
 		}

@@ -35,7 +35,7 @@ func rangeToWire(req driverhost.BlocksRequest) *driverpb.BlocksRequest {
 }
 
 func rangeOf(wire *driverpb.BlocksRequest) driverhost.BlocksRequest {
-	return driverhost.BlocksRequest{Token: tokenIn(wire), Job: wire.GetJob(), Extent: driverhost.Extent{Offset: wire.GetOffset(), Length: wire.GetLength()}}
+	return driverhost.BlocksRequest{Token: tokenIn(wire), Job: wire.GetJob(), Offset: wire.GetOffset(), Length: wire.GetLength()}
 }
 
 func extentToWire(e driverhost.Extent) *driverpb.Extent {

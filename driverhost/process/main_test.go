@@ -317,7 +317,7 @@ func (d *tested) ResyncSite(_ context.Context, req driverhost.SiteRequest) (driv
 
 func (d *tested) ManageVolume(_ context.Context, req driverhost.ManageVolumeRequest) (driverhost.ManagedVolume, error) {
 	d.note(said("manage", req))
-	return driverhost.ManagedVolume{SizeGiB: 3, VolumeUpdate: driverhost.VolumeUpdate{ProviderID: new("p")}}, nil
+	return driverhost.ManagedVolume{SizeGiB: 3, ProviderID: new("p")}, nil
 }
 
 func (d *tested) UnmanageVolume(_ context.Context, req driverhost.VolumeRequest) error {
@@ -360,8 +360,10 @@ func (d *tested) Failover(_ context.Context, req driverhost.FailoverRequest) (dr
 	}
 	out := driverhost.FailoverResult{OldSite: driverhost.OldSiteUnreachable}
 	for _, v := range req.Volumes {
-		r := driverhost.VolumeResult{VolumeID: v.ID, Failed: v.Name == "fails", Error: v.Name}
-		r.ProviderLocation = new(v.ReplicationDriverData)
+		r := driverhost.VolumeResult{
+			VolumeID: v.ID, Failed: v.Name == "fails", Error: v.Name,
+			ProviderLocation: new(v.ReplicationDriverData),
+		}
 		out.Volumes = append(out.Volumes, r)
 	}
 	return out, nil

@@ -73,8 +73,8 @@ func (withoutSites) GRPCClient(context.Context, *plugin.GRPCBroker, *grpc.Client
 
 func serveWithoutSites() {
 	plugin.Serve(&plugin.ServeConfig{
-		HandshakeConfig: plugin.HandshakeConfig{ProtocolVersion: 1, MagicCookieKey: "LOCKSTEP_DRIVER", MagicCookieValue: "serve"},
-		Plugins:         plugin.PluginSet{"driver": withoutSites{}}, GRPCServer: plugin.DefaultGRPCServer,
+		ProtocolVersion: 1, MagicCookieKey: "LOCKSTEP_DRIVER", MagicCookieValue: "serve",
+		Plugins: plugin.PluginSet{"driver": withoutSites{}}, GRPCServer: plugin.DefaultGRPCServer,
 	})
 }
 

@@ -54,9 +54,7 @@ func poolToWire(p driverhost.Pool) *driverpb.Pool {
 func poolOf(p *driverpb.Pool) driverhost.Pool {
 	return driverhost.Pool{
 		Name: p.GetName(), TotalCapacityGiB: p.GetTotalCapacityGib(), FreeCapacityGiB: p.GetFreeCapacityGib(), ProvisionedGiB: p.GetProvisionedCapacityGib(), Thin: p.GetThin(),
-		PoolSettings: driverhost.PoolSettings{
-			Reserved: p.GetReservedPercentage(), Ratio: p.GetMaxOverSubscriptionRatio(), Filter: p.GetFilterFunction(), Goodness: p.GetGoodnessFunction(),
-		},
+		Reserved: p.GetReservedPercentage(), Ratio: p.GetMaxOverSubscriptionRatio(), Filter: p.GetFilterFunction(), Goodness: p.GetGoodnessFunction(),
 		Offers: eachValue(p.GetOffers(), (*driverpb.Offer).GetValues), Figures: p.GetFigures(),
 	}
 }

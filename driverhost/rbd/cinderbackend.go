@@ -13,7 +13,7 @@ import (
 func addCinderStats(stats *driverhost.Stats, b *cinderoptions.Backend) {
 	maps.Copy(stats.Offers, b.Capabilities)
 	pool := driverhost.Pool{
-		PoolSettings:     driverhost.PoolSettings{Reserved: b.Reserved, Ratio: b.Ratio, Filter: b.Filter, Goodness: b.Goodness},
+		Reserved: b.Reserved, Ratio: b.Ratio, Filter: b.Filter, Goodness: b.Goodness,
 		TotalCapacityGiB: stats.TotalCapacityGiB,
 		FreeCapacityGiB:  stats.FreeCapacityGiB,
 		ProvisionedGiB:   -1, // placement then adds up the volumes in the log

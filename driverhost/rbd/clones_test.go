@@ -452,7 +452,7 @@ func TestClonesAreNeverBackedUpFromAFormerParent(t *testing.T) {
 	job := driverhost.BlocksJob{Token: c.token(), Job: uuid.NewString(), Volume: child, Freeze: true}
 	read := func() error {
 		got := make([]byte, 100)
-		req := driverhost.BlocksRequest{Token: job.Token, Job: job.Job, Extent: driverhost.Extent{Length: 100}}
+		req := driverhost.BlocksRequest{Token: job.Token, Job: job.Job, Length: 100}
 		err := blocks.ReadBlocks(c.leased(), req, got)
 		if err == nil && !bytes.Equal(got, c.want[child.ID][:100]) {
 			t.Error("the backup has the wrong bytes")

@@ -104,7 +104,7 @@ func (o *drillRun) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	byImage := map[string]*drillVolume{}
 	entries := drillLedger{}
 	for i, v := range o.req.Volumes {
-		byImage[images[i]] = &drillVolume{volume: v, DrillCopy: driverhost.DrillCopy{Age: -1}}
+		byImage[images[i]] = &drillVolume{volume: v, Age: -1}
 		if id := o.req.Points[v.ID]; id != "" {
 			byImage[images[i]].point = pointSnapshot(id)
 		}

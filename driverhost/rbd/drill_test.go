@@ -306,7 +306,7 @@ func TestNodesDrill(t *testing.T) {
 		n := newLab(t).startNodes(driver)
 		all := n.create(2)
 		n.writeAll(n.client("a"), all, "drilled")
-		r, err := n.api.RequestDrill(t.Context(), client.DrillRequest{Cluster: clusterName, DrillOptions: client.DrillOptions{Keep: "1h"}}, "")
+		r, err := n.api.RequestDrill(t.Context(), client.DrillRequest{Cluster: clusterName, Keep: "1h"}, "")
 		await := func(what string, holds func() bool) {
 			n.eventually(3*time.Minute, what, func() error {
 				if r, err = n.api.Run(t.Context(), r.ID); err != nil || !holds() {

@@ -29,7 +29,7 @@ type blockJob struct {
 // OpenBlocks implements [driverhost.BlockDriver].
 func (d *Driver) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.OpenedBlocks, error) {
 	d.forgetJob(req.Job)
-	j := &blockJob{sharedImage: sharedImage{name: d.imageOf(req.Volume), writable: req.Write}}
+	j := &blockJob{name: d.imageOf(req.Volume), writable: req.Write}
 	if err := d.openJob(ctx, j, req); err != nil {
 		return driverhost.OpenedBlocks{}, fmt.Errorf("open the blocks of %s: %w", j.name, err)
 	}

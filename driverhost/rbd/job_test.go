@@ -68,7 +68,7 @@ func (c *chain) request() driverhost.VolumeRequest {
 }
 
 func (c *chain) part(job driverhost.BlocksJob, offset, length int64) driverhost.BlocksRequest {
-	return driverhost.BlocksRequest{Token: job.Token, Job: job.Job, Extent: driverhost.Extent{Offset: offset, Length: length}}
+	return driverhost.BlocksRequest{Token: job.Token, Job: job.Job, Offset: offset, Length: length}
 }
 
 func (c *chain) noise(length int64) []byte {

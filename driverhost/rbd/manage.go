@@ -30,7 +30,7 @@ func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRe
 	}
 
 	name := d.imageOf(req.Volume)
-	managed := driverhost.ManagedVolume{VolumeUpdate: driverhost.VolumeUpdate{ProviderID: &name}}
+	managed := driverhost.ManagedVolume{ProviderID: &name}
 	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		if err := p.adoptImage(ctx, req.Reference, name); err != nil {
 			return err

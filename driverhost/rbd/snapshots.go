@@ -60,7 +60,7 @@ func viewSnapshot(io *rados.IOContext, name, snapshot string, do func(disk) erro
 func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapshotRequest) (driverhost.ManagedSnapshot, error) {
 	v := req.Snapshot.Volume
 	name := d.snapshotOf(req.Snapshot)
-	managed := driverhost.ManagedSnapshot{SnapshotUpdate: driverhost.SnapshotUpdate{ProviderID: &name}}
+	managed := driverhost.ManagedSnapshot{ProviderID: &name}
 	err := d.withToken(ctx, req.Token, v, func(p *pool) error {
 		return p.withImage(d.imageOf(v), func(i *rbd.Image) (err error) {
 			if managed.SizeGiB, err = adoptSnapshot(ctx, i, req.Reference, name); err != nil {

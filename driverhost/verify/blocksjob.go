@@ -84,7 +84,7 @@ func (j *blocksJob) resume(ctx context.Context) error {
 }
 
 func (j *blocksJob) part(offset, length int64) driverhost.BlocksRequest {
-	return driverhost.BlocksRequest{Token: j.Token, Job: j.Job, Extent: driverhost.Extent{Offset: offset, Length: length}}
+	return driverhost.BlocksRequest{Token: j.Token, Job: j.Job, Offset: offset, Length: length}
 }
 
 // pieces makes concurrent calls for the pieces of data, which begin at an offset of the disk.

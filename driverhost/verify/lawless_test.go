@@ -49,8 +49,8 @@ func serveLawless() error {
 		}()
 	}
 	plugin.Serve(&plugin.ServeConfig{
-		HandshakeConfig: plugin.HandshakeConfig{ProtocolVersion: 1, MagicCookieKey: "LOCKSTEP_DRIVER", MagicCookieValue: "serve"},
-		Plugins:         plugin.PluginSet{"driver": d},
+		ProtocolVersion: 1, MagicCookieKey: "LOCKSTEP_DRIVER", MagicCookieValue: "serve",
+		Plugins: plugin.PluginSet{"driver": d},
 		GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
 			d.server = grpc.NewServer(opts...)
 			return d.server

@@ -234,7 +234,8 @@ func storableResult(r fsm.VolumeResult) fsm.VolumeResult {
 	if err == nil {
 		return r
 	}
-	return fsm.VolumeResult{VolumeID: r.VolumeID, Failed: true, VolumeUpdate: fsm.VolumeUpdate{
+	return fsm.VolumeResult{
+		VolumeID: r.VolumeID, Failed: true,
 		ReplicationExtendedStatus: sanitizeText("cannot store the driver's data for the volume: " + explain.Error(err)),
-	}}
+	}
 }

@@ -78,7 +78,7 @@ func TestResultsAreStagedBeforeTheSwitch(t *testing.T) {
 		for i := range count {
 			results = append(results, driverhost.VolumeResult{
 				VolumeID: fmt.Sprint("v", i), Failed: i%5 == 0, Error: "no replica",
-				VolumeUpdate: driverhost.VolumeUpdate{ReplicationDriverData: new(strings.Repeat("d", size))},
+				ReplicationDriverData: new(strings.Repeat("d", size)),
 			})
 		}
 		return results
@@ -93,7 +93,7 @@ func TestResultsAreStagedBeforeTheSwitch(t *testing.T) {
 		"more than one chunk": {results: many(2500, 0), want: 2500, failed: 500, staged: 3},
 		"large results":       {results: many(1000, 2<<10), want: 1000, failed: 200, staged: 3},
 		"one volume twice":    {results: slices.Concat(many(7, 0), many(5, 0)), want: 7, failed: 2, staged: 1},
-		"not UTF-8":           {results: []driverhost.VolumeResult{{VolumeID: "v", Error: "\xff", VolumeUpdate: driverhost.VolumeUpdate{ProviderID: new("\xfe")}}}, want: 1, staged: 1},
+		"not UTF-8":           {results: []driverhost.VolumeResult{{VolumeID: "v", Error: "\xff", ProviderID: new("\xfe")}}, want: 1, staged: 1},
 	}
 	for name, test := range tests {
 		bubble(t, name, func(t *testing.T) {

@@ -113,8 +113,8 @@ func TestConfiguredSettingsReplaceThoseOfEachPool(t *testing.T) {
 		n := withGauge(t, driverhost.PoolSettings{Goodness: "100 - capabilities.load"}, func() driverhost.Stats {
 			figures := map[string]string{"load": fmt.Sprint(calls.Add(1)), "unread": "1"}
 			return driverhost.Stats{Pools: []driverhost.Pool{
-				{Name: "b", TotalCapacityGiB: math.NaN(), FreeCapacityGiB: math.Inf(1), Figures: figures, PoolSettings: driverhost.PoolSettings{Goodness: "1", Ratio: "auto"}},
-				{Name: "a", Offers: map[string][]string{"disks": {"ssd"}}, PoolSettings: driverhost.PoolSettings{Reserved: 5}},
+				{Name: "b", TotalCapacityGiB: math.NaN(), FreeCapacityGiB: math.Inf(1), Figures: figures, Goodness: "1", Ratio: "auto"},
+				{Name: "a", Offers: map[string][]string{"disks": {"ssd"}}, Reserved: 5},
 			}}
 		})
 		want := []fsm.Pool{

@@ -41,7 +41,7 @@ func TestOnlyEncryptedDataAreAdoptedAsEncrypted(t *testing.T) {
 		"plain data":  {[]byte("plain data"), "right", fsm.DataNotEncrypted},
 	} {
 		bubble(t, name, func(t *testing.T) {
-			d := storedData{vault: vault{driver: newDriver()}, head: c.head}
+			d := storedData{driver: newDriver(), head: c.head}
 			d.can.Blocks = true
 			n := start(newWorld(t), d.driver, func(cfg *worker.Config, svc *worker.Service) {
 				cfg.Key = func(_ context.Context, id string) ([]byte, error) { return []byte(id), nil }

@@ -40,7 +40,7 @@ func (c Backups) lookUp(s *fsm.State, id string) (backupstore.Store, backupstore
 	var b *backupstore.Backup
 	for _, link := range slices.Backward(chain) {
 		b = &backupstore.Backup{
-			BackupPlace: backupstore.BackupPlace{Container: link.Container, Key: link.Key}, Parent: b,
+			Container: link.Container, Key: link.Key, Parent: b,
 			ID: link.ID, VolumeID: link.VolumeID, Name: link.Name, Description: link.Description,
 			Account: cmp.Or(link.Account, link.ProjectID), Zone: link.Zone,
 			Time: link.CreatedAt.Time(), Size: link.Size << 30,

@@ -134,7 +134,7 @@ func (t *pointTaker) duePoints(s *fsm.State, sets []fsm.PointSet, stats *driverh
 		}
 		volumes := volumesForPoint(s, &set, replicas)
 		if wait, ok := s.PointDueIn(&set, volumes, fsm.TimeOf(now)); ok && wait <= 0 && len(volumes) > 0 {
-			due = append(due, duePoint{NewPoint: fsm.NewPoint{Set: set.ID, ID: uuid.NewString(), Volumes: volumes}, site: set.Site, wait: wait})
+			due = append(due, duePoint{Set: set.ID, ID: uuid.NewString(), Volumes: volumes, site: set.Site, wait: wait})
 		}
 	}
 	slices.SortStableFunc(due, func(a, b duePoint) int { return cmp.Compare(a.wait, b.wait) })

@@ -98,7 +98,7 @@ func withShares(t *testing.T, format uint8) (*node, *share) {
 	d := vault{driver: newDriver()}
 	d.can.Blocks = true
 	near := &share{vault: d, entries: map[string]fsm.CatalogEntry{}}
-	far := &share{vault: vault{driver: newDriver()}, entries: map[string]fsm.CatalogEntry{}}
+	far := &share{driver: newDriver(), entries: map[string]fsm.CatalogEntry{}}
 	n := start(newWorld(t), d.driver, func(cfg *worker.Config, svc *worker.Service) {
 		svc.Open = opener(d.driver, d)
 		cfg.Backups = worker.Backups{

@@ -55,7 +55,7 @@ func (d *vendor) CreateVolume(ctx context.Context, _ driverhost.VolumeRequest) (
 func (d *vendor) Export(ctx context.Context, req driverhost.ConnectionRequest) (driverhost.Export, error) {
 	err := d.call(ctx, "export", seen(req.Volume)+", initiator "+req.InitiatorData)
 	info := fmt.Sprintf(`{"driver_volume_type": "iscsi", "data": {"n": %d}}`, d.count("export"))
-	return driverhost.Export{VolumeUpdate: driverhost.VolumeUpdate{ProviderAuth: new("secret")}, Info: json.RawMessage(info), InitiatorData: "chap"}, err
+	return driverhost.Export{ProviderAuth: new("secret"), Info: json.RawMessage(info), InitiatorData: "chap"}, err
 }
 
 func (d *vendor) TerminateConnection(ctx context.Context, req driverhost.ConnectionRequest) error {

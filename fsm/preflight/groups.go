@@ -38,7 +38,7 @@ func GroupReplications(state *fsm.State, cl *fsm.Cluster, e Evidence) (all []Rep
 
 // replicationOf returns how a group replicates to a site. That is [Untold] if the driver omits it.
 func (e Evidence) replicationOf(group, site string) Replication {
-	r := Replication{Measurement: Measurement{Lag: -1}, Health: Unmeasured}
+	r := Replication{Lag: -1, Health: Unmeasured}
 	for _, of := range e.Measured {
 		m := Measurement{Host: of.Host, At: of.At, Recalled: of.Recalled, Reachable: true, Untold: true, Lag: -1}
 		for _, g := range of.Groups {

@@ -74,8 +74,8 @@ func (o Outlook) NotReady() Problem { return o.problems[fsm.Forced].notReady() }
 // machine's refusals it knows only the lasting ones, so it overlooks a running failover.
 func Unready(state *fsm.State, cluster, target string, e Evidence) error {
 	request := Request{
-		RequestFailover: fsm.RequestFailover{Cluster: cluster, Target: target, Mode: fsm.Forced},
-		To:              target,
+		Cluster: cluster, Target: target, Mode: fsm.Forced,
+		To: target,
 	}
 	if _, ahead := state.Ahead(cluster); ahead {
 		request.Refused = ErrAhead

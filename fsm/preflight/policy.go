@@ -343,9 +343,9 @@ func (c *policyCluster) canPromote() bool {
 
 func (c *policyCluster) findProblems() Problems {
 	s := subject{
-		state:    c.state,
-		Request:  Try(c.state, c.policy.Request(c.cluster.Name)),
-		Evidence: Evidence{Now: c.Now, Nodes: c.Nodes, Live: c.Live},
+		state:   c.state,
+		Request: Try(c.state, c.policy.Request(c.cluster.Name)),
+		Now:     c.Now, Nodes: c.Nodes, Live: c.Live,
 	}
 	if c.stage != fsm.AutoIdle {
 		s.ownRun = c.policy.Run

@@ -55,7 +55,7 @@ func (instant) Capabilities() driverhost.Capabilities {
 func (i instant) Failover(ctx context.Context, req driverhost.FailoverRequest) (result driverhost.FailoverResult, _ error) {
 	i.hold(ctx, holdFailover)
 	for _, v := range req.Volumes[:len(req.Volumes)/1000] {
-		result.Volumes = append(result.Volumes, driverhost.VolumeResult{VolumeID: v.ID, VolumeUpdate: driverhost.VolumeUpdate{ProviderLocation: &req.Target}})
+		result.Volumes = append(result.Volumes, driverhost.VolumeResult{VolumeID: v.ID, ProviderLocation: &req.Target})
 	}
 	return result, nil
 }

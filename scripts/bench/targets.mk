@@ -76,6 +76,7 @@ bench-instances: ## Fail if recovering 1,000 or INSTANCES instances in a simulat
 		git archive '$(or $(PREVIOUS),2084af5c)' | tar -x -C "$$source"; mkdir "$$source/measure"; \
 		cp scripts/bench/instances/{nova,site,measure}_test.go "$$source/measure"; \
 		sed -i -e 's|"\(.*\)/api/instances"|instances "\1/api/servers"|' -e 's|/api/instances/|/api/servers/|' "$$source"/measure/*; \
+		go mod edit -C "$$source" -go="$$(go list -m -f '{{.GoVersion}}')"; \
 		go test -C "$$source" -vet=off -c -o $(CURDIR)/bin/instances-previous.test ./measure
 	go test -vet=off -count=1 -v -timeout=1h -run=Floor ./scripts/bench/instances -instances=$(INSTANCES) -previous=$(CURDIR)/bin/instances-previous.test
 

@@ -147,7 +147,7 @@ func (n *Nova) guest(id string) *Guest {
 	if i := slices.IndexFunc(n.guests, func(g *Guest) bool { return g.ID == id }); i >= 0 {
 		return n.guests[i]
 	}
-	return &Guest{Server: instances.Server{ID: id, State: instances.Deleted}}
+	return &Guest{ID: id, State: instances.Deleted}
 }
 
 func (g *Guest) shown() instances.Server {

@@ -95,6 +95,6 @@ func (n *Nova) bind(g *Guest, host string) error {
 func (n *Nova) Refresh(id, volume string) error {
 	defer n.enter()()
 	g := n.guest(id)
-	one := Guest{Server: instances.Server{ID: id, Volumes: []string{volume}}, Uses: g.Uses, Stored: g.Stored}
+	one := Guest{ID: id, Volumes: []string{volume}, Uses: g.Uses, Stored: g.Stored}
 	return n.reattach(&one, g.Host)
 }

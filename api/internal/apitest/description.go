@@ -48,7 +48,8 @@ var described = sync.OnceValues(func() (*Description, error) { //nolint:gocheckn
 		return nil, err
 	}
 	w := httptest.NewRecorder()
-	s.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/v1/openapi.json", nil))
+	r := httptest.NewRequest(http.MethodGet, "/v1/openapi.json", nil) //nolint:noctx // the result outlives each test
+	s.Handler().ServeHTTP(w, r)
 	if w.Code != http.StatusOK {
 		return nil, fmt.Errorf("get the description: status %d: %s", w.Code, &log)
 	}

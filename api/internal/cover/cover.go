@@ -157,7 +157,7 @@ type talliedCause struct {
 
 func (t tally) of(c client.Cause) *talliedCause {
 	if t[kindOf(c)] == nil {
-		t[kindOf(c)] = &talliedCause{SharedCause: client.SharedCause{Cause: c}}
+		t[kindOf(c)] = &talliedCause{Cause: c}
 	}
 	return t[kindOf(c)]
 }

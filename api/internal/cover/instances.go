@@ -30,7 +30,7 @@ func (c *Census) Instances(ctx context.Context, cloud Cloud, offset uint64) clie
 		}
 		count(&list.Counts, s.Verdict)
 		if c.selectsServer(&s) {
-			rows = append(rows, &row{sortKey: sortKey{id: id, name: strings.ToLower(s.Name), rank: rank(s.Verdict)}, server: s})
+			rows = append(rows, &row{id: id, name: strings.ToLower(s.Name), rank: rank(s.Verdict), server: s})
 		}
 	}
 

@@ -20,8 +20,8 @@ func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time
 	record := state.ClusterPoints(cluster)
 	policy := record.Policy
 	status := client.PointStatus{
-		Naming:  client.Naming{PrimaryName: state.PrimaryName(cluster)},
-		Cluster: cluster,
+		PrimaryName: state.PrimaryName(cluster),
+		Cluster:     cluster,
 		Policy: client.PointPolicy{
 			Recovery: string(cmp.Or(policy.Recovery, fsm.RecoverConsistent)),
 			Interval: cmp.Or(explain.Span(policy.Interval), client.PointIntervalAuto),

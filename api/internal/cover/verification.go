@@ -24,8 +24,8 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 	passTime := policy.TimeFor(load.Allocated)
 
 	view := client.Verification{
-		Naming:  client.Naming{PrimaryName: state.PrimaryName(cluster)},
-		Cluster: cluster, State: string(v.State), Period: v.Policy.Period.String(), Rate: policy.Rate,
+		PrimaryName: state.PrimaryName(cluster),
+		Cluster:     cluster, State: string(v.State), Period: v.Policy.Period.String(), Rate: policy.Rate,
 
 		Verified:   sum.Volumes[preflight.Verified],
 		Pending:    sum.Volumes[preflight.Pending],

@@ -56,7 +56,7 @@ func actions() []action {
 func (a action) routes(h *Handlers, others []string) []web.Route {
 	access := web.Needs(slices.Concat(others, []string{a.policy})...)
 	open := func(x *web.Exchange) error {
-		return h.askAction(x, a, &filled{sending: sending{Key: uuid.NewString()}}, http.StatusOK)
+		return h.askAction(x, a, &filled{Key: uuid.NewString()}, http.StatusOK)
 	}
 	send := func(x *web.Exchange, values url.Values) error { return h.sendAction(x, a, values) }
 	return []web.Route{

@@ -124,7 +124,7 @@ func proposeCompletion(ctx context.Context, c *client.Client, t advice.Task) (pr
 	}
 
 	pending := cl.Pending[0]
-	asked := client.RunRequest{FailoverRequest: client.FailoverRequest{Cluster: cl.Name, Group: pending.Group, BackendID: pending.Site, Mode: client.Forced}}
+	asked := client.RunRequest{Cluster: cl.Name, Group: pending.Group, BackendID: pending.Site, Mode: client.Forced}
 	p := proposal{
 		Question: fmt.Sprintf("Promote %s of %s at %s?", explain.Count(pending.Count, "pending volume"), cl.Name, cl.SiteName(pending.Site)),
 		Stakes:   []string{"Repair the storage at " + cl.SiteName(pending.Site) + " first. This promotes only these volumes, and switches no site."},

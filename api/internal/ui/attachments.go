@@ -51,20 +51,18 @@ func showAttachments(x *web.Exchange, l *look) (sheet, error) {
 	for _, cl := range l.clusters {
 		if cl.StaleAttachments > 0 {
 			s.Next = append(s.Next, step{
-				Link: root + "/clusters/" + url.PathEscape(cl.Name) + "/servers",
-				Step: advice.Step{
-					Level:   advice.Warn,
-					Problem: "Nova instances on " + cl.Name + " may need recovery",
-					Command: "lockstep instances recover " + cl.Name + " --wait",
-				},
+				Link:    root + "/clusters/" + url.PathEscape(cl.Name) + "/servers",
+				Level:   advice.Warn,
+				Problem: "Nova instances on " + cl.Name + " may need recovery",
+				Command: "lockstep instances recover " + cl.Name + " --wait",
 			})
 		}
 	}
-	s.Next = append(s.Next, step{Step: advice.Step{
+	s.Next = append(s.Next, step{
 		Level:   advice.Warn,
 		Action:  "list the new connections for consumers other than Nova",
 		Command: "lockstep volume attachment list --stale -o json",
-	}})
+	})
 	return s, nil
 }
 

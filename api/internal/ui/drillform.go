@@ -21,7 +21,7 @@ type drilling struct {
 func drillRequest(e *entry) (r client.DrillRequest, err error) {
 	r = client.DrillRequest{
 		Cluster: e.Cluster.Name, BackendID: e.Cluster.SiteID(e.Text("site")), Reason: e.Text("reason"),
-		DrillOptions: client.DrillOptions{Project: e.Text("project"), Group: e.Text("group"), Keep: e.Text("keep")},
+		Project: e.Text("project"), Group: e.Text("group"), Keep: e.Text("keep"),
 	}
 	boot := client.DrillBoot{Servers: split(e.Text("boot")), Network: e.Text("boot_network"), Expect: e.Text("boot_expect")}
 	if len(boot.Servers) > 0 {

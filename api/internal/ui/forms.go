@@ -119,7 +119,7 @@ func question(title, format string, args ...any) sheet {
 // openForm returns the handler of GET /ui/clusters/{name}/{form}.
 func (h *Handlers) openForm(f form) web.Handler {
 	return func(x *web.Exchange) error {
-		return h.ask(x, f, &entry{sending: sending{Key: uuid.NewString()}, Values: x.Query}, http.StatusOK)
+		return h.ask(x, f, &entry{Key: uuid.NewString(), Values: x.Query}, http.StatusOK)
 	}
 }
 

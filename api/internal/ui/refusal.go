@@ -60,9 +60,11 @@ func (h *Handlers) refuse(x *web.Exchange, f *web.Fault) error {
 	if loggedIn && x.Request.URL.Path == root && isTenant(x) && x.Allowed("volume:get_all") == nil {
 		return redirect(x, root+"/volumes")
 	}
-	page := sheet{Title: http.StatusText(f.Status), Say: r.Say, Body: r}
-	page.frame = frame{
-		At: time.Now(), User: cmp.Or(x.UserName, x.User, s.User), LogOut: loggedIn, Tenant: isTenant(x), MayAct: x.Allowed(mayFailOver) == nil,
+	page := sheet{
+		Title: http.StatusText(f.Status), Say: r.Say, Body: r,
+		frame: frame{
+			At: time.Now(), User: cmp.Or(x.UserName, x.User, s.User), LogOut: loggedIn, Tenant: isTenant(x), MayAct: x.Allowed(mayFailOver) == nil,
+		},
 	}
 	return h.render(x, f.Status, "refused", page)
 }

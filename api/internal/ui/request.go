@@ -34,14 +34,15 @@ const (
 
 // newRequest answers GET /ui/clusters/{name}/failover.
 func (h *Handlers) newRequest(x *web.Exchange) error {
-	return h.askRequest(x, request{sending: sending{Key: uuid.NewString()}, Asked: runRequest(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
+	return h.askRequest(x, request{Key: uuid.NewString(), Asked: runRequest(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
 }
 
 func runRequest(x *web.Exchange, form url.Values) client.RunRequest {
-	return client.RunRequest{RunOptions: optionsOf(form), FailoverRequest: client.FailoverRequest{
-		Cluster: x.Param("name"), BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
+	return client.RunRequest{
+		RunOptions: optionsOf(form),
+		Cluster:    x.Param("name"), BackendID: form.Get("target"), Mode: form.Get("mode"), Reason: form.Get("reason"),
 		Group: form.Get("group"), AllowAttached: form.Has("allow_attached"),
-	}}
+	}
 }
 
 // askRequest answers with the form, and with what the failover would do.

@@ -103,7 +103,7 @@ func followRequest(x *web.Exchange, form url.Values) client.FollowRequest {
 
 // showServers answers GET /ui/clusters/{name}/servers.
 func (h *Handlers) showServers(x *web.Exchange) error {
-	f := following{sending: sending{Key: uuid.NewString()}, Asked: followRequest(x, x.Query), Mode: x.Query.Get("mode")}
+	f := following{Key: uuid.NewString(), Asked: followRequest(x, x.Query), Mode: x.Query.Get("mode")}
 	return x.Within(client.ServerListTime+patience, func() error { return h.askFollow(x, f, http.StatusOK) }) // Nova may need longer than other pages
 }
 

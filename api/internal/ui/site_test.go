@@ -52,7 +52,7 @@ func TestAClosedTabLeavesNoSiteHalfRequested(t *testing.T) {
 	if _, err := fmt.Fprintf(tab, "POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", siteForm, len(body), body); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Serve(ctx, connlimit.New(l, connlimit.Config{Limits: connlimit.Limits{Total: 8, PerAddress: 8, Unproven: 8}})); err != nil { // waits for the handler
+	if err := s.Serve(ctx, connlimit.New(l, connlimit.Config{Total: 8, PerAddress: 8, Unproven: 8})); err != nil { // waits for the handler
 		t.Fatal(err)
 	}
 	if got := n.Count() - before; got != 30 {

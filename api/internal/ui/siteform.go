@@ -93,7 +93,7 @@ func orderOf(x *web.Exchange, form url.Values) departure.Order {
 
 // openSite answers GET /ui/sites/{site}/failover.
 func (h *Handlers) openSite(x *web.Exchange) error {
-	return h.askSite(x, &leaving{sending: sending{Key: uuid.NewString()}, Asked: orderOf(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
+	return h.askSite(x, &leaving{Key: uuid.NewString(), Asked: orderOf(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
 }
 
 // askSite answers with the form, and with what the failovers would do.

@@ -95,8 +95,8 @@ func retriedFault(state *fsm.State, runID string) string {
 func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	t := p.Terms
 	v := client.AutoPolicy{
-		AutoTerms: client.AutoTerms{Clusters: t.Clusters, Target: t.Target, Mode: string(t.Mode), After: t.After.String(), Servers: t.Servers, Enable: t.Enable},
-		Name:      p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
+		Clusters: t.Clusters, Target: t.Target, Mode: string(t.Mode), After: t.After.String(), Servers: t.Servers, Enable: t.Enable,
+		Name: p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
 	}
 	v.Tolerate = formatTolerance(&t)
 	v.Disarmed = p.Disarmed

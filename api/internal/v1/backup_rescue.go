@@ -70,10 +70,11 @@ func (r *backupRescue) needsConsent(original *fsm.Volume) bool {
 
 // listFallbacks answers GET /v1/clusters/{name}/fallbacks.
 func (h *Handlers) listFallbacks(x *web.Exchange) (any, error) {
-	r := &backupRescue{x: x, cluster: x.Param("name"), BackupRescue: client.BackupRescue{
+	r := &backupRescue{
+		x: x, cluster: x.Param("name"),
 		Scope: x.Query.Get("scope"), Into: x.Query.Get("into"),
 		VolumeID: x.Query.Get("volume_id"), BackupID: x.Query.Get("backup_id"),
-	}}
+	}
 	if err := x.Within(h.Timeout, func() error { return h.prepareRescue(r) }); err != nil {
 		return nil, err
 	}

@@ -36,11 +36,9 @@ func backupScheduleView(state *fsm.State, health *preflight.ScheduleHealth) clie
 		OnSiteOnly: health.OnSiteOnly, Unscheduled: health.Unscheduled, Orphaned: health.Orphaned, Undeletable: health.Undeletable,
 		OnSiteExample: health.OnSiteExample, UnscheduledExample: health.UnscheduledExample,
 		Followed: len(health.Followed),
-		BackupScheduleSettings: client.BackupScheduleSettings{
-			VolumeID: schedule.VolumeID, ProjectID: schedule.ProjectID, VolumeType: cmp.Or(t.Name, schedule.TypeID),
-			Every: explain.Span(schedule.Every), At: time.Time{}.Add(schedule.Offset).Format(timeOfDay),
-			Keep: schedule.Keep, FullEvery: schedule.FullEvery, ExpireOrphaned: &schedule.ExpireOrphaned,
-		},
+		VolumeID: schedule.VolumeID, ProjectID: schedule.ProjectID, VolumeType: cmp.Or(t.Name, schedule.TypeID),
+		Every: explain.Span(schedule.Every), At: time.Time{}.Add(schedule.Offset).Format(timeOfDay),
+		Keep: schedule.Keep, FullEvery: schedule.FullEvery, ExpireOrphaned: &schedule.ExpireOrphaned,
 	}
 
 	if len(health.Followed) > 0 {

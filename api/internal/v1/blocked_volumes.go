@@ -62,12 +62,12 @@ func showBlock(x *web.Exchange) (any, error) {
 	// A volume that is not blocked can still be unusable, because its transfer has failed at the storage.
 	if st, _ := x.State.StorageTransfer(id); st.FailedAt != 0 && v.Blocked == 0 {
 		return client.VolumeBlock{
-			BlockedVolume: client.BlockedVolume{ID: id, Name: explain.VolumeName(&v), Causes: []string{fsm.CauseStorageTransfer}},
-			Cluster:       cmp.Or(v.Cluster, v.Host),
-			Site:          v.Site,
-			ProjectID:     v.ProjectID,
-			Acceptable:    true,
-			Recipient:     v.ProjectID,
+			ID: id, Name: explain.VolumeName(&v), Causes: []string{fsm.CauseStorageTransfer},
+			Cluster:    cmp.Or(v.Cluster, v.Host),
+			Site:       v.Site,
+			ProjectID:  v.ProjectID,
+			Acceptable: true,
+			Recipient:  v.ProjectID,
 		}, nil
 	}
 
@@ -76,13 +76,13 @@ func showBlock(x *web.Exchange) (any, error) {
 	}
 	d, _ := x.State.Divergence(id, v.Site)
 	return client.VolumeBlock{
-		BlockedVolume: client.BlockedVolume{ID: id, Name: explain.VolumeName(&v), Causes: d.Causes.Names()},
-		Cluster:       cmp.Or(v.Cluster, v.Host),
-		Site:          v.Site,
-		ProjectID:     v.OwningProject(),
-		Acceptable:    !d.Mixed,
-		Recipient:     d.Recipient(v.OwningProject()),
-		IntactAt:      d.IntactAt,
+		ID: id, Name: explain.VolumeName(&v), Causes: d.Causes.Names(),
+		Cluster:    cmp.Or(v.Cluster, v.Host),
+		Site:       v.Site,
+		ProjectID:  v.OwningProject(),
+		Acceptable: !d.Mixed,
+		Recipient:  d.Recipient(v.OwningProject()),
+		IntactAt:   d.IntactAt,
 	}, nil
 }
 

@@ -106,7 +106,7 @@ func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 		return nil
 	}
 	v := &client.Promise{
-		Terms: client.Terms{MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample},
+		MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample,
 		SetBy: cl.Promise.SetBy, SetAt: cl.Promise.SetAt.Time(), Sites: []client.Standing{},
 	}
 	for _, p := range preflight.CheckCompliance(t.State, cl, t.measured(cl.Name)) {

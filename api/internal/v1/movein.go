@@ -24,7 +24,7 @@ func (h *Handlers) listHashes(x *web.Exchange) error {
 	}
 	return answerPage(x, records, func(p *page[client.RecordHash], r fsm.Record) error {
 		key := r.Key()
-		item := client.RecordHash{RecordKey: client.RecordKey{Kind: string(key.Kind), ID: key.ID}}
+		item := client.RecordHash{Kind: string(key.Kind), ID: key.ID}
 		if plain, err := h.unseal(x.Context(), r); err == nil {
 			item.Hash = plain.Hash().String()
 		}

@@ -331,8 +331,10 @@ func TestADrillOfThePastChangesNoStanding(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)
 	c.node.TakePoint(t, "p1", time.Now().Add(-time.Hour))
-	asked := client.DrillRequest{Cluster: apitest.ClusterAA, BackendID: "site-b"}
-	asked.Point = time.Now().Add(-2 * time.Hour)
+	asked := client.DrillRequest{
+		Cluster: apitest.ClusterAA, BackendID: "site-b",
+		Point: time.Now().Add(-2 * time.Hour),
+	}
 	_, err := c.RequestDrill(t.Context(), asked, "")
 	wantPhrases(t, err, "no recovery point from before")
 

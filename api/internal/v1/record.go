@@ -143,7 +143,7 @@ func (t viewContext) follower(m *fsm.Member) failoverMember {
 	svc, _ := t.Service(m.Host)
 	v := failoverMember{
 		Host: m.Host, State: m.State, Error: explain.Refusal(m.Error), At: timeOf(m.At), Up: t.isUp(m.Host),
-		Site: client.Site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID}, Reports: []memberReport{},
+		Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID, Reports: []memberReport{},
 	}
 	for _, r := range m.Reports {
 		v.Reports = append(v.Reports, memberReport{State: r.State, At: timeOf(r.At), Error: explain.Refusal(r.Error)})

@@ -41,7 +41,7 @@ func must[T any](v T, err error) T {
 }
 
 func toSiteB(mode string, o client.RunOptions) client.RunRequest {
-	return client.RunRequest{FailoverRequest: client.FailoverRequest{Cluster: apitest.ClusterAA, BackendID: "site-b", Mode: mode}, RunOptions: o}
+	return client.RunRequest{Cluster: apitest.ClusterAA, BackendID: "site-b", Mode: mode, RunOptions: o}
 }
 
 func TestACinderFailbackCanBeFollowedThroughItsSteps(t *testing.T) {

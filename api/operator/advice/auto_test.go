@@ -21,7 +21,7 @@ func TestAPolicyAdvisesOnItsFenceBeforeAllElseAndOnce(t *testing.T) {
 		cl.Run = &client.Run{ID: "r", Cluster: "c", Policy: "p", State: client.RunStopped, Steps: []client.RunStep{
 			{Stage: client.StageFence, State: client.StepFailed}, {Stage: client.StageFailover, State: client.StepWaiting},
 		}}
-		p := client.AutoPolicy{Name: "p", Run: "r", Fence: fence, AutoVerdict: client.AutoVerdict{State: "refused"}}
+		p := client.AutoPolicy{Name: "p", Run: "r", Fence: fence, State: "refused"}
 		q := advice.QuorumOf(client.Status{Leader: "n1", Auto: []client.AutoPolicy{p}}, nil)
 		if got := remedies(q.Next(cl)); !strings.HasPrefix(got, want) || strings.Count(got, "run ") != strings.Count(want, "run ") {
 			t.Errorf("%s: got %s", fence, got)
@@ -39,9 +39,11 @@ func TestAFailingFenceComesFirstAndNoManualFailoverIsAdvised(t *testing.T) {
 		{Name: "power", Stage: client.StageFence, State: client.StepFailed, Retries: 1, WaitsFor: "the BMC is busy"},
 	}}
 	unreplicated := client.Cluster{Name: "lvm", ActiveBackendID: "default", Members: members(client.StateDown)}
-	p := client.AutoPolicy{Name: "p", Run: "r", WaitsFor: "step power: the BMC is busy"}
-	p.State = "acting"
-	p.Clusters = []string{"c", "d"}
+	p := client.AutoPolicy{
+		Name: "p", Run: "r", WaitsFor: "step power: the BMC is busy",
+		State:    "acting",
+		Clusters: []string{"c", "d"},
+	}
 
 	status := client.Status{Leader: "n1", Auto: []client.AutoPolicy{p}}
 	steps := advice.QuorumOf(status, nil).Next(fenced, lostAtHome("d"), unreplicated)

@@ -129,10 +129,10 @@ func (s Sentence) continued(clause string) Sentence {
 func policyFact(cl client.Cluster, policies []client.AutoPolicy) Fact {
 	p, found := find(policies, func(p client.AutoPolicy) bool { return slices.Contains(p.Clusters, cl.Name) })
 	if !found {
-		return Fact{Name: FactPolicy, Sentence: Sentence{Text: "no policy", More: "an operator starts each failover"}}
+		return Fact{Name: FactPolicy, Text: "no policy", More: "an operator starts each failover"}
 	}
 	status := Auto(p)
-	fact := Fact{Name: FactPolicy, ID: p.Name, Sentence: Sentence{Level: status.Level, Text: autoWord(p), More: clauseOf(status)}}
+	fact := Fact{Name: FactPolicy, ID: p.Name, Level: status.Level, Text: autoWord(p), More: clauseOf(status)}
 	if p.TimeoutIn != "" {
 		fact.More = "policy " + p.Name + " decides in " + p.TimeoutIn + " at the earliest"
 	}

@@ -90,14 +90,14 @@ func instancesFact(cl client.Cluster) Fact {
 
 func uncountedFact(name string, cl client.Cluster) Fact {
 	if isLeaderless(cl) {
-		return Fact{Name: name, Sentence: Sentence{Text: "unknown without a leader"}}
+		return Fact{Name: name, Text: "unknown without a leader"}
 	}
-	return Fact{Name: name, Sentence: Sentence{Text: "not counted yet"}, Command: "lockstep protection " + cl.Name}
+	return Fact{Name: name, Text: "not counted yet", Command: "lockstep protection " + cl.Name}
 }
 
 func countFact(name string, n client.ProtectionCount) Fact {
 	total := n.Protected + n.Unprotected + n.Unknown
-	fact := Fact{Name: name, Sentence: Sentence{Text: fmt.Sprintf("%d of %d protected", n.Protected, total)}}
+	fact := Fact{Name: name, Text: fmt.Sprintf("%d of %d protected", n.Protected, total)}
 	switch {
 	case total == 0:
 		fact.Text = "none to protect"

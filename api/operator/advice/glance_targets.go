@@ -13,12 +13,12 @@ import (
 // lagFact compares the lag of the best target with the RPO target. Without one, no lag is Good.
 func lagFact(cl client.Cluster, targets []Site) Fact {
 	if len(targets) == 0 {
-		return Fact{Name: FactLag, Sentence: Sentence{Text: "no replication target"}}
+		return Fact{Name: FactLag, Text: "no replication target"}
 	}
 
 	best := targets[0]
 	maxLoss := objectivesOf(cl).MaxLoss
-	fact := Fact{Name: FactLag, Sentence: Sentence{Text: lagWords(best), More: "the RPO target is " + maxLoss}}
+	fact := Fact{Name: FactLag, Text: lagWords(best), More: "the RPO target is " + maxLoss}
 	replicaLag := cmp.Or(best.Measured, &client.Replication{}).ReplicaLag
 	lag, unmeasured := time.ParseDuration(cmp.Or(replicaLag, best.Lag))
 
@@ -81,7 +81,7 @@ func hasBreach(s client.Standing, kind string) bool {
 
 // drillFact is about the best target. It is Good only if the drill has tested every volume that exists now.
 func drillFact(cl client.Cluster, targets []Site) Fact {
-	fact := Fact{Name: FactDrill, Sentence: Sentence{Text: "none"}}
+	fact := Fact{Name: FactDrill, Text: "none"}
 	if len(targets) == 0 {
 		return fact
 	}

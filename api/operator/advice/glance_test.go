@@ -20,7 +20,7 @@ func protectedCluster() client.Cluster {
 			{BackendID: "default", InUse: true, State: client.SiteWorking},
 			{BackendID: "b", State: client.SiteFollowing, Planned: possible, Forced: possible},
 		},
-		Promise: &client.Promise{Terms: client.Terms{MaxLoss: "5m"}, Sites: []client.Standing{{BackendID: "b", Passed: "d", PassedAt: time.Unix(0, 0)}}},
+		Promise: &client.Promise{MaxLoss: "5m", Sites: []client.Standing{{BackendID: "b", Passed: "d", PassedAt: time.Unix(0, 0)}}},
 		Coverage: &client.Coverage{
 			Volumes: client.ProtectionCount{Protected: 4}, Servers: client.ProtectionCount{Protected: 2},
 			Drills: []client.DrillCoverage{{Drill: "d", Replicated: 4, Tested: 4}},

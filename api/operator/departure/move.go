@@ -118,18 +118,16 @@ func (m *Move) Subject() string {
 // runRequest returns the request for the failover.
 func (m *Move) runRequest() client.RunRequest {
 	return client.RunRequest{
-		RunOptions: m.Options,
-		FailoverRequest: client.FailoverRequest{
-			Cluster:       m.Cluster,
-			BackendID:     m.To,
-			Mode:          m.Mode,
-			Reason:        m.order.Reason,
-			Group:         m.Group,
-			AllowAttached: m.order.AllowAttached || (m.Group != "" && m.Mode == client.Forced),
-			Recovery:      m.order.Recovery,
-			Point:         m.order.Point,
-			Situation:     m.situation,
-		},
+		RunOptions:    m.Options,
+		Cluster:       m.Cluster,
+		BackendID:     m.To,
+		Mode:          m.Mode,
+		Reason:        m.order.Reason,
+		Group:         m.Group,
+		AllowAttached: m.order.AllowAttached || (m.Group != "" && m.Mode == client.Forced),
+		Recovery:      m.order.Recovery,
+		Point:         m.order.Point,
+		Situation:     m.situation,
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 func TestANameMovesOnlyTheClustersAtThatPlace(t *testing.T) {
 	t.Parallel()
 	cluster := func(name, primary, target, active string) client.Cluster {
-		return client.Cluster{Naming: client.Naming{PrimaryName: primary}, Name: name, Targets: []string{target}, ActiveBackendID: active}
+		return client.Cluster{PrimaryName: primary, Name: name, Targets: []string{target}, ActiveBackendID: active}
 	}
 	clusters := []client.Cluster{
 		cluster("a", "fra1", "ams2", "default"),

@@ -68,7 +68,7 @@ type lab struct {
 // newLab opens the store that KIND.yaml and cinder-KIND.conf in a directory describe.
 func newLab(t *testing.T, dir, kind string) lab {
 	t.Helper()
-	l := lab{store: store{t: t, dir: dir}}
+	l := lab{t: t, dir: dir}
 	root, err := yamlfile.Parse(read(t, filepath.Join(dir, kind+".yaml")))
 	must(t, err)
 	must(t, yamlfile.Decode(root, &l.cfg))

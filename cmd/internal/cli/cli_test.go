@@ -246,7 +246,7 @@ func request(w http.ResponseWriter, r *http.Request) {
 func setAutopilot(w http.ResponseWriter, r *http.Request) {
 	var asked client.AutopilotChange
 	_ = json.NewDecoder(r.Body).Decode(&asked)
-	now := client.Autopilot{AutopilotRules: client.AutopilotRules{Voters: 7, ReplaceVoterAfter: "10s", RemoveNodeAfter: "48h0m0s"}, Set: []string{}, Node: "node1"}
+	now := client.Autopilot{Voters: 7, ReplaceVoterAfter: "10s", RemoveNodeAfter: "48h0m0s", Set: []string{}, Node: "node1"}
 	if asked.Voters != nil {
 		now.Voters, now.Set = *asked.Voters, []string{"voters"}
 	}

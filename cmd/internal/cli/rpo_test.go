@@ -17,7 +17,7 @@ func TestAnRPOTargetThatTheStorageMayMissGetsAWarning(t *testing.T) {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			cl := client.Cluster{Name: "prod@ceph", SetupFaults: []client.SetupFault{{Message: "snapshots are too rare"}}}
 			if r.Method != http.MethodGet {
-				cl.Promise = &client.Promise{Terms: client.Terms{MaxLoss: target}}
+				cl.Promise = &client.Promise{MaxLoss: target}
 			}
 			_ = json.NewEncoder(w).Encode(cl)
 		}))

@@ -251,7 +251,7 @@ func TestTheLargestRequestFitsTheNodesOfEveryRelease(t *testing.T) {
 	use := lease.Use{Guest: strings.Repeat("g", 36), Volume: strings.Repeat("v", 64)}
 	body, err := json.Marshal(lease.Request{
 		Host: strings.Repeat("h", 255), Token: strings.Repeat("t", 255), Uses: slices.Repeat([]lease.Use{use}, lease.MaxUses),
-		Report: lease.Report{Problem: strings.Repeat("<", 255), Enforcing: true},
+		Problem: strings.Repeat("<", 255), Enforcing: true,
 	})
 	if err != nil || len(body) > 4<<10 {
 		t.Errorf("got %d bytes and %v, want at most 4 KiB", len(body), err)

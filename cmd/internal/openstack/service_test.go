@@ -130,7 +130,7 @@ func TestLocationsAreNoPropertiesOfAnImage(t *testing.T) {
 	const record = `{"id": "i", "size": 7, "virtual_size": null, "owner": "p", "tags": [], "kernel_id": null, "os_type": "linux",
 		"direct_url": "rbd://b", "locations": [{"url": "rbd://a"}, {"url": "rbd://b"}]}`
 	got, err := openstack.NewGlance(always(http.StatusOK, record), somewhere).Describe(t.Context(), "i")
-	want := openstack.Image{Image: api.Image{ID: "i", Size: 7, Properties: map[string]string{"os_type": "linux"}}, Locations: []string{"rbd://b", "rbd://a"}}
+	want := openstack.Image{ID: "i", Size: 7, Properties: map[string]string{"os_type": "linux"}, Locations: []string{"rbd://b", "rbd://a"}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}

@@ -33,7 +33,7 @@ func TestRequestsOutsideAJobAreRefused(t *testing.T) {
 		{"r", 2, 0, 1, fs.ErrInvalid},
 		{"other", 2, 0, 1, fs.ErrInvalid},
 	} {
-		req := driverhost.BlocksRequest{Job: c.job, Token: driverhost.Token{Epoch: c.epoch}, Extent: driverhost.Extent{Offset: c.offset, Length: c.length}}
+		req := driverhost.BlocksRequest{Job: c.job, Token: driverhost.Token{Epoch: c.epoch}, Offset: c.offset, Length: c.length}
 		if _, err := table.Writable(req); !errors.Is(err, c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}

@@ -21,12 +21,10 @@ func parse(t *testing.T, options string) cinderoptions.Backend {
 func TestDefaultsAreThoseOfCinder(t *testing.T) {
 	t.Parallel()
 	want := cinderoptions.Backend{
-		Layout: cinderoptions.Layout{
-			Pool: "rbd", VolumeTemplate: "volume-%s", SnapshotTemplate: "snapshot-%s",
-			Sites: map[string]cinderoptions.Site{
-				"default": {Cluster: "ceph", User: "admin", Anonymous: true},
-				"far":     {Cluster: "far", Conf: "/etc/ceph/far.conf", User: "cinder"},
-			},
+		Pool: "rbd", VolumeTemplate: "volume-%s", SnapshotTemplate: "snapshot-%s",
+		Sites: map[string]cinderoptions.Site{
+			"default": {Cluster: "ceph", User: "admin", Anonymous: true},
+			"far":     {Cluster: "far", Conf: "/etc/ceph/far.conf", User: "cinder"},
 		},
 		MaxCloneDepth: 5, ObjectOrder: 22, Ratio: "20.0",
 		Capabilities: map[string][]string{
@@ -47,12 +45,10 @@ func TestDefaultsAreThoseOfCinder(t *testing.T) {
 func TestOptionsReferencesAndSecretsAreRead(t *testing.T) {
 	t.Parallel()
 	want := cinderoptions.Backend{
-		Layout: cinderoptions.Layout{
-			Pool: "ssd", VolumeTemplate: "east-%s", SnapshotTemplate: "at-%s",
-			Sites: map[string]cinderoptions.Site{
-				"default": {Cluster: "east", Conf: "/srv/a.conf", User: "u", SecretUUID: "$one"},
-				"far":     {Cluster: "far", Conf: "/srv/b.conf", User: "u", SecretUUID: "two"},
-			},
+		Pool: "ssd", VolumeTemplate: "east-%s", SnapshotTemplate: "at-%s",
+		Sites: map[string]cinderoptions.Site{
+			"default": {Cluster: "east", Conf: "/srv/a.conf", User: "u", SecretUUID: "$one"},
+			"far":     {Cluster: "far", Conf: "/srv/b.conf", User: "u", SecretUUID: "two"},
 		},
 		MaxCloneDepth: 2, FlattenFromSnapshot: true, ObjectOrder: 23, SharedPool: true, PhysicalBlockSize: "4096", LogicalBlockSize: "512",
 		Reserved: 7, Ratio: "1.5", Filter: "volume.size < 5", Goodness: "50",

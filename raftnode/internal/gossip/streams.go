@@ -68,8 +68,8 @@ func newTransport(
 		streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), closed: make(chan struct{}),
 	}
 	t.listener = connlimit.New(streamListener{t}, connlimit.Config{
-		Limits: connlimit.Limits{Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne}, //mutant:gossip-streams-unbounded
-		Known:  isMemberAddress, Refused: refused,
+		Total: maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne, //mutant:gossip-streams-unbounded
+		Known: isMemberAddress, Refused: refused,
 	})
 	t.shutdown = sync.OnceValue(t.end)
 	t.pump.Go(t.passStreams)

@@ -92,8 +92,8 @@ func (f *follower) send(prev, prevTerm uint64, entries []*raft.Log, commit uint6
 	f.t.Helper()
 	var answer raft.AppendEntriesResponse
 	err := f.leader.AppendEntries("here", "here", &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("there"), Addr: []byte("there")},
-		Term:      playedTerm, PrevLogEntry: prev, PrevLogTerm: prevTerm, Entries: entries, LeaderCommitIndex: commit,
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("there"), Addr: []byte("there"),
+		Term: playedTerm, PrevLogEntry: prev, PrevLogTerm: prevTerm, Entries: entries, LeaderCommitIndex: commit,
 	}, &answer)
 	if err != nil || !answer.Success {
 		f.t.Fatalf("entries after %d: %+v, %v", prev, answer, err)
@@ -225,7 +225,7 @@ func (f *follower) install(end uint64) {
 	}
 	var answer raft.InstallSnapshotResponse
 	err = f.leader.InstallSnapshot("here", "here", &raft.InstallSnapshotRequest{
-		RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("there"), Addr: []byte("there")},
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("there"), Addr: []byte("there"),
 		SnapshotVersion: raft.SnapshotVersionMax, Term: playedTerm, LastLogIndex: end, LastLogTerm: 1, Size: meta.Size,
 		Configuration: f.entries[1].Data, ConfigurationIndex: 1,
 	}, &answer, content)

@@ -131,8 +131,8 @@ func TestConfigurationsThatRaftWouldPanicAt(t *testing.T) {
 	guard := NewGuard(hclog.NewNullLogger())
 	guard.SetMembership(fixedMembership{all: Voter})
 	for _, message := range []any{
-		&raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ID: []byte("v")}, SnapshotVersion: 1, Configuration: []byte("garbage")},
-		&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Type: raft.LogConfiguration, Data: []byte("garbage")}}},
+		&raft.InstallSnapshotRequest{ID: []byte("v"), SnapshotVersion: 1, Configuration: []byte("garbage")},
+		&raft.AppendEntriesRequest{ID: []byte("v"), Entries: []*raft.Log{{Type: raft.LogConfiguration, Data: []byte("garbage")}}},
 	} {
 		if err := guard.AdmitRequest(t.Context(), "v", message); err == nil {
 			t.Errorf("%T is admitted", message)
@@ -148,7 +148,7 @@ func TestEntriesOfANewerFormatStayOutOfTheLog(t *testing.T) {
 	guard.SetMembership(fixedMembership{all: Voter})
 	for format, admitted := range map[byte]bool{1: true, fsm.Format: true, fsm.Format + 1: false} {
 		err := guard.AdmitRequest(t.Context(), "v", &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Index: 9, Type: raft.LogCommand, Data: []byte{format, 1, 0xa0, 0xa0}}},
+			ID: []byte("v"), Entries: []*raft.Log{{Index: 9, Type: raft.LogCommand, Data: []byte{format, 1, 0xa0, 0xa0}}},
 		})
 		if _, newer := errors.AsType[*fsm.FormatError](err); newer == admitted || (err == nil) != admitted {
 			t.Errorf("an entry of format %d: %v", format, err)
@@ -163,7 +163,7 @@ func TestUnreadableCommandsStayOutOfTheLog(t *testing.T) {
 	guard.SetMembership(fixedMembership{all: Voter})
 	for _, entry := range [][]byte{nil, {1}, {1, 255, 0xa0, 0xa0}, {1, 1, 0xa0, 0xff}} {
 		if guard.AdmitRequest(t.Context(), "v", &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Index: 9, Type: raft.LogCommand, Data: entry}},
+			ID: []byte("v"), Entries: []*raft.Log{{Index: 9, Type: raft.LogCommand, Data: entry}},
 		}) == nil {
 			t.Errorf("the entry %x is admitted", entry)
 		}
@@ -180,7 +180,7 @@ func TestEntriesOfOtherTypesStayOutOfTheLog(t *testing.T) {
 		raft.LogNoop: true, raft.LogBarrier: true, raft.LogAddPeerDeprecated: false, raft.LogRemovePeerDeprecated: false, 99: false,
 	} {
 		err := guard.AdmitRequest(t.Context(), "v", &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ID: []byte("v")}, Entries: []*raft.Log{{Index: 9, Type: kind}},
+			ID: []byte("v"), Entries: []*raft.Log{{Index: 9, Type: kind}},
 		})
 		if (err == nil) != admitted {
 			t.Errorf("an entry of type %d: %v", kind, err)
@@ -236,7 +236,7 @@ func TestRefusedPeersAreShown(t *testing.T) {
 	guard := NewGuard(hclog.New(&hclog.LoggerOptions{Output: &log}))
 	guard.SetMembership(fixedMembership{all: Voter})
 	for range 5 {
-		_ = guard.AdmitRequest(t.Context(), "node2", &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("node2")}, Term: math.MaxUint64})
+		_ = guard.AdmitRequest(t.Context(), "node2", &raft.RequestVoteRequest{ID: []byte("node2"), Term: math.MaxUint64})
 	}
 	shown := guard.RefusedPeers()
 	if len(shown) != 1 || shown[0].Node != "node2" || shown[0].Count != 5 || !strings.Contains(shown[0].Reason, "term 18446744073709551615") || shown[0].At.IsZero() {

@@ -118,7 +118,7 @@ func TestCandidateFollowsWhoSendsASnapshot(t *testing.T) {
 		content := emptySnapshot(t)
 		var answer raft.InstallSnapshotResponse
 		err = there.InstallSnapshot("here", "here", &raft.InstallSnapshotRequest{
-			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("there"), Addr: []byte("there")},
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("there"), Addr: []byte("there"),
 			SnapshotVersion: raft.SnapshotVersionMax, Term: r.CurrentTerm(), LastLogIndex: 90, LastLogTerm: 1, Size: int64(len(content)),
 			Configuration: raft.EncodeConfiguration(servers),
 		}, &answer, strings.NewReader(content))

@@ -182,7 +182,7 @@ func TestMessagesAreOfTheNodeThatSentThem(t *testing.T) {
 	var beaten atomic.Int32
 	a.SetHeartbeatHandler(func(rpc raft.RPC) { beaten.Add(1); rpc.Respond(&raft.AppendEntriesResponse{}, nil) })
 	beat := func(from *Transport, sender string) error {
-		message := &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte(sender), Addr: []byte("x:1")}, Term: 1}
+		message := &raft.AppendEntriesRequest{ID: []byte(sender), Addr: []byte("x:1"), Term: 1}
 		return from.AppendEntries("node1", a.LocalAddr(), message, new(raft.AppendEntriesResponse))
 	}
 	if err := beat(b, "node2"); err != nil || beaten.Load() != 1 {
@@ -199,7 +199,7 @@ func TestMessagesAreOfTheNodeThatSentThem(t *testing.T) {
 		t.Error("a node that is not a member is heard")
 	}
 	// The guard must reject a snapshot without reading it, whatever its size.
-	message := &raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{ID: []byte("node9")}, SnapshotVersion: 1, Size: 1 << 20, Configuration: raft.EncodeConfiguration(raft.Configuration{})}
+	message := &raft.InstallSnapshotRequest{ID: []byte("node9"), SnapshotVersion: 1, Size: 1 << 20, Configuration: raft.EncodeConfiguration(raft.Configuration{})}
 	if err := rogue.InstallSnapshot("node1", a.LocalAddr(), message, new(raft.InstallSnapshotResponse), bytes.NewReader(make([]byte, 1<<20))); err == nil {
 		t.Error("a snapshot of a non-voter is taken")
 	}

@@ -73,7 +73,7 @@ func grantVotes(t *testing.T, to *Transport) {
 }
 
 func askForVote(from *Transport, node raft.ServerID, to raft.ServerAddress) error {
-	return from.RequestVote(node, to, &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte(from.name())}, Term: 1}, new(raft.RequestVoteResponse))
+	return from.RequestVote(node, to, &raft.RequestVoteRequest{ID: []byte(from.name()), Term: 1}, new(raft.RequestVoteResponse))
 }
 
 // name returns the node's name.
@@ -169,7 +169,7 @@ func TestStrangersThatHoldAllHandshakesMakeRoom(t *testing.T) {
 	displaced := make(chan connlimit.Reason, 100)
 	a := startTransport(t, func(c *Config) {
 		c.Limits = connlimit.Config{
-			Limits: connlimit.Limits{Total: 40, PerAddress: 10, Unproven: 8}, Refused: func(r connlimit.Reason) { displaced <- r },
+			Total: 40, PerAddress: 10, Unproven: 8, Refused: func(r connlimit.Reason) { displaced <- r },
 		}
 	})
 	b := startTransport(t, func(c *Config) { c.Node = "node2" })

@@ -85,10 +85,10 @@ func inSite(t *testing.T, cloud shape, test func(*site)) {
 func (s *site) addInstance(i int) {
 	const scatter = 2654435761 // real ids have no order
 	id := fmt.Sprintf("%08x-0000-4000-8000-%012d", uint32(i*scatter), i)
-	g := &guest{Server: instances.Server{
+	g := &guest{
 		ID: id, Name: fmt.Sprint("vm", i), Project: fmt.Sprint("project", i), Host: fmt.Sprint("east", i%s.shape.hosts),
 		State: instances.Active, PoweredOn: true, Volumes: []string{id}, RootDevice: "/dev/vda", HasPorts: true,
-	}}
+	}
 	g.Flavor.MemoryMB = 4096
 	s.guests[id] = g
 	s.order = append(s.order, g)

@@ -36,7 +36,8 @@ type checkout struct {
 
 func newCheckout(t *testing.T) *checkout {
 	t.Helper()
-	c := &checkout{t: t, gate: gate{
+	c := &checkout{
+		t:    t,
 		repo: repo(t.TempDir()), out: t.Output(),
 		steps: []step{
 			{name: "lint", static: true, ci: "lint"},
@@ -44,7 +45,7 @@ func newCheckout(t *testing.T) *checkout {
 			{name: "a", ci: "a"},
 			{name: "b", all: "b"},
 		},
-	}}
+	}
 	c.git("init", "--quiet")
 	c.write(".gitignore", "/bin/\n")
 	c.write("Makefile", makefile)
@@ -175,7 +176,7 @@ func TestCheckAllInPartsEndsWithTheLast(t *testing.T) {
 func TestStepThatHangsIsEnded(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	err := c.runJob(t.Context(), job{step: step{name: "lint", limit: 100 * time.Millisecond}, command: "hang"}, os.Environ())
+	err := c.runJob(t.Context(), job{name: "lint", limit: 100 * time.Millisecond, command: "hang"}, os.Environ())
 	if err == nil || !strings.Contains(err.Error(), "step lint: no end after 100ms") {
 		t.Errorf("got %v, want the time limit", err)
 	}

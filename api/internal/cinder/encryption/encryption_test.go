@@ -56,7 +56,7 @@ type cloud struct {
 
 func newCloud(t *testing.T) *cloud {
 	t.Helper()
-	c := &cloud{vault: vault{stored: func() {}}, n: apitest.NewNode(t)}
+	c := &cloud{stored: func() {}, n: apitest.NewNode(t)}
 	c.n.Upgraded(t)
 	for svc := range c.n.Clone().Services() {
 		c.n.Do(t, fsm.ReportAbilities{Host: svc.Host, Abilities: fsm.Abilities{Blocks: true, NameID: true, Stores: []fsm.BackupStore{{Name: "s"}}}})

@@ -130,7 +130,7 @@ func manageableRows(state *fsm.State, group string, found []kit.Existing) []mana
 	for v := range state.Volumes(0) {
 		here := v.Cluster == group || v.Cluster == "" && v.Host == group
 		if here && v.Reference != "" && v.Size > 0 && (v.Replicated || v.BackendID == cl.ActiveBackendID) {
-			rows = append(rows, manageable{Existing: kit.Existing{Reference: v.Reference, SizeGiB: v.Size, Unsafe: alreadyManaged}, id: v.ID})
+			rows = append(rows, manageable{Reference: v.Reference, SizeGiB: v.Size, Unsafe: alreadyManaged, id: v.ID})
 		}
 	}
 	return rows

@@ -81,7 +81,7 @@ func findSnapshots(x *kit.Exchange, cluster, after string, most int) (rows []man
 		return nil, false, err
 	}
 	for _, e := range found {
-		row := manageable{Existing: kit.Existing{Reference: e.Reference, SizeGiB: e.SizeGiB, Unsafe: e.Unsafe}, source: &e.Source}
+		row := manageable{Reference: e.Reference, SizeGiB: e.SizeGiB, Unsafe: e.Unsafe, source: &e.Source}
 		if id, managed := x.State.SnapshotNamedBy(e.Reference); managed {
 			row.id, row.Unsafe = id, alreadyManaged
 		}

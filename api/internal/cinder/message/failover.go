@@ -216,7 +216,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	outcome.hasKeptWrites = h.keepsWrites(f, v.ID)
 
 	return message{
-		Failure: fsm.Failure{Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt},
+		Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt,
 		project: v.ProjectID,
 		outcome: outcome,
 	}, true

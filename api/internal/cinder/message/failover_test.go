@@ -94,8 +94,10 @@ func TestOwnersLearnWhatAForcedFailoverDidToTheirVolumes(t *testing.T) {
 	alice := c.With("X-Auth-Token", "alice:ours")
 	bob := c.With("X-Auth-Token", "bob:theirs")
 
-	failed := fsm.VolumeResult{VolumeID: missed, Failed: true}
-	failed.ReplicationExtendedStatus = driverSaid
+	failed := fsm.VolumeResult{
+		VolumeID: missed, Failed: true,
+		ReplicationExtendedStatus: driverSaid,
+	}
 	switchTo(t, n, "site-b", fsm.Forced, failed)
 	n.Do(t, fsm.SetClusterDisabled{Cluster: apitest.ClusterAA}, volumeOf(uuidOf(5), "ours"))
 	n.Work(t)
@@ -121,7 +123,7 @@ func BenchmarkOwnerMessages(b *testing.B) {
 		fsm.SetQuota{ProjectID: fsm.DefaultQuota, Limits: []fsm.Limit{{Resource: fsm.ResourceVolumes, Max: -1}}})
 	results := make([]fsm.VolumeResult, volumes)
 	for i := range results {
-		results[i] = fsm.VolumeResult{VolumeID: uuidOf(i), VolumeUpdate: fsm.VolumeUpdate{ProviderLocation: "/dev/v"}}
+		results[i] = fsm.VolumeResult{VolumeID: uuidOf(i), ProviderLocation: "/dev/v"}
 		n.Do(b, volumeOf(uuidOf(i), fmt.Sprint("p", i/perProject)))
 		n.Do(b, fsm.EndOperation{Operation: n.Index, Host: "vol1@aa", Epoch: 1})
 	}

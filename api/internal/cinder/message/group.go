@@ -16,7 +16,7 @@ const (
 func groupMessages(state *fsm.State) []message {
 	var all []message
 	for _, w := range state.GroupWarnings() {
-		all = append(all, message{Failure: fsm.Failure{Number: w.Number, At: w.Group.CreatedAt}, project: w.Group.ProjectID, group: w.Group.ID})
+		all = append(all, message{Number: w.Number, At: w.Group.CreatedAt, project: w.Group.ProjectID, group: w.Group.ID})
 	}
 	return all
 }

@@ -40,7 +40,7 @@ func retentionMessages(state *fsm.State, project string) []message {
 			continue
 		}
 		all = append(all, message{
-			Failure:   fsm.Failure{Number: retainedNumberBase + v.Index, VolumeID: v.ID, At: v.Retention.DeletedAt},
+			Number: retainedNumberBase + v.Index, VolumeID: v.ID, At: v.Retention.DeletedAt,
 			project:   v.ProjectID,
 			retention: &retentionNotice{name: cmp.Or(v.Name, v.ID), expiresAt: v.Retention.ExpiresAt},
 		})

@@ -43,10 +43,11 @@ func (o *order) initialStatus() fsm.VolumeStatus {
 // CreateForRestore begins a volume of the default type from a backup, and returns it as it was
 // requested. With an empty name, it takes the name in the backup when the restore ends.
 func CreateForRestore(x *kit.Exchange, backup, name string) (fsm.Volume, error) {
-	o := order{backupID: backup, restores: true, Volume: fsm.Volume{
+	o := order{
+		backupID: backup, restores: true,
 		ID: x.NewID("volume"), ProjectID: x.Project, UserID: x.User, Status: fsm.StatusCreating,
 		Name: cmp.Or(name, fsm.RestoredNamePrefix+backup), Description: "auto-created_from_restore_from_backup",
-	}}
+	}
 	if x.Repeated {
 		return o.Volume, nil
 	}

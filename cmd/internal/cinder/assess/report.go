@@ -137,7 +137,7 @@ func (a *assessment) addUnassessed(r *Report) {
 
 	isNoNova := func(c client.SharedCause) bool { return c.Code == client.CauseNoNova }
 	if a.Nova == nil && !slices.ContainsFunc(r.Causes, isNoNova) {
-		r.Causes = append(r.Causes, client.SharedCause{Cause: client.Cause{Code: client.CauseNoNova, Verdict: client.ProtectionUnknown}})
+		r.Causes = append(r.Causes, client.SharedCause{Code: client.CauseNoNova, Verdict: client.ProtectionUnknown})
 	}
 }
 

@@ -70,10 +70,11 @@ func Convert(files []File, driver, secrets string, moveIn *MoveIn) (Result, erro
 		secrets: secrets,
 		moveIn:  moveIn,
 		warned:  map[string]bool{},
+
+		Files:       map[string]string{},
+		AwaitImport: moveIn != nil,
+		common:      maps.Clone(all.find(commonSection).options),
 	}
-	c.Files = map[string]string{}
-	c.AwaitImport = moveIn != nil
-	c.common = maps.Clone(all.find(commonSection).options)
 	maps.DeleteFunc(c.common, func(name string, _ *option) bool { return !commonOption.MatchString(name) })
 
 	// Convert the backends. Keystone comes first, because their warnings depend on it.

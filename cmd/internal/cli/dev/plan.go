@@ -131,10 +131,8 @@ func newNode(o Options, i int) *node {
 		scheme = "https://"
 	}
 	return &node{
-		Node: Node{
-			Name: name, API: scheme + at(0), Raft: at(1), Gossip: at(2), Dir: dir,
-			Argv: []string{o.Binary, "agent", "--config", filepath.Join(dir, "lockstep.yaml")},
-		},
+		Name: name, API: scheme + at(0), Raft: at(1), Gossip: at(2), Dir: dir,
+		Argv:   []string{o.Binary, "agent", "--config", filepath.Join(dir, "lockstep.yaml")},
 		listen: at(0), log: filepath.Join(dir, "log"),
 	}
 }

@@ -37,10 +37,11 @@ type failoverFlags struct {
 // request returns the request for a failover of what name identifies: a cluster, or a
 // service outside clusters.
 func (f *failoverFlags) request(cluster, host string) client.RunRequest {
-	return client.RunRequest{RunOptions: f.run, FailoverRequest: client.FailoverRequest{
-		Cluster: cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
+	return client.RunRequest{
+		RunOptions: f.run,
+		Cluster:    cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
 		PlanVersion: f.planVersion, Recovery: f.recovery, Point: f.point, Situation: f.situation,
-	}}
+	}
 }
 
 // limit returns the usual time limit of the request.

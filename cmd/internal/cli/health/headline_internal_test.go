@@ -34,7 +34,7 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 		"a policy acts":   {fencing, []advice.Step{{Level: advice.Bad}}, "CRITICAL: a@ceph is active at the primary site, but the deployment needs urgent attention. Policy p is fencing"},
 		"no leader":       {health{Membership: healthy.Membership, without: &term.Leaderless{}}, nil, "CRITICAL: "},
 		"a stale read":    {health{Membership: healthy.Membership, NotCurrent: "--stale"}, nil, "UNKNOWN: "},
-		"no permission":   {health{Status: client.Status{Clusters: 1}}, nil, "UNKNOWN: "},
+		"no permission":   {health{Clusters: 1}, nil, "UNKNOWN: "},
 	} {
 		if got := headline(tt.health, tt.steps); !strings.HasPrefix(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)

@@ -49,8 +49,8 @@ type kindCounts struct {
 func newSummary(records []fsm.Record) summary {
 	t := fsm.TallyOf(records)
 	s := summary{
-		Tally:  client.Tally{Records: t.Records, Volumes: t.Volumes, Snapshots: t.Snapshots, Attachments: t.Attachments, Digest: t.Digest.String()},
-		counts: counts{Unchanged: len(records)}, Kinds: []kindCounts{}, Checks: []client.ImportCheck{}, Findings: []client.ImportFinding{},
+		Records: t.Records, Volumes: t.Volumes, Snapshots: t.Snapshots, Attachments: t.Attachments, Digest: t.Digest.String(),
+		Unchanged: len(records), Kinds: []kindCounts{}, Checks: []client.ImportCheck{}, Findings: []client.ImportFinding{},
 	}
 	s.deleting = map[string]bool{}
 	for i := range records {

@@ -24,7 +24,7 @@ func TestARenewalWaitsUntilTheOtherNodesKnowOfIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := Renewal{Nodes: []NodeCertificate{{Node: "a"}, {Node: "b", Served: true, Certificate: Certificate{Until: time.Unix(renewed, 0)}}}}
+	r := Renewal{Nodes: []NodeCertificate{{Node: "a"}, {Node: "b", Served: true, Until: time.Unix(renewed, 0)}}}
 	if peers := r.peersOf(t.Context(), []*client.Client{c, nil}); len(peers) != 1 || asked.Load() < renewed {
 		t.Errorf("got %+v after %d questions", peers, asked.Load())
 	}

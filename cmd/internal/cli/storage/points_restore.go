@@ -68,7 +68,7 @@ the disks still return; repeat it to unlock the instance.
 func pointsToRestore(found client.PointHistories, typed string) ([]chosenPoint, error) {
 	for _, h := range found.Histories {
 		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
-			return []chosenPoint{{Point: client.Point{ID: h.Rollback.Point}, history: h}}, nil
+			return []chosenPoint{{ID: h.Rollback.Point, history: h}}, nil
 		}
 	}
 	return pointsUpTo(found, typed)

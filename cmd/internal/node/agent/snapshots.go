@@ -169,7 +169,7 @@ func (s *snapshots) keep(now time.Time) error {
 
 // keepState saves the given state if a snapshot is due and the state has changed, and removes old snapshots.
 // An urgent state is saved without waiting for the interval.
-func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error { //nolint:revive // the flag describes the state
+func (s *snapshots) keepState(state *fsm.State, now time.Time, isUrgent bool) error {
 	if err := writable.Check(s.Directory); err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func (w *writer) freeze() error {
 			return err
 		}
 		end := &End{Failover: f.ID, Phase: f.Phase, SHA256: hashOf(text)}
-		if err := w.put(Record{Decision: api.Decision{At: f.FinishedAt.Time()}, Ended: end}); err != nil {
+		if err := w.put(Record{At: f.FinishedAt.Time(), Ended: end}); err != nil {
 			return err
 		}
 

@@ -141,7 +141,7 @@ func (l *Log) Run(ctx context.Context) error {
 }
 
 func (l *Log) write(ctx context.Context) {
-	w := &writer{Log: l, chain: chain{dir: l.cfg.Dir, limit: l.cfg.FileSize, keep: l.cfg.Files}}
+	w := &writer{Log: l, dir: l.cfg.Dir, limit: l.cfg.FileSize, keep: l.cfg.Files}
 	w.check(cmp.Or(w.open(), w.mark()))
 	tick := time.NewTicker(syncEvery)
 	defer tick.Stop()

@@ -95,7 +95,7 @@ func (w *writer) freezeAbridged(r *fsm.Run) error {
 	}
 	text, err := api.RunRecord(r.Abridged())
 	if err == nil {
-		err = w.put(Record{Decision: api.Decision{At: r.FinishedAt.Time()}, Outcome: &Outcome{Run: r.ID, State: abridged, SHA256: hashOf(text)}})
+		err = w.put(Record{At: r.FinishedAt.Time(), Outcome: &Outcome{Run: r.ID, State: abridged, SHA256: hashOf(text)}})
 	}
 	w.frozen[key] = err == nil
 	return err
@@ -104,7 +104,7 @@ func (w *writer) freezeAbridged(r *fsm.Run) error {
 func outcomes(r *fsm.Run, hash string) (all []Record) {
 	add := func(at fsm.Time, o Outcome) {
 		o.Run = r.ID
-		all = append(all, Record{Decision: api.Decision{At: cmp.Or(at, r.FinishedAt).Time()}, Outcome: &o})
+		all = append(all, Record{At: cmp.Or(at, r.FinishedAt).Time(), Outcome: &o})
 	}
 
 	if r.Auto != nil {

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
-
-	"github.com/lockstep-storage/lockstep/api"
 )
 
 // markName is a file that exists from the start of a node until all its records are on disk. The
@@ -29,7 +27,7 @@ func (w *writer) mark() error {
 
 	path := filepath.Join(w.dir, markName)
 	if _, err := os.Stat(path); err == nil {
-		record := []Record{{Node: w.cfg.Node, Decision: api.Decision{At: time.Now().UTC(), Method: methodUnclean}}}
+		record := []Record{{Node: w.cfg.Node, At: time.Now().UTC(), Method: methodUnclean}}
 		if _, err := w.add(record); err != nil {
 			return err
 		}

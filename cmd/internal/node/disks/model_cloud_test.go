@@ -70,7 +70,7 @@ func inCloud(t *testing.T, seed uint64, test func(*cloud)) {
 		c := &cloud{
 			t: t, seed: seed, began: time.Now(), log: &raftLog{state: fsm.NewState()}, rng: rand.New(rand.NewPCG(seed, 0)), lag: 1,
 			reported: map[string]bool{}, instances: map[string]*instance{}, shown: map[string]shown{}, counts: map[string]int{},
-			pools: pools{at: map[string]pool{siteA: {}, siteB: {}}, stalled: map[string]bool{}},
+			at: map[string]pool{siteA: {}, siteB: {}}, stalled: map[string]bool{},
 		}
 		t.Cleanup(c.workers.Wait)
 		c.nova = &novatest.Sites{

@@ -33,7 +33,7 @@ func TestANewTrackerVisitsFinishedInstancesOnlyByAndBy(t *testing.T) {
 		c.pauseTracker()
 		c.pass(time.Minute)
 
-		nova := countingNova{agent: agent{Sites: c.nova, cloud: c}, visits: &atomic.Int64{}}
+		nova := countingNova{Sites: c.nova, cloud: c, visits: &atomic.Int64{}}
 		c.trackedNova = nova
 		c.trackerPaused = false
 		c.pass(15 * time.Second)

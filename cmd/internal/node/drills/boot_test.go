@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/instances"
-	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -118,8 +117,8 @@ func TestG19_TheCleanUpDeletesForgottenTwinsAndNoOtherServer(t *testing.T) {
 		n, mark := w.withNova(), map[string]string{"lockstep:twin_cluster": cluster}
 		n.guests = []*guest{
 			{id: "unmarked"},
-			{id: "real", Order: drills.Order{Metadata: mark, Disks: []string{"v0"}}},
-			{id: "forgotten", Order: drills.Order{Metadata: mark, Disks: []string{"c0"}}},
+			{id: "real", Metadata: mark, Disks: []string{"v0"}},
+			{id: "forgotten", Metadata: mark, Disks: []string{"c0"}},
 		}
 		r := w.drill(fsm.DrillOptions{})
 		for _, g := range n.guests {

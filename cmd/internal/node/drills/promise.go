@@ -21,7 +21,7 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	var next *preflight.Compliance
 	pledges := preflight.CheckCompliance(state, cl, e)
 	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) { // a failover to a site ends its breaches
-		pledges = append(pledges, preflight.Compliance{Standing: fsm.Standing{Target: cl.ActiveBackendID}})
+		pledges = append(pledges, preflight.Compliance{Target: cl.ActiveBackendID})
 	}
 
 	sourceDown := slices.ContainsFunc(e.Measured, func(m preflight.Measurement) bool { return m.Contact.Down })

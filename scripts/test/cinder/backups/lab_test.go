@@ -156,7 +156,7 @@ func (l *lab) exported(id string) (b *backupstore.Backup, service string) {
 		Size      int64  `json:"size"`
 	}
 	l.Must(json.Unmarshal(answer["backup-record"].Record, &r))
-	b = &backupstore.Backup{ID: id, VolumeID: r.Volume, Account: r.Project, Size: r.Size << 30, BackupPlace: backupstore.BackupPlace{Container: r.Container, Key: r.Key}}
+	b = &backupstore.Backup{ID: id, VolumeID: r.Volume, Account: r.Project, Size: r.Size << 30, Container: r.Container, Key: r.Key}
 	if r.Parent != "" {
 		b.Parent, _ = l.exported(r.Parent)
 	}

@@ -99,7 +99,7 @@ func stalledSnapshots(ctx context.Context, d *deployment) (outcome, error) {
 		}
 		if _, err = conn.Write([]byte{rpcInstallSnapshot}); err == nil {
 			err = codec.NewEncoder(conn, &codec.MsgpackHandle{}).Encode(&raft.InstallSnapshotRequest{
-				RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.node), Addr: []byte("127.0.0.1:9")},
+				ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(s.node), Addr: []byte("127.0.0.1:9"),
 				SnapshotVersion: 1, Term: status.Term - 1, LastLogIndex: 5, LastLogTerm: 1,
 				Configuration: config, ConfigurationIndex: 1, Size: 1 << 40,
 			})

@@ -252,7 +252,7 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 		_, err = a.client.Discard(ctx, client.DiscardRequest{Cluster: cluster, Site: c.BackendID, Force: true}, "") // the log has no rule about serving
 		return "", err
 	case fsm.RequestDrill:
-		r, err := a.client.RequestDrill(ctx, client.DrillRequest{Cluster: cluster, BackendID: c.Target, DrillOptions: client.DrillOptions{Keep: c.Options.Keep.String()}}, "")
+		r, err := a.client.RequestDrill(ctx, client.DrillRequest{Cluster: cluster, BackendID: c.Target, Keep: c.Options.Keep.String()}, "")
 		return r.ID, err
 	case fsm.CancelRun:
 		_, err = a.client.CancelRun(ctx, c.ID)

@@ -106,8 +106,8 @@ func (s step) missing(output string) string {
 // answer returns what the page shows as the answer to a question.
 func (s step) answer(question string) (answer string, ok bool) {
 	for _, line := range s.prints {
-		if i := strings.LastIndex(line, ": "); i >= 0 && strings.HasSuffix(question, ": ") && alike(line[:i], strings.TrimSuffix(question, ": ")) {
-			return line[i+2:], true
+		if before, after, ok := strings.CutLast(line, ": "); ok && strings.HasSuffix(question, ": ") && alike(before, strings.TrimSuffix(question, ": ")) {
+			return after, true
 		}
 	}
 	return "", false

@@ -97,10 +97,11 @@ func moveIn(t *testing.T, file []byte) *deployment {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &deployment{dump: file, Deployment: back.Deployment{
+	return &deployment{
+		dump:    file,
 		Records: cloud.Records, Cloud: cloud.ID, ImportedAt: cloud.At, Digest: fsm.TallyOf(cloud.Records).Digest.String(),
 		Connections: map[string]string{}, Now: cloud.At.Add(time.Hour),
-	}}
+	}
 }
 
 func (d *deployment) find(kind fsm.RecordKind, id string) *fsm.Record {

@@ -1,7 +1,7 @@
 - name: gossip-streams-unbounded
   guarantee: limits
   rule: a stranger can hold only a few gossip streams
-  new: 'Limits:  connlimit.Limits{Total: 100 * maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne},'
+  new: 'Total: 100 * maxStreams, Reserve: maxLocalStreams, PerAddress: maxStreamsOfOne,'
   tests: [./raftnode/internal/gossip GossipStreamsAreBounded]
 
 - name: gossip-packets-unchecked
