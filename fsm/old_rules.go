@@ -74,6 +74,7 @@ const (
 	protectsBackups    rule = 6 // scheduled backups outlast their users and on-site backups; see old_format5.go
 
 	ordersRetiredKeys rule = 7 // a retired key records its place in the log
+	refusalsKeepNoKey rule = 7 // a refused copy of a group retires no key
 	closesSnapshots   rule = 7 // see volume_compared_snapshot.go
 	keepsDiskFindings rule = 7 // a finding about a disk's replica outlasts a resize
 	blocksVolumes     rule = 7 // G26; see volume_divergence.go

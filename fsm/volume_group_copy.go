@@ -113,6 +113,9 @@ func (c CopyGroup) volume(s *State, each Copy) Volume {
 func (s *State) dropCopy(g *Group) {
 	for _, id := range s.GroupVolumes(g.ID) {
 		v, _ := s.stored(id)
+		if s.has(refusalsKeepNoKey) {
+			v.KeyID = "" // no data was written with it, so it is not retired
+		}
 		s.dropVolume(&v)
 	}
 	s.dropGroup(g)

@@ -128,3 +128,33 @@ func TestEachFailoverLeavesACopyWithItsOwnKey(t *testing.T) {
 	equal(t, "key of the first copy", l.keyOfCopy(lateWrite), "first")
 	equal(t, "key of the second copy", l.keyOfCopy(l.now+1), "second")
 }
+
+func TestARefusedCopyOfAGroupRetiresNoKey(t *testing.T) {
+	t.Parallel()
+	l := withKeys(t)
+	l.do(fsm.CreateGroupType{Type: fsm.GroupType{ID: "keyed", Name: "keyed"}},
+		fsm.CreateGroup{Group: fsm.Group{ID: "g", ProjectID: "q", GroupType: "keyed", VolumeTypes: []string{"luks"}, Cluster: dev}})
+	for _, id := range []string{"a", "b"} {
+		create := encrypted(id, "key-"+id)
+		create.Volume.ProjectID = "q"
+		create.Volume.GroupID = "g"
+		create.Volume.Replicated = true
+		l.done(create)
+	}
+
+	// With a former primary, the key of each dropped volume is kept.
+	l.claimed("f", "site-b")
+	switched := l.completed("f", 0)
+	switched.OldSite = fsm.OldSiteUnreachable
+	l.do(switched)
+	l.tell()
+	l.do(fsm.SetClusterDisabled{Cluster: dev})
+
+	// The quota admits the first copy, but not the second.
+	l.do(fsm.SetQuota{ProjectID: "q", Limits: []fsm.Limit{{Resource: "volumes", Max: 3}}})
+	cmd := groupCopy(l.s, "copy", "g")
+	cmd.Group.ProjectID = "q"
+	cmd.Copies[0].KeyID = "key-c"
+	cmd.Copies[1].KeyID = "key-d"
+	l.refused(cmd, fsm.ErrOverQuota)
+}
