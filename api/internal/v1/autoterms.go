@@ -28,6 +28,7 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 	if err != nil {
 		return fsm.AutoTerms{}, err
 	}
+
 	old, exists := state.AutoPolicy(name)
 	t := old.Terms
 	t.Clusters = asked.Clusters
@@ -38,7 +39,8 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 	t.Enable = asked.Enable
 
 	// The stored site and consent say nothing about other clusters, or about the opposite direction.
-	if !slices.ContainsFunc(t.Clusters, func(c string) bool { return slices.Contains(old.Terms.Clusters, c) }) {
+	keepsAnyCluster := slices.ContainsFunc(t.Clusters, func(c string) bool { return slices.Contains(old.Terms.Clusters, c) })
+	if !keepsAnyCluster {
 		t.Site = ""
 		t.AcceptedClusters = nil
 	}
@@ -48,19 +50,29 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 
 	t.UndrilledClusters = undrilledClusters(state, &old.Terms, asked)
 
-	// Store an inferred site too, because its nodes may be removed during an outage.
-	stores := preflight.StoresFenceScope(state)
-	first, _ := state.Cluster(t.Clusters[0])
-	inferred := state.SiteToFence(&t)
-	site := cmp.Or(asked.Site, inferred)
-	if site != inferred || (stores && site != "" && first.ActiveBackendID != t.Target) {
+	// Until an upgrade is finalized, the log format may be too old to hold a site, a consent or a tolerance.
+	formatHoldsScope := preflight.StoresFenceScope(state)
+
+	// Store a site that differs from the inferred one. Store an inferred site too, because its nodes
+	// may be removed during an outage, unless the first cluster is already active at the target.
+	firstCluster, _ := state.Cluster(t.Clusters[0])
+	inferredSite := state.SiteToFence(&t)
+	site := cmp.Or(asked.Site, inferredSite)
+	overridesSite := site != inferredSite
+	activeAtTarget := firstCluster.ActiveBackendID == t.Target
+	pinsSite := formatHoldsScope && site != "" && !activeAtTarget
+	if overridesSite || pinsSite {
 		t.Site = site
-		t.SiteBackendID = first.ActiveBackendID
+		t.SiteBackendID = firstCluster.ActiveBackendID
 	}
-	if stores && asked.AcceptDowntime {
+
+	// The consent covers the clusters outside the policy that its fence may stop, as of now.
+	if formatHoldsScope && asked.AcceptDowntime {
 		t.AcceptedClusters = preflight.StoppedClusters(state, &t)
 	}
-	if stores && !exists {
+
+	// Only a new policy gets the default tolerance.
+	if formatHoldsScope && !exists {
 		t.ToleratePercent = defaultToleratedPercent
 	}
 	if asked.Tolerate != "" {
@@ -112,7 +124,9 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 	sameScope := old.Terms.Mode == t.Mode && old.Terms.Target == t.Target && old.Terms.Servers == t.Servers &&
 		slices.Equal(old.Terms.Clusters, t.Clusters) && x.State.SiteToFence(&old.Terms) == x.State.SiteToFence(t)
 	clusters := preflight.UnacceptedClusters(x.State, t)
-	if sameScope && (len(clusters) == 0 || !preflight.StoresFenceScope(x.State)) {
+	formatHoldsScope := preflight.StoresFenceScope(x.State) // an older log format cannot record a consent
+	clustersNeedConsent := len(clusters) > 0 && formatHoldsScope
+	if sameScope && !clustersNeedConsent {
 		return ""
 	}
 
@@ -120,6 +134,7 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 	if len(clusters) > 0 {
 		stopped = append(stopped, "the workloads of "+strings.Join(clusters, ", "))
 	}
+
 	affected, err := h.stoppedInstances(x, t)
 	if err != nil {
 		stopped = append(stopped, fmt.Sprintf("possibly instances that Nova did not list (%s)", web.Cut(err.Error())))
@@ -130,6 +145,7 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 		}
 		stopped = append(stopped, explain.Count(count, "instance")+" ("+strings.Join(affected, ", ")+")")
 	}
+
 	if len(stopped) == 0 {
 		return ""
 	}
@@ -144,12 +160,14 @@ func (h *Handlers) stoppedInstances(x *web.Exchange, t *fsm.AutoTerms) ([]string
 	if h.Compute == nil {
 		return attachedInstances(x.State, slices.Concat(t.Clusters, preflight.StoppedClusters(x.State, t))), nil
 	}
+
 	ctx, cancel := context.WithTimeout(x.Context(), min(novaPatience, h.Timeout*2/3)) // the commit needs the rest
 	defer cancel()
 	survey, err := instances.Ask(ctx, h.Compute)
 	if err != nil {
 		return nil, err
 	}
+
 	stopped, err := survey.StoppedByFence(ctx, x.State, t)
 	var names []string
 	for _, s := range stopped {
