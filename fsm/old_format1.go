@@ -40,8 +40,9 @@ func (s *State) metLaterRelease() bool {
 	return later
 }
 
-// newRule returns the refusal of a rule that df4a9ef lacked, or nil while its rules hold.
-func (s *State) newRule(refusal error) error {
+// unlessReplayingOldLog returns the refusal of a rule that the release df4a9ef lacked.
+// It returns nil while the entries of that release replay, because the rule did not apply to them.
+func (s *State) unlessReplayingOldLog(refusal error) error {
 	if s.oldRules() {
 		return nil
 	}

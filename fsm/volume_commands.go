@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
@@ -25,8 +24,10 @@ type CreateVolume struct {
 }
 
 func (c CreateVolume) apply(s *State, m Meta) error {
-	if full := s.choose(&c.Volume, c.Choices); full != nil {
-		if cmp.Or(c.Volume.SnapshotID, c.Volume.SourceVolumeID, c.Volume.GroupID) != "" {
+	full := s.choose(&c.Volume, c.Choices) // sets the volume's host and pool
+	if full != nil {
+		tiedToCluster := c.Volume.SnapshotID != "" || c.Volume.SourceVolumeID != "" || c.Volume.GroupID != ""
+		if tiedToCluster {
 			return full
 		}
 		return s.recordUnplaced(&c.Volume, full, m)
@@ -38,9 +39,11 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 	}
 
 	op := &Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}
-	if cmp.Or(v.SnapshotID, v.SourceVolumeID, c.BackupID) == "" {
+	copiesData := v.SnapshotID != "" || v.SourceVolumeID != "" || c.BackupID != ""
+	if !copiesData {
 		op.Untyped = c.Untyped
-		if op.Formats, err = s.formats(&v, &c.Image); err != nil {
+		op.Formats, err = s.formats(&v, &c.Image)
+		if err != nil {
 			return err
 		}
 	}
@@ -55,15 +58,40 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 func (c CreateVolume) admit(s *State, m Meta) (v Volume, err error) {
 	v = c.Volume
 	v.Reference = ""
-	if err := cmp.Or(v.checkNew(), s.admitVolume(&v, m)); err != nil {
+	if err := v.checkNew(); err != nil {
 		return v, err
 	}
-	if v.Partial = c.Image.ID != ""; v.Partial && cmp.Or(v.SnapshotID, v.SourceVolumeID) != "" {
+	if err := s.admitVolume(&v, m); err != nil {
+		return v, err
+	}
+
+	// A volume from an image is partial until the image is written, and can have no other source.
+	fromImage := c.Image.ID != ""
+	isCopy := v.SnapshotID != "" || v.SourceVolumeID != ""
+	if fromImage && isCopy {
 		return v, refuseField(ErrInvalid, SeveralSources, "image_id", c.Image.ID)
 	}
+	v.Partial = fromImage
+
+	// A copy takes the image metadata of its source instead of those in the request.
 	v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata)
+	if err != nil {
+		return v, err
+	}
 	s.inheritImage(&v)
-	return v, cmp.Or(err, s.prepareCreateFromBackup(&v, c.BackupID), s.joinGroup(&v), s.checkSource(&v), s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size}))
+
+	// The order decides which refusal a command gets, so it must stay the same for a log to replay.
+	if err := s.prepareCreateFromBackup(&v, c.BackupID); err != nil {
+		return v, err
+	}
+	if err := s.joinGroup(&v); err != nil {
+		return v, err
+	}
+	if err := s.checkSource(&v); err != nil {
+		return v, err
+	}
+	err = s.checkQuota(&v, Usage{Volumes: 1, Gigabytes: v.Size})
+	return v, err
 }
 
 func (v *Volume) checkNew() error {
@@ -101,11 +129,15 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 	if err := s.placeVolume(v, m); err != nil {
 		return err
 	}
+
 	cl, _ := s.clusters.Get(v.clusterName())
-	if v.Replicated {
-		return cl.enabled()
+	if err := cl.enabled(); err != nil {
+		return err
 	}
-	return cmp.Or(cl.enabled(), s.refuseStranding(cl.Name, v.VolumeType))
+	if v.Replicated {
+		return nil
+	}
+	return s.refuseStranding(cl.Name, v.VolumeType)
 }
 
 // placeVolume is admitVolume, also for a cluster that is disabled.
@@ -113,7 +145,7 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 	if _, ok := s.volumes.Get(v.ID); ok {
 		return refuseField(ErrExists, VolumeExists, "id", v.ID)
 	}
-	if err := s.newRule(s.refuseAdopting(v.ID)); err != nil {
+	if err := s.unlessReplayingOldLog(s.refuseAdopting(v.ID)); err != nil {
 		return err
 	}
 
@@ -126,14 +158,34 @@ func (s *State) placeVolume(v *Volume, m Meta) error {
 		return err
 	}
 
-	// Set or clear the fields that a request may not choose.
-	v.Host, v.Cluster, v.Status = svc.Host, svc.Cluster, StatusCreating
-	v.ProjectID, v.UserID, v.VolumeType = intern(v.ProjectID), intern(v.UserID), intern(v.VolumeType)
-	v.BackendID, v.FailedEpoch, v.PreviousStatus, v.Nominal = "", 0, "", false
-	v.CreatedAt, v.UpdatedAt, v.Index = m.At, 0, s.nextIn(s.volumeOrder, m)
-	v.ImageMetadata, v.Copying, v.Partial = nil, false, false
-	v.ReplicationStatus, v.MigrationStatus, v.AdminMetadata = "", "", nil
-	v.NameID, v.Origin, v.Role, v.Cached = "", VolumeOrigin{}, "", ""
+	// Set the fields that a request may not choose.
+	v.Host = svc.Host
+	v.Cluster = svc.Cluster
+	v.Status = StatusCreating
+	v.CreatedAt = m.At
+	v.Index = s.nextIn(s.volumeOrder, m)
+
+	// Many volumes have the same values here, so they share the memory.
+	v.ProjectID = intern(v.ProjectID)
+	v.UserID = intern(v.UserID)
+	v.VolumeType = intern(v.VolumeType)
+
+	// Clear the other fields that a request may not choose.
+	v.BackendID = ""
+	v.FailedEpoch = 0
+	v.PreviousStatus = ""
+	v.Nominal = false
+	v.UpdatedAt = 0
+	v.ImageMetadata = nil
+	v.Copying = false
+	v.Partial = false
+	v.ReplicationStatus = ""
+	v.MigrationStatus = ""
+	v.AdminMetadata = nil
+	v.NameID = ""
+	v.Origin = VolumeOrigin{}
+	v.Role = ""
+	v.Cached = ""
 	v.RescuedFrom = ""
 	v.Disk = nil
 	v.Retention = VolumeRetention{}
@@ -156,15 +208,20 @@ func noVolume(id string) error {
 }
 
 func endCreate(e *ending) {
-	e.storedHere()
+	e.recordDataLocation()
 	if e.why != nil {
 		e.v.Uncreated = e.has(marksUncreated) //mutant:failed-creation-promoted
 		return
 	}
+
 	e.v.Status = StatusAvailable
 	e.noteFilled(e.v, e.op, e.m)
-	if e.v.Partial && e.op.Job.BackupID == "" { // it has its image now
-		e.v.Partial, e.v.Bootable = false, true
+
+	// A volume from a backup stays partial, because the restore is still to come.
+	filledFromImage := e.v.Partial && e.op.Job.BackupID == ""
+	if filledFromImage {
+		e.v.Partial = false
+		e.v.Bootable = true
 	}
 }
 
@@ -184,24 +241,27 @@ type DeleteVolume struct {
 const maxCascade = 1000
 
 func (c DeleteVolume) apply(s *State, m Meta) error {
-	v, seen, err := s.editVolume(c.ID)
+	// The status checks use the volume as API readers see it. Changes go to its record.
+	record, visible, err := s.editVolume(c.ID)
 	if err != nil {
 		return err
 	}
 
-	if seen.busy() || !c.Force && (!seen.Status.deletable() || s.attached(c.ID)) {
-		return statusRefusal(seen.Status, StatusAvailable, StatusError, StatusErrorDeleting, StatusErrorExtending)
+	// Force overrides the status and the attachments, but not an operation in progress.
+	needsForce := !visible.Status.deletable() || s.attached(c.ID)
+	if visible.busy() || (needsForce && !c.Force) {
+		return statusRefusal(visible.Status, StatusAvailable, StatusError, StatusErrorDeleting, StatusErrorExtending)
 	}
-	if err := s.refuseLost(v); err != nil {
+	if err := s.refuseLost(record); err != nil {
 		return err
 	}
-	if v.GroupID != "" {
-		return inGroup(v)
+	if record.GroupID != "" {
+		return inGroup(record)
 	}
 
 	// A volume that was never placed has no data, so no driver call is needed.
-	if v.unplaced() {
-		s.dropWith(&Operation{}, v)
+	if record.unplaced() {
+		s.dropWith(&Operation{}, record)
 		return nil
 	}
 
@@ -209,16 +269,16 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	op := &Operation{Kind: v.deletion(), Host: s.ownerFor(v, c.Host), Snapshots: snapshots}
-	if err := s.admitOperation(v, op); err != nil {
+	op := &Operation{Kind: record.deletion(), Host: s.ownerFor(record, c.Host), Snapshots: snapshots}
+	if err := s.admitOperation(record, op); err != nil {
 		return err
 	}
 
-	if s.shouldRetain(v.ID) { //mutant:retention-skipped
-		s.retainVolume(v.ID, m)
-		s.limitRetained([]string{v.ID}, m)
+	if s.shouldRetain(record.ID) { //mutant:retention-skipped
+		s.retainVolume(record.ID, m)
+		s.limitRetained([]string{record.ID}, m)
 	} else {
-		s.oweAs(v, StatusDeleting, op, m)
+		s.oweAs(record, StatusDeleting, op, m)
 	}
 	return nil
 }
@@ -245,7 +305,10 @@ func (s *State) cascade(c DeleteVolume) ([]string, error) {
 	}
 	for _, id := range ids {
 		sn, _ := deref(s.snapshots.Get(id))
-		if err := cmp.Or(sn.refuseGrouped(), sn.refuseUnadopted()); err != nil {
+		if err := sn.refuseGrouped(); err != nil {
+			return nil, err
+		}
+		if err := sn.refuseUnadopted(); err != nil {
 			return nil, err
 		}
 	}
@@ -258,7 +321,9 @@ func (s *State) snapshotsIn(volume string) (ids []string, busy bool) {
 	tree.EachChild(s.snapshotsOf, volume, func(key string, _ struct{}) bool {
 		id := key[len(volume)+1:]
 		sn, ok := s.snapshots.Get(id)
-		busy = busy || ok && sn.busy()
+		if ok && sn.busy() {
+			busy = true
+		}
 		ids = append(ids, id)
 		return len(ids) <= maxCascade
 	})
@@ -276,35 +341,39 @@ type ExtendVolume struct {
 }
 
 func (c ExtendVolume) apply(s *State, m Meta) error {
-	v, seen, err := s.editVolume(c.ID)
+	// The status check uses the volume as API readers see it. Changes go to its record.
+	record, visible, err := s.editVolume(c.ID)
 	if err != nil {
 		return err
 	}
 
-	if seen.Status != StatusAvailable && (seen.Status != StatusInUse || !c.InUse) {
-		return statusRefusal(seen.Status, StatusAvailable)
+	extendable := visible.Status == StatusAvailable || (visible.Status == StatusInUse && c.InUse)
+	if !extendable {
+		return statusRefusal(visible.Status, StatusAvailable)
 	}
-	if err := s.newRule(v.refuseUnadopted()); err != nil {
+	if err := s.unlessReplayingOldLog(record.refuseUnadopted()); err != nil {
 		return err
 	}
-	if c.Size <= v.Size {
-		return refuseField(ErrInvalid, VolumeSizeNotGreater, "new_size", c.Size, v.Size)
+	if c.Size <= record.Size {
+		return refuseField(ErrInvalid, VolumeSizeNotGreater, "new_size", c.Size, record.Size)
 	}
 
 	// The project's quota, the cluster and the pool must all allow the additional size.
-	if err := s.checkQuota(v, Usage{Gigabytes: c.Size - v.Size}); err != nil {
+	growth := c.Size - record.Size
+	if err := s.checkQuota(record, Usage{Gigabytes: growth}); err != nil {
 		return err
 	}
-	if cl, ok := s.clusters.Get(v.clusterName()); ok {
+	if cl, ok := s.clusters.Get(record.clusterName()); ok {
 		if err := cl.enabled(); err != nil {
 			return err
 		}
 	}
-	if !c.Room.takes(s, v.clusterName(), c.Size-v.Size) {
-		return poolsFilled(v.clusterName())
+	if !c.Room.takes(s, record.clusterName(), growth) {
+		return poolsFilled(record.clusterName())
 	}
 
-	return s.begin(v, &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: c.Size - v.Size}, Host: s.ownerFor(v, c.Host)}, m)
+	op := &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: growth}, Host: s.ownerFor(record, c.Host)}
+	return s.begin(record, op, m)
 }
 
 func statusRefusal(is VolumeStatus, allowed ...VolumeStatus) error {
@@ -322,7 +391,8 @@ func busyRefusal(is VolumeStatus) error {
 
 func endExtend(e *ending) {
 	if e.why == nil {
-		if e.v.Size = e.op.Size; e.v.Status != StatusInUse {
+		e.v.Size = e.op.Size
+		if e.v.Status != StatusInUse {
 			e.v.Status = StatusAvailable
 		}
 	}

@@ -32,7 +32,7 @@ func (c ManageVolume) apply(s *State, m Meta) error {
 	if err := checkReference(v.Reference); err != nil {
 		return err
 	}
-	if err := s.newRule(s.refuseManaged(v.Reference)); err != nil {
+	if err := s.unlessReplayingOldLog(s.refuseManaged(v.Reference)); err != nil {
 		return err
 	}
 	v.Size, v.SnapshotID, v.SourceVolumeID, v.GroupID = 0, "", "", ""
@@ -65,7 +65,7 @@ func endManage(e *ending) {
 	e.v.Status, e.v.FailedEpoch = StatusError, 0
 	if e.why = e.report.adoption(e.State, e.v); e.why == nil {
 		e.v.Status, e.v.Size = StatusAvailable, e.report.Size
-		e.storedHere()
+		e.recordDataLocation()
 		e.noteFirstCopy(e.v, e.m)
 	}
 }

@@ -138,8 +138,9 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 	s.settleCopy(v.GroupID, m)
 }
 
-// storedHere records that the active site has the volume's data, and whether the data are replicated.
-func (e *ending) storedHere() {
+// recordDataLocation records that the active site has the volume's data,
+// and whether the data are replicated.
+func (e *ending) recordDataLocation() {
 	if e.why == nil {
 		e.applyReplicaAnswer(e.v, e.report.HasReplica)
 	}

@@ -40,7 +40,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 
 	snapshots, busy := s.snapshotsIn(v.ID)
 	switch {
-	case s.newRule(v.refuseUnadopted()) != nil:
+	case s.unlessReplayingOldLog(v.refuseUnadopted()) != nil:
 		return v.refuseUnadopted()
 	case !t.Encryption.Like(s.EncryptionOf(v.VolumeType)):
 		return refuseField(ErrConflict, EncryptionDiffers, "new_type", t.Name)
@@ -98,7 +98,7 @@ func endRetype(e *ending) {
 		}
 
 		e.v.Replicated, e.v.Multiattach, e.v.BackendID = e.op.Replicated, e.op.Multiattach, ""
-		e.storedHere()
+		e.recordDataLocation()
 		if e.has(keepsConnections) {
 			e.keepConnections(e.v, oldSite, oldEpoch)
 		}

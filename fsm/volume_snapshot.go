@@ -157,7 +157,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if !ok || host == "" {
 		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
-	if err := cmp.Or(s.newRule(v.refuseUnadopted()), s.RefuseUnconfirmedOwner(v.ID), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
+	if err := cmp.Or(s.unlessReplayingOldLog(v.refuseUnadopted()), s.RefuseUnconfirmedOwner(v.ID), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
 		return nil, nil, err
 	}
 
