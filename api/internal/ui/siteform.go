@@ -28,8 +28,8 @@ const (
 	siteTime = 5 * time.Minute
 )
 
-// leaving is the form that fails over a whole site.
-type leaving struct {
+// siteFailoverForm is the form that fails over a whole site.
+type siteFailoverForm struct {
 	sending
 	client.Naming // on which its clusters agree
 
@@ -46,7 +46,7 @@ type leaving struct {
 	Situations map[string]string
 }
 
-// situationsOf reads [leaving].Situations. Each value is a situation, a space, and a cluster.
+// situationsOf reads [siteFailoverForm].Situations. Each value is a situation, a space, and a cluster.
 func situationsOf(form url.Values) map[string]string {
 	all := map[string]string{}
 	for _, value := range form["situations"] {
@@ -59,19 +59,22 @@ func situationsOf(form url.Values) map[string]string {
 }
 
 // Back returns the path of the site's page.
-func (f *leaving) Back() string { return sitePath(f.Asked.Site) }
+func (f *siteFailoverForm) Back() string { return sitePath(f.Asked.Site) }
 
 // Leaves reports whether the user has left a cluster out.
-func (f *leaving) Leaves(cluster string) bool { return slices.Contains(f.Asked.Except, cluster) }
+func (f *siteFailoverForm) Leaves(cluster string) bool {
+	return slices.Contains(f.Asked.Except, cluster)
+}
 
 // Seen names a move as the plan shows it. The confirmation covers no other.
-func (*leaving) Seen(m *departure.Move) string {
+func (*siteFailoverForm) Seen(m *departure.Move) string {
 	return url.QueryEscape(fmt.Sprint(m.Before.Epoch, " ", m.Cluster, " ", m.Group))
 }
 
 // Verdict says in a word what would become of a move.
-func (*leaving) Verdict(m *departure.Move) advice.Sentence {
-	switch _, refused := m.Obstacle(); {
+func (*siteFailoverForm) Verdict(m *departure.Move) advice.Sentence {
+	_, refused := m.Obstacle()
+	switch {
 	case refused:
 		return advice.Sentence{Level: advice.Bad, Text: "refused"}
 	case !m.Due():
@@ -93,11 +96,12 @@ func orderOf(x *web.Exchange, form url.Values) departure.Order {
 
 // openSite answers GET /ui/sites/{site}/failover.
 func (h *Handlers) openSite(x *web.Exchange) error {
-	return h.askSite(x, &leaving{Key: uuid.NewString(), Asked: orderOf(x, x.Query), Moment: momentFieldsOf(x.Query)}, http.StatusOK)
+	f := &siteFailoverForm{Key: uuid.NewString(), Asked: orderOf(x, x.Query), Moment: momentFieldsOf(x.Query)}
+	return h.askSite(x, f, http.StatusOK)
 }
 
 // askSite answers with the form, and with what the failovers would do.
-func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
+func (h *Handlers) askSite(x *web.Exchange, f *siteFailoverForm, status int) error {
 	l, err := h.look(x)
 	if err != nil {
 		return err
@@ -115,7 +119,10 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	if f.outdated {
 		f.forgetChoices()
 	}
-	if isNew && f.Asked.Mode == client.Forced && l.isHealthyAt(site) { // the link is from an outage that has ended
+
+	// A link that asks for a forced failover of a healthy site is from an outage that has ended.
+	isStaleLink := isNew && f.Asked.Mode == client.Forced && l.isHealthyAt(site)
+	if isStaleLink {
 		f.Asked.Mode = ""
 	}
 
@@ -123,20 +130,25 @@ func (h *Handlers) askSite(x *web.Exchange, f *leaving, status int) error {
 	shownBefore := f.Situations
 	f.Situations = departure.Situations(l.clusters)
 	maps.Copy(f.Situations, shownBefore)
-	if proposed := f.survey(l); isNew {
-		f.preselect(l, proposed)
+
+	proposedTarget := f.loadOptions(l)
+	if isNew {
+		f.preselect(l, proposedTarget)
 	}
 
-	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err == nil {
+	// Plan the failovers. If that fails, the form shows the error in place of the plan.
+	f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode)
+	if err == nil {
 		f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters)
 	}
 	if err != nil {
 		f.NoPlan = errorInForm(err)
 	}
-	f.check(x.Context(), c, l)
+	f.runPreflight(x.Context(), c, l)
 
 	s := question("Fail over "+f.SiteName(site), "Where should the clusters of %s fail over to?", f.SitePhrase(site))
-	s.Say.More, s.Body = advice.LostSite(f.Clusters).Text, f
+	s.Say.More = advice.LostSite(f.Clusters).Text
+	s.Body = f
 	return h.renderForm(x, l, status, "forms/site", s)
 }
 
@@ -146,15 +158,15 @@ func (l *look) isHealthyAt(site string) bool {
 }
 
 // forgetChoices drops what the user has decided in a situation that has passed.
-func (f *leaving) forgetChoices() {
+func (f *siteFailoverForm) forgetChoices() {
 	f.Situations = nil
 	f.Asked.Mode = ""
 	f.Asked.HostsOff = false
 	f.Asked.LostHosts = nil
 }
 
-// survey finds what the form can offer, and returns the target to propose.
-func (f *leaving) survey(l *look) (target string) {
+// loadOptions finds what the form can offer, and returns the target to propose.
+func (f *siteFailoverForm) loadOptions(l *look) (target string) {
 	site := f.Asked.Site
 	f.Clusters = l.clustersAt(site)
 	f.Naming = advice.CommonNaming(f.Clusters)
@@ -167,10 +179,12 @@ func (f *leaving) survey(l *look) (target string) {
 		f.Asked.Mode = advice.LeavingMode(l.clusters, site)
 	}
 
-	switch groups := slices.ContainsFunc(f.Clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID != cl.SiteID(site) }); {
+	// A cluster that is active elsewhere is listed because one of its groups is active at this site.
+	hasSeparateGroups := slices.ContainsFunc(f.Clusters, func(cl client.Cluster) bool { return cl.ActiveBackendID != cl.SiteID(site) })
+	switch {
 	case len(f.Targets) == 1:
 		target = f.Targets[0]
-	case !groups:
+	case !hasSeparateGroups:
 		target = advice.CommonTarget(f.Clusters)
 	}
 	if target == "" {
@@ -180,9 +194,11 @@ func (f *leaving) survey(l *look) (target string) {
 }
 
 // preselect fills in a new form.
-func (f *leaving) preselect(l *look, target string) {
+func (f *siteFailoverForm) preselect(l *look, target string) {
 	f.Asked.Target = cmp.Or(f.SiteLabel(f.Asked.Target), target)
-	f.Asked.Servers, f.Asked.Enable = f.Nova, !slices.ContainsFunc(f.Clusters, advice.DisabledOnPurpose)
+	f.Asked.Servers = f.Nova
+	f.Asked.Enable = !slices.ContainsFunc(f.Clusters, advice.DisabledOnPurpose)
+
 	for _, cl := range l.clusters {
 		if cl.PreviousSite == cl.SiteID(f.Asked.Site) {
 			f.Asked.Leave = append(f.Asked.Leave, spared(cl)...)
@@ -191,9 +207,9 @@ func (f *leaving) preselect(l *look, target string) {
 	f.Asked.Leave = slices.Compact(slices.Sorted(slices.Values(f.Asked.Leave)))
 }
 
-// check runs the preflight checks. A slow Nova must not hide those of the storage.
-func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
-	within := func(limit time.Duration) bool {
+// runPreflight runs the preflight checks. A slow Nova must not hide those of the storage.
+func (f *siteFailoverForm) runPreflight(ctx context.Context, c *client.Client, l *look) {
+	checkWithin := func(limit time.Duration) (inTime bool) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		f.Moves.Check(ctx, c)
@@ -207,30 +223,34 @@ func (f *leaving) check(ctx context.Context, c *client.Client, l *look) {
 
 	// Try with the instances first. If that times out, check again without them.
 	if f.Asked.Servers {
-		if f.NoServers = !within(limit); !f.NoServers {
+		inTime := checkWithin(limit)
+		f.NoServers = !inTime
+		if inTime {
 			return
 		}
 		for _, m := range f.Moves {
-			m.Options, m.Checked = client.RunOptions{}, nil
+			m.Options = client.RunOptions{}
+			m.Checked = nil
 		}
 	}
 
 	if l.led && f.Asked.Mode == client.Planned {
 		limit = planPatience
 	}
-	within(limit)
+	checkWithin(limit)
 }
 
 // sendSite answers POST /ui/sites/{site}/failover. Once it has begun to request failovers, it
 // requests them all, even if the browser leaves.
 func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
-	f := &leaving{sending: sendingOf(form), Asked: orderOf(x, form), Moment: momentFieldsOf(form), Situations: situationsOf(form)}
+	f := &siteFailoverForm{sending: sendingOf(form), Asked: orderOf(x, form), Moment: momentFieldsOf(form), Situations: situationsOf(form)}
 	c, _, err := h.connect(x)
 	if err != nil {
 		return err
 	}
+
 	return x.Outlast(client.ServerListTime+siteTime+2*patience, func(left func() bool) error {
-		err := f.agree(x.Context(), c, form)
+		err := f.verifyConsent(x.Context(), c, form)
 		if left() { //mutant:abandoned-site-is-requested
 			return web.NewFault(http.StatusRequestTimeout, "The browser has left, so nothing was done.")
 		}
@@ -244,17 +264,23 @@ func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
 	})
 }
 
-// agree finds the moves, and makes sure that they are the ones that the user has seen and confirmed.
-func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) (err error) {
-	if f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode); err != nil {
+// verifyConsent finds the moves, and makes sure that they are the ones that the user has seen and confirmed.
+func (f *siteFailoverForm) verifyConsent(ctx context.Context, c *client.Client, form url.Values) (err error) {
+	f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode)
+	if err != nil {
 		return err
 	}
 	o := f.Asked
 	if o.Mode != client.Planned && o.Mode != client.Forced {
 		return objection(http.StatusBadRequest, "The mode %q must be planned or forced.", web.Cut(o.Mode))
 	}
-	if err := confirm(form, o.Site); err != nil && (o.Mode == client.Forced || o.Servers || o.AllowAttached) { //mutant:site-without-confirmation
-		return err
+
+	// The user must type the site's name if the failover can lose writes or interrupt instances.
+	needsConfirmation := o.Mode == client.Forced || o.Servers || o.AllowAttached
+	if needsConfirmation { //mutant:site-without-confirmation
+		if err := confirm(form, o.Site); err != nil {
+			return err
+		}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, client.ServerListTime+patience)
@@ -263,7 +289,8 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 	if err != nil {
 		return err
 	}
-	if f.Moves, err = o.Moves(ctx, c, clusters); err != nil {
+	f.Moves, err = o.Moves(ctx, c, clusters)
+	if err != nil {
 		return objection(http.StatusBadRequest, "Nothing was done: %s.", err)
 	}
 
@@ -287,12 +314,12 @@ func (f *leaving) agree(ctx context.Context, c *client.Client, form url.Values) 
 }
 
 // request requests all failovers, and returns an objection unless each has begun.
-func (f *leaving) request(ctx context.Context, c *client.Client) error {
+func (f *siteFailoverForm) request(ctx context.Context, c *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, siteTime)
 	defer cancel()
 
 	status := http.StatusConflict
-	if f.Moves.Request(ctx, c) != nil {
+	if err := f.Moves.Request(ctx, c); err != nil {
 		status = http.StatusServiceUnavailable
 	}
 	f.Moves.RequestRest(ctx, c, func(m *departure.Move) {

@@ -18,7 +18,7 @@ func TestASiteThatHasPartlyLeftForgetsOutdatedChoices(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	f := &leaving{
+	f := &siteFailoverForm{
 		Asked: departure.Order{Mode: client.Forced, RunOptions: client.RunOptions{HostsOff: true}},
 		Moves: departure.Moves{
 			{Cluster: "a", Begun: client.Failover{ID: "f1"}},

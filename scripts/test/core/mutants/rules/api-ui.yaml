@@ -37,7 +37,7 @@
 - name: site-without-confirmation
   guarantee: G17
   rule: a forced failover of a site needs its name
-  new: 'if err := confirm(form, o.Site); err != nil && o.Servers {'
+  new: 'if needsConfirmation && o.Servers {'
   tests: [./api/internal/ui FormsRefuse]
 
 - name: old-form-moves-a-site
