@@ -53,9 +53,9 @@ func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protec
 	switch none := (client.ProtectionCount{}); {
 	case p.VolumeCounts != none || p.ServerCounts != none:
 	case !c.Led:
-		t.of(doubt(string(preflight.NoLeader), "this node knows no volume, and reaches no leader that could tell"))
+		t.of(unknownCause(string(preflight.NoLeader), "this node knows no volume, and reaches no leader that could tell"))
 	case c.Query.Project != "":
-		t.of(doubt(client.CauseEmptyProject, "no volume or server of this project was found"))
+		t.of(unknownCause(client.CauseEmptyProject, "no volume or server of this project was found"))
 	}
 
 	// The causes are sorted with the worst first, so the first one gives the overall verdict.

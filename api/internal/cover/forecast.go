@@ -17,7 +17,7 @@ import (
 // forecast is a dry run of what would happen to Nova's servers in a forced failover to each target.
 type forecast struct {
 	servers    map[string]*instances.Server // by id
-	verdicts   map[trip]*instances.Verdict
+	verdicts   map[serverMove]*instances.Verdict
 	isHostDown func(name string) bool // set together with servers
 	warnings   []string
 	novaDisks  instances.NovaDisks
@@ -28,12 +28,12 @@ type forecast struct {
 	age        time.Duration // of that check; 0 before the first one
 }
 
-// trip identifies the move of one server in the failover of a cluster to a target.
-type trip struct{ server, cluster, target string }
+// serverMove identifies the move of one server in the failover of a cluster to a target.
+type serverMove struct{ server, cluster, target string }
 
 func (c *Census) forecast(ctx context.Context, nova instances.Compute) forecast {
 	if nova == nil {
-		return forecast{missing: doubt(client.CauseNoNova, "this node cannot ask Nova about servers")}
+		return forecast{missing: unknownCause(client.CauseNoNova, "this node cannot ask Nova about servers")}
 	}
 
 	// Ask Glance meanwhile. Its answer is of no use without Nova's.
@@ -54,7 +54,7 @@ func (c *Census) forecast(ctx context.Context, nova instances.Compute) forecast 
 
 // novaSilent returns the cause for an error of a request to Nova.
 func novaSilent(ctx context.Context, err error) client.Cause {
-	cause := doubt(client.CauseNovaSilent, "Nova did not list the instances")
+	cause := unknownCause(client.CauseNovaSilent, "Nova did not list the instances")
 	cause.Detail = fmt.Sprintf("%.400v", err)
 	if ctx.Err() != nil {
 		cause.Detail = "its answer did not arrive in time"
@@ -67,14 +67,14 @@ func novaSilent(ctx context.Context, err error) client.Cause {
 	return cause
 }
 
-// doubt returns a cause that leaves the protection unknown.
-func doubt(code, message string) client.Cause {
+// unknownCause returns a cause that leaves the protection unknown.
+func unknownCause(code, message string) client.Cause {
 	return client.Cause{Code: code, Verdict: client.ProtectionUnknown, Message: message}
 }
 
 // ask reads Nova once, and plans the forced failover of each cluster to each of its targets.
 func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, error) {
-	f := forecast{verdicts: map[trip]*instances.Verdict{}}
+	f := forecast{verdicts: map[serverMove]*instances.Verdict{}}
 	survey, err := instances.Ask(ctx, nova)
 	if err != nil {
 		return f, err
@@ -104,7 +104,7 @@ func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, err
 // add records the verdicts of a plan, and those of its warnings that are new and concern a server.
 func (f *forecast) add(cluster, target string, plan instances.Plan) {
 	for i, v := range plan.Servers {
-		f.verdicts[trip{v.ID, cluster, target}] = &plan.Servers[i]
+		f.verdicts[serverMove{v.ID, cluster, target}] = &plan.Servers[i]
 	}
 	for _, w := range plan.Warnings {
 		text := cluster + ": " + w.Message
@@ -135,7 +135,7 @@ func unselectedDisks() client.Cause {
 
 // causes returns the blockers and uncertainties of a server's recovery. It omits blockers about a volume if ofVolumes,
 // the causes of the server's volumes, already make the server unprotected. Likewise for Nova's own disks.
-func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause) {
+func (f *forecast) causes(t serverMove, ofVolumes []client.Cause) (all []client.Cause) {
 	v := f.verdicts[t]
 	lacksReplicas := slices.ContainsFunc(ofVolumes, isAboutMissingDiskReplicas)
 	switch {
@@ -144,9 +144,9 @@ func (f *forecast) causes(t trip, ofVolumes []client.Cause) (all []client.Cause)
 	case v == nil && lacksReplicas: // a plan ignores disks whose replication has not begun
 		return nil
 	case v == nil && f.isPeriodic && f.servers[t.server] != nil:
-		return []client.Cause{doubt(client.CauseNotChecked, "this node's periodic check has not found out whether Nova can recover it")}
+		return []client.Cause{unknownCause(client.CauseNotChecked, "this node's periodic check has not found out whether Nova can recover it")}
 	case v == nil:
-		return []client.Cause{doubt(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
+		return []client.Cause{unknownCause(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
 	}
 
 	add := func(n instances.Note, verdict string) {

@@ -56,7 +56,7 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 		return forecast{missing: novaSilent(ctx, err)}
 	}
 
-	f := forecast{verdicts: map[trip]*instances.Verdict{}, isPeriodic: true}
+	f := forecast{verdicts: map[serverMove]*instances.Verdict{}, isPeriodic: true}
 	f.setServers(listed)
 	isDown := map[string]bool{}
 	for _, host := range hosts {
@@ -76,7 +76,7 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 			plan := cloud.LastPlan(&cl, target)
 			for i := range plan.Servers {
 				if v := &plan.Servers[i]; f.servers[v.ID] != nil {
-					f.verdicts[trip{v.ID, name, target}] = v
+					f.verdicts[serverMove{v.ID, name, target}] = v
 				}
 			}
 			if !plan.AsOf.IsZero() {

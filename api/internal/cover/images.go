@@ -34,7 +34,7 @@ func listImages(ctx context.Context, nova instances.Compute) (found images) {
 // shelvedCauses returns why the root disk of a shelved server may not survive a site loss. Each image that claims
 // to be that disk must be safe, so that a tenant cannot make another's server look protected.
 func (all *images) shelvedCauses(s *instances.Server, hasVolumes bool) []client.Cause {
-	unchecked := doubt(client.CauseImageUnchecked, "the instance is shelved, and its image in Glance may not survive a site loss")
+	unchecked := unknownCause(client.CauseImageUnchecked, "the instance is shelved, and its image in Glance may not survive a site loss")
 	own := all.byServer[s.ID]
 	switch {
 	case all.err != nil:

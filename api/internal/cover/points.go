@@ -171,7 +171,7 @@ func (c *Census) setsOf(cluster string) *clusterSets {
 }
 
 // pointCauses returns why the disks of a server can recover to different moments, given the causes of the single disks.
-func (c *Census) pointCauses(t trip, ofDisks []client.Cause) []client.Cause {
+func (c *Census) pointCauses(t serverMove, ofDisks []client.Cause) []client.Cause {
 	set := c.setsOf(t.cluster).byInstance[strings.ToLower(t.server)]
 	if set == nil || set.Site == t.target {
 		return nil

@@ -28,8 +28,11 @@ type disk struct {
 func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tally) client.Protection {
 	f := c.forecast(ctx, nova)
 	p := client.Protection{NovaAnswered: f.missing.Code == "", Warnings: f.warnings, Servers: []client.ServerProtection{}}
-	if !p.NovaAnswered && (nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)) {
-		t.of(f.missing) // Nova may have servers that no attachment names
+	if !p.NovaAnswered {
+		usesNova := nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)
+		if usesNova {
+			t.of(f.missing) // Nova may have servers that no attachment names
+		}
 	}
 
 	p.Inventory = inventoryView(nova)
@@ -45,24 +48,29 @@ func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tal
 		}
 		count(&p.ServerCounts, s.Verdict)
 		if !c.Sees(s.Project) {
-			t.addServer(unnamed(&s))
+			t.addServer(anonymized(&s))
 			continue
 		}
-		if t.addServer(&s); c.listsServer(&s) {
+		t.addServer(&s)
+		if c.listsServer(&s) {
 			p.Servers = append(p.Servers, s)
 		}
 	}
 
+	// List the worst servers first, and cut the list to one page.
 	slices.SortStableFunc(p.Servers, func(a, b client.ServerProtection) int { return rank(a.Verdict) - rank(b.Verdict) })
 	p.TotalServers = len(p.Servers)
-	if limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers); !c.Unpaged && len(p.Servers) > limit {
-		p.Servers, p.NextServers = p.Servers[:limit], markerOf(&p.Servers[limit-1])
+	limit := min(cmp.Or(c.Query.Limit, maxServers), maxServers)
+	hasNextPage := !c.Unpaged && len(p.Servers) > limit
+	if hasNextPage {
+		p.Servers = p.Servers[:limit]
+		p.NextServers = markerOf(&p.Servers[limit-1])
 	}
 	return p
 }
 
-// unnamed returns the causes of a server without its name, and without the details, which may have it.
-func unnamed(s *client.ServerProtection) *client.ServerProtection {
+// anonymized returns the causes of a server without its name, and without the details, which may have it.
+func anonymized(s *client.ServerProtection) *client.ServerProtection {
 	causes := slices.Clone(s.Causes)
 	for i := range causes {
 		causes[i].Detail = ""
@@ -105,6 +113,7 @@ func (c *Census) disks(f *forecast) map[string][]disk {
 			all[id] = nil
 		}
 	}
+
 	optOuts := preflight.OptOutsOf(c.State)
 	for a := range c.State.EveryAttachment(0) {
 		if d, counts := c.attachedDisk(&a, optOuts); counts {
@@ -112,6 +121,7 @@ func (c *Census) disks(f *forecast) map[string][]disk {
 			all[id] = append(all[id], d)
 		}
 	}
+
 	for v := range c.State.Disks() {
 		if d, counts := c.novaDisk(&v); counts {
 			all[v.Disk.Owner.ID] = append(all[v.Disk.Owner.ID], d)
@@ -141,25 +151,31 @@ func (c *Census) novaDisk(v *fsm.Volume) (disk, bool) {
 
 // judgeServer gives a server the causes that it has in any of its clusters, each once.
 func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.ServerProtection {
-	s, byCluster := client.ServerProtection{ID: id}, map[string][]disk{}
+	s := client.ServerProtection{ID: id}
+	byCluster := map[string][]disk{}
 	for _, d := range disks {
-		s.Project, byCluster[d.cluster] = d.project, append(byCluster[d.cluster], d)
+		s.Project = d.project
+		byCluster[d.cluster] = append(byCluster[d.cluster], d)
 	}
 
+	// Nova's name and project, if it knows the server, replace those in the records.
 	if records := c.State.DisksOf(id); len(records) > 0 {
 		s.Name = records[0].Disk.Owner.Name
 	}
 	known := f.servers[id]
 	if known != nil {
-		s.Name, s.Project = known.Name, cmp.Or(known.Project, s.Project)
+		s.Name = known.Name
+		s.Project = cmp.Or(known.Project, s.Project)
 	}
 
 	// A server is exempt only if all its volumes opt out.
-	if len(disks) > 0 && !slices.ContainsFunc(disks, func(d disk) bool { return !d.optedOut }) {
+	needsProtection := slices.ContainsFunc(disks, func(d disk) bool { return !d.optedOut })
+	if len(disks) > 0 && !needsProtection {
 		s.Verdict = client.ProtectionExempt
 		return s
 	}
 
+	// Begin with the causes that do not depend on a cluster.
 	if known != nil && c.ServerCauses != nil {
 		s.Causes = c.ServerCauses(known)
 	}
@@ -169,9 +185,12 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 		s.Causes = []client.Cause{f.causeWithoutVolumes(known)}
 	}
 
+	// Add the causes in each cluster, but only one of each kind.
 	for _, cluster := range slices.Sorted(maps.Keys(byCluster)) {
-		for _, cause := range c.bestTrip(f, trip{server: id, cluster: cluster}, byCluster[cluster]) {
-			if !slices.ContainsFunc(s.Causes, func(has client.Cause) bool { return kindOf(has) == kindOf(cause) }) {
+		move := serverMove{server: id, cluster: cluster}
+		for _, cause := range c.causesAtBestTarget(f, move, byCluster[cluster]) {
+			isDuplicate := slices.ContainsFunc(s.Causes, func(has client.Cause) bool { return kindOf(has) == kindOf(cause) })
+			if !isDuplicate {
 				s.Causes = append(s.Causes, cause)
 			}
 		}
@@ -193,29 +212,42 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 	return s
 }
 
-// bestTrip returns the causes at the best target for a server. Its replicas and a compute host for it
-// must be at the same target.
-func (c *Census) bestTrip(f *forecast, t trip, disks []disk) (best []client.Cause) {
-	targets := c.targets(t.cluster)
+// causesAtBestTarget returns the causes at the best target for a server. Its replicas and a compute
+// host for it must be at the same target.
+func (c *Census) causesAtBestTarget(f *forecast, move serverMove, disks []disk) (best []client.Cause) {
+	targets := c.targets(move.cluster)
 	if len(targets) == 0 {
-		return c.diskCauses(t, disks)
+		return c.diskCauses(move, disks)
 	}
+
 	for i, target := range targets {
-		t.target = target
-		causes := c.diskCauses(t, disks)
-		causes = append(causes, c.pointCauses(t, causes)...)
-		if causes = append(causes, f.causes(t, causes)...); i == 0 || cmp.Or(rank(worst(causes))-rank(worst(best)), len(best)-len(causes)) > 0 {
+		move.target = target
+		causes := c.diskCauses(move, disks)
+		causes = append(causes, c.pointCauses(move, causes)...)
+		causes = append(causes, f.causes(move, causes)...)
+		if i == 0 || isBetter(causes, best) {
 			best = causes
 		}
 	}
 	return best
 }
 
-func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
-	cl, _ := c.State.Cluster(t.cluster)
+// isBetter reports whether the causes a give a better verdict than b, or the same verdict with fewer causes.
+func isBetter(a, b []client.Cause) bool {
+	rankA := rank(worst(a))
+	rankB := rank(worst(b))
+	if rankA != rankB {
+		return rankA > rankB
+	}
+	return len(a) < len(b)
+}
+
+// diskCauses returns the causes that a server's disks in one cluster have at the target of a move.
+func (c *Census) diskCauses(move serverMove, disks []disk) (all []client.Cause) {
+	cl, _ := c.State.Cluster(move.cluster)
 	for _, d := range disks {
 		v, _ := c.State.Volume(d.volume)
-		e := c.Covers[t.cluster].At(&v, t.target)
+		e := c.Covers[move.cluster].At(&v, move.target)
 
 		if v.Disk != nil {
 			all = append(all, c.novaDiskCauses(&cl, &v, e)...)
@@ -224,16 +256,17 @@ func (c *Census) diskCauses(t trip, disks []disk) (all []client.Cause) {
 			e.Cause = preflight.Unreplicated
 		}
 		if v.Disk == nil && atRisk(verdictOf(e.Cause)) {
-			all = append(all, causeOf(t.cluster, e))
+			all = append(all, causeOf(move.cluster, e))
 		}
 
 		if d.stale {
 			all = append(all, client.Cause{
-				Code: client.CauseOldConnection, Verdict: client.Unprotected, Cluster: t.cluster, Message: "still connected to a site that a failover has left",
+				Code: client.CauseOldConnection, Verdict: client.Unprotected, Cluster: move.cluster, Message: "still connected to a site that a failover has left",
 			})
 		}
-		if v.Follows() && v.Site != cl.ActiveBackendID {
-			all = append(all, doubt(client.CauseNoForecast, "no dry run covers a group that is active at another site than its cluster"))
+		groupIsElsewhere := v.Follows() && v.Site != cl.ActiveBackendID
+		if groupIsElsewhere {
+			all = append(all, unknownCause(client.CauseNoForecast, "no dry run covers a group that is active at another site than its cluster"))
 		}
 	}
 	return all
