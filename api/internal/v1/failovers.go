@@ -48,13 +48,16 @@ func (h *Handlers) requestFailover(x *web.Exchange) error {
 	if err := x.Decode(h.schemas, "failover_request", &asked); err != nil {
 		return err
 	}
-	switch dry, err := x.Flag("dry_run"); {
-	case err != nil:
+
+	dryRun, err := x.Flag("dry_run")
+	if err != nil {
 		return err
-	case dry:
+	}
+	if dryRun {
 		x.OnlyLooks()
 		return h.planFailover(x, asked)
 	}
+
 	x.MayBegin()
 	id := x.NewID("failover")
 	if !x.Repeated {
@@ -71,7 +74,8 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 		return err
 	}
 
-	cmd.ID, cmd.RequestedBy = id, x.User
+	cmd.ID = id
+	cmd.RequestedBy = x.User
 	cmd.Epoch = consentEpoch(x, cmd.Cluster)
 
 	// Check that the caller's consent and dry run still hold, and that the instances can be recovered.
@@ -117,54 +121,104 @@ func (r *failoverRequest) mode() fsm.Mode {
 	return cmp.Or(r.Mode, fsm.Forced)
 }
 
-// command returns the command for a request.
+// command validates a request and returns its command. It also changes the request: Target becomes
+// the ID of the site, and With is dropped if the log format cannot hold it.
 func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) {
 	if err := x.EnsureFresh(); err != nil {
 		return fsm.RequestFailover{}, err
 	}
 
+	// SiteID also selects the site names that errors use, so it comes before any error is returned.
 	cluster, err := r.cluster(x.State)
-	if g, ok := x.State.Group(r.Group); err == nil && r.Group != "" && (!ok || g.Cluster != cluster) {
-		err = notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
-	}
-
 	r.Target = x.SiteID(cluster, r.Target)
-	cmd := fsm.RequestFailover{
-		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
+	if err != nil {
+		return fsm.RequestFailover{}, err
+	}
+	if err := r.checkGroup(x.State, cluster); err != nil {
+		return fsm.RequestFailover{}, err
 	}
 
-	before, invalid := momentOf(r.Point)
-	cmd.Moment = fsm.RecoveryMoment{Choice: r.Recovery, Before: before}
-	if cmd.Moment == (fsm.RecoveryMoment{Choice: fsm.RecoverNewest}) && !preflight.HasPoints(x.State) {
-		cmd.Moment = fsm.RecoveryMoment{} // an older log format does just that
+	moment, err := r.recoveryMoment(x.State)
+	if err != nil {
+		return fsm.RequestFailover{}, err
 	}
-	err = cmp.Or(err, invalid, x.State.Supports(fsm.RequestFailover{Moment: cmd.Moment}))
 
 	for _, name := range r.With {
 		if _, ok := x.State.Cluster(name); !ok {
-			err = cmp.Or(err, noCluster(x.State, "with", name))
+			return fsm.RequestFailover{}, noCluster(x.State, "with", name)
 		}
 	}
-	if x.State.Supports(fsm.FollowServers{Options: fsm.RunOptions{With: r.With}}) != nil {
+	formatHoldsWith := x.State.Supports(fsm.FollowServers{Options: fsm.RunOptions{With: r.With}}) == nil
+	if !formatHoldsWith {
 		r.With = nil // a site must fail over during an upgrade too
 	}
 
-	if r.Servers || r.Enable || r.HostsOff || r.OldDisksRemoved || len(r.LostHosts)+len(r.Leave)+len(r.With) > 0 { // a plain request must fit older log formats
-		cmd.Run = &r.RunOptions
-		err = cmp.Or(err, x.State.Supports(cmd)) // or a dry run would call it possible
+	cmd := fsm.RequestFailover{
+		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
+		Moment: moment,
 	}
-	return cmd, cmp.Or(err, r.allowed(x))
+
+	// A plain request gets no run options, because it must fit older log formats.
+	if r.hasRunOptions() {
+		cmd.Run = &r.RunOptions
+		if err := x.State.Supports(cmd); err != nil { // or a dry run would call it possible
+			return fsm.RequestFailover{}, err
+		}
+	}
+
+	if err := r.authorize(x); err != nil {
+		return fsm.RequestFailover{}, err
+	}
+	return cmd, nil
 }
 
-// allowed applies a cloud's rules for what the request does beside failing a cluster over.
-func (r *failoverRequest) allowed(x *web.Exchange) (err error) {
+// checkGroup returns an error if the request names a group that the cluster does not have.
+func (r *failoverRequest) checkGroup(state *fsm.State, cluster string) error {
+	if r.Group == "" {
+		return nil
+	}
+	g, ok := state.Group(r.Group)
+	if !ok || g.Cluster != cluster {
+		return notFound("group", r.Group, fmt.Sprintf("group %q could not be found in %q", r.Group, cluster))
+	}
+	return nil
+}
+
+// recoveryMoment returns which recovery points the request selects, or an error if its time is
+// invalid or the log format cannot hold the selection.
+func (r *failoverRequest) recoveryMoment(state *fsm.State) (fsm.RecoveryMoment, error) {
+	before, err := momentOf(r.Point)
+	if err != nil {
+		return fsm.RecoveryMoment{}, err
+	}
+
+	moment := fsm.RecoveryMoment{Choice: r.Recovery, Before: before}
+	wantsNewest := moment == fsm.RecoveryMoment{Choice: fsm.RecoverNewest}
+	if wantsNewest && !preflight.HasPoints(state) {
+		moment = fsm.RecoveryMoment{} // an older log format does just that
+	}
+	return moment, state.Supports(fsm.RequestFailover{Moment: moment})
+}
+
+// hasRunOptions reports whether the request sets an option for the run around the failover.
+func (r *failoverRequest) hasRunOptions() bool {
+	hasFlag := r.Servers || r.Enable || r.HostsOff || r.OldDisksRemoved
+	hasList := len(r.LostHosts) > 0 || len(r.Leave) > 0 || len(r.With) > 0
+	return hasFlag || hasList
+}
+
+// authorize applies a cloud's access policy to what the request does beside failing a cluster over.
+func (r *failoverRequest) authorize(x *web.Exchange) error {
 	if g, ok := x.State.Group(r.Group); ok {
-		err = x.AlsoAsInCinder("group:failover_replication", &auth.Target{Project: g.ProjectID, User: g.UserID})
+		owner := &auth.Target{Project: g.ProjectID, User: g.UserID}
+		if err := x.AlsoAsInCinder("group:failover_replication", owner); err != nil {
+			return err
+		}
 	}
 	if r.Enable {
-		err = cmp.Or(err, x.AlsoAsInCinder("clusters:update", nil))
+		return x.AlsoAsInCinder("clusters:update", nil)
 	}
-	return err
+	return nil
 }
 
 // cluster returns the name of the cluster that a request identifies by name or by host.
