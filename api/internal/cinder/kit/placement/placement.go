@@ -29,8 +29,14 @@ func Volume(x *kit.Exchange, v *fsm.Volume, near Place, up map[string]web.Presen
 	if err != nil {
 		return nil, err
 	}
-	v.Host, v.Pool = choices[0].Host, choices[0].Room.Pool
-	if len(choices) == 1 && choices[0].Room.Limit == 0 || x.State.Supports(fsm.CreateVolume{Choices: choices}) != nil {
+
+	v.Host = choices[0].Host
+	v.Pool = choices[0].Room.Pool
+
+	// The log needs no choices if the only pool has no limit, and an older log format cannot hold them.
+	nothingToChoose := len(choices) == 1 && choices[0].Room.Limit == 0
+	formatHoldsChoices := x.State.Supports(fsm.CreateVolume{Choices: choices}) == nil
+	if nothingToChoose || !formatHoldsChoices {
 		choices = nil
 	}
 	return choices, RefuseBroken(x, v.Host)
@@ -68,43 +74,81 @@ func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice
 		return nil, err
 	}
 
-	// Collect the pools that can take the demand now, and a reason for each cluster or pool that cannot.
-	var open []*Pool
-	var reasons []string
-	var cause, unserved web.Cause
-	hosts, filtered, fits := map[string]string{}, false, false
+	// Collect the pools that can take the demand now, and the host that would serve each cluster.
+	var usable []*Pool
+	hosts := map[string]string{}
+	var rejected rejections
 	for cl := range x.State.Clusters() {
-		p := OfCluster(x.State, cl.Name)
-		pools := PoolsAt(x.State, p)
-		if reason := cmp.Or(d.misplaced(x, p, pools), d.outOfZone(x, p)); reason != "" {
-			reasons = append(reasons, cl.Name+" "+reason)
-			continue
-		}
-
-		passed, why := d.filter(x, pools)
-		reasons, filtered, fits = append(reasons, why...), true, fits || passed != nil
-		closed, closedCause := whyClosed(x.State, &cl)
-		switch {
-		case passed == nil:
-		case closed != "":
-			reasons = append(reasons, cl.Name+" "+closed)
-			cause = cmp.Or(cause, closedCause)
-		case len(ServingIn(x.State, &cl, up)) == 0:
-			reasons = append(reasons, cl.Name+" has no service that is up and enabled")
-			unserved = web.Cause{Code: client.CodeNoService}
-		default:
-			open, hosts[cl.Name] = append(open, passed...), chooseIn(x, cl.Name, up)
+		pools := d.usablePools(x, &cl, up, &rejected)
+		if pools != nil {
+			usable = append(usable, pools...)
+			hosts[cl.Name] = chooseIn(x, cl.Name, up)
 		}
 	}
 
-	slices.Sort(reasons)
-	switch {
-	case open != nil:
-		return d.rank(x, d.preferNamedZone(x, open), hosts), nil
-	case filtered && !fits:
-		return nil, &UnmetError{strings.Join(reasons, "; ")}
+	if usable == nil {
+		return nil, rejected.err()
 	}
-	return nil, web.WithCause(noBackend(cmp.Or(strings.Join(reasons, "; "), "there are no services")), cmp.Or(cause, unserved))
+	return d.rank(x, d.preferNamedZone(x, usable), hosts), nil
+}
+
+// usablePools returns the pools of a cluster that can take the demand now, or nil.
+// It adds to rejected why the cluster or a pool cannot.
+func (d Demand) usablePools(x *kit.Exchange, cl *fsm.Cluster, up map[string]web.Presence, rejected *rejections) []*Pool {
+	// The cluster must suit the volume type and the availability zone.
+	place := OfCluster(x.State, cl.Name)
+	pools := PoolsAt(x.State, place)
+	mismatch := cmp.Or(d.misplaced(x, place, pools), d.outOfZone(x, place))
+	if mismatch != "" {
+		rejected.reasons = append(rejected.reasons, cl.Name+" "+mismatch)
+		return nil
+	}
+	rejected.anyClusterMatched = true
+
+	// At least one of its pools must pass the filters.
+	passed, poolReasons := d.filter(x, pools)
+	rejected.reasons = append(rejected.reasons, poolReasons...)
+	if passed == nil {
+		return nil
+	}
+	rejected.anyPoolPassed = true
+
+	// The cluster must accept new volumes, and have a service to create them.
+	closedReason, closedCause := whyClosed(x.State, cl)
+	if closedReason != "" {
+		rejected.reasons = append(rejected.reasons, cl.Name+" "+closedReason)
+		rejected.closedCause = cmp.Or(rejected.closedCause, closedCause)
+		return nil
+	}
+	if len(ServingIn(x.State, cl, up)) == 0 {
+		rejected.reasons = append(rejected.reasons, cl.Name+" has no service that is up and enabled")
+		rejected.noServiceCause = web.Cause{Code: client.CodeNoService}
+		return nil
+	}
+	return passed
+}
+
+// rejections collects why clusters and pools cannot take a demand.
+type rejections struct {
+	reasons []string // one for each cluster or pool
+
+	anyClusterMatched bool // a cluster suits the volume type and the availability zone
+	anyPoolPassed     bool // a pool of such a cluster has passed the filters
+
+	closedCause    web.Cause // of the first cluster that has such a pool, but takes no new volumes
+	noServiceCause web.Cause // set if a cluster lacks only a working service
+}
+
+// err returns the error for a demand that no pool can take.
+func (r *rejections) err() error {
+	reasons := strings.Join(slices.Sorted(slices.Values(r.reasons)), "; ")
+	failedFilters := r.anyClusterMatched && !r.anyPoolPassed
+	if failedFilters {
+		return &UnmetError{reasons}
+	}
+
+	fault := noBackend(cmp.Or(reasons, "there are no services"))
+	return web.WithCause(fault, cmp.Or(r.closedCause, r.noServiceCause))
 }
 
 // weightUnit turns weights into the whole numbers of the log.
@@ -124,10 +168,15 @@ func (d Demand) rank(x *kit.Exchange, pools []*Pool, hosts map[string]string) []
 			Host: hosts[p.Cluster], Room: fsm.Room{Pool: p.Name, Limit: p.limit}, Seen: p.GiB, Weight: int64(w.Sum * weightUnit), Cost: int64(w.Cost * weightUnit),
 		}
 	}
-	if len(pools) > 0 && !slices.ContainsFunc(pools, func(p *Pool) bool { return p.Measured }) && !slices.ContainsFunc(choices, ranked) {
+
+	anyMeasured := slices.ContainsFunc(pools, func(p *Pool) bool { return p.Measured })
+	anyRanked := slices.ContainsFunc(choices, ranked)
+	indistinguishable := len(pools) > 0 && !anyMeasured && !anyRanked
+	if indistinguishable {
 		local := slices.IndexFunc(pools, func(p *Pool) bool { return hosts[p.Cluster] == x.Local(p.Cluster) })
 		return []fsm.Choice{choices[max(0, local)]}
 	}
+
 	slices.SortStableFunc(choices, func(a, b fsm.Choice) int { return cmp.Or(cmp.Compare(b.Weight, a.Weight), cmp.Compare(a.Seen, b.Seen)) })
 	return choices[:min(len(choices), fsm.MaxChoices)]
 }
