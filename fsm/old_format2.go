@@ -135,8 +135,11 @@ func (s *State) keepStorage(volumes tree.Map[string, *record], snapshots tree.Ma
 		if !exists {
 			v.Status, v.Uncreated, v.Nominal = StatusError, true, false //mutant:restored-volume-looks-whole
 			s.forgetFailure(id, "")
-		} else if v.FailedEpoch = 0; is.optional != nil {
-			v.FailedEpoch = is.optional.failedEpoch
+		} else {
+			v.FailedEpoch = 0
+			if is.optional != nil {
+				v.FailedEpoch = is.optional.failedEpoch
+			}
 		}
 		if !exists || v.FailedEpoch != was {
 			changed = append(changed, v)

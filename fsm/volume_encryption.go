@@ -160,7 +160,10 @@ func (s *State) UnusedKeys(keys []string) []string {
 	for _, key := range keys {
 		unused[key] = key != ""
 	}
-	s.volumes.Scan(func(_ string, r *record) bool { delete(unused, r.rare().keyID); return true })
+	s.volumes.Scan(func(_ string, r *record) bool {
+		delete(unused, r.rare().keyID)
+		return true
+	})
 	s.snapshots.Scan(func(_ string, sn *Snapshot) bool { delete(unused, sn.KeyID); return true }) //mutant:key-of-a-snapshot-deleted
 	s.backups.Scan(func(_ string, b *VolumeBackup) bool { delete(unused, b.KeyID); return true })
 	s.operations.Scan(func(_ uint64, op *Operation) bool { delete(unused, op.KeyID); return true })
