@@ -143,6 +143,9 @@ Attachments:
     lockstep: answers 400
     cases:
       - {action: 'connect.*', status: (500|409)/400, lockstep: is in an error state|is connected to host}
+  - cinder: fails back while clients write to the volumes
+    lockstep: answers 409, because they would lose writes; use [`lockstep failback`](../failover.md#switch-over-while-both-sites-work)
+    cases: []  # the suite makes no failovers
   - cinder: refuses a forced detach in `maintenance`
     lockstep: lets the administrator do it
     cases:
