@@ -41,6 +41,7 @@ func (s *Server) answerPeer(x *web.Exchange) error {
 	from, err := s.peerOf(x.Request)
 	if err != nil {
 		s.log.Debug("rejected request from non-member", "peer", x.Request.RemoteAddr, "error", err)
+		x.Header().Set("Connection", "close") // only a new connection shows a renewed certificate
 		return web.NewFault(http.StatusForbidden, "Only nodes of the deployment may ask this, and say who they are.")
 	}
 	x.FromNode = true
@@ -260,18 +261,22 @@ func (c *PeerClient) ask(ctx context.Context, node, address, method string, body
 	req.Header.Set(headerNode, c.node)
 	req.Header.Set("Content-Type", typeBinary)
 
-	resp, err := c.client(node, method).Do(req)
+	pool := c.client(node, method)
+	resp, err := pool.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 
-	if err := c.isNode(node, resp); err != nil {
-		return nil, fmt.Errorf("%w: %s at %s: %w", ErrUnreachable, node, address, err)
-	}
 	answer, err := readAnswer(resp, into)
 	if err != nil {
 		return nil, fmt.Errorf("%w: read the answer of %s: %w", ErrUnreachable, url, err)
+	}
+
+	// The connection is idle again. It must close, because only a new one shows a renewed certificate.
+	if err := c.isNode(node, resp); err != nil {
+		pool.CloseIdleConnections()
+		return nil, fmt.Errorf("%w: %s at %s: %w", ErrUnreachable, node, address, err)
 	}
 	if len(answer) > maxPeerBody {
 		return nil, fmt.Errorf("the answer of %s has more than %d bytes: %w", url, maxPeerBody, fsm.ErrTooLarge)
