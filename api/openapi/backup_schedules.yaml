@@ -42,7 +42,7 @@ components:
         on_site_example?: {is: text, description: One of those volumes.}
         unscheduled: {type: integer, description: "Volumes that have its backups, and that no schedule selects any more."}
         unscheduled_example?: {is: text, description: One of those volumes.}
-        followed: {type: integer, description: Volumes that it backs up only since a transfer, retype or rescue.}
+        followed: {type: integer, description: "Volumes that it backs up only since a transfer, retype or rescue."}
         followed_example?: text
         orphaned: {type: integer, description: Backups whose project no longer has the volume.}
         undeletable: {type: integer, description: Backups whose deletion has failed.}
