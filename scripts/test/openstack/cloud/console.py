@@ -35,8 +35,9 @@ class Console:
             code, printed = process.wait(), self.lab.log("typed")
             if code == REFUSED and "ask again" in printed.splitlines()[-1]:
                 return None
-            expect(code in codes, f"the exit code is {code}:\n{printed[-3000:]}")
-            return code, json.loads((self.lab.dir / "answer.json").read_text() or "null")
+            answer = (self.lab.dir / "answer.json").read_text()
+            expect(code in codes, f"the exit code is {code}:\n{printed[-3000:]}\n{answer[:3000]}")
+            return code, json.loads(answer or "null")
 
         env = self.environment()
         return until("the sites to answer", accepted)

@@ -85,7 +85,7 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 	show := typed("cluster show " + cluster)
 	sites := typed("cluster site list")
 	status.facts = facts{
-		votes: status.find(canVote), siteInUse: status.find(`^` + cluster + ` on (\S+), epoch`),
+		votes: status.find(canVote), siteInUse: siteID(status.find(`^` + cluster + ` at (.+), epoch`)),
 		held: yes(status.has(`, epoch .*, held$`)), failingOver: yes(status.has(`^failovers +1 unfinished`)),
 	}.withLeader(n, status.find(`^leader +(node\d)`))
 	show.facts = facts{
@@ -251,4 +251,12 @@ func yes(b bool) string { return map[bool]string{true: "yes", false: "no"}[b] }
 // plain joins sentences without the capitals and punctuation that depend on the layout.
 func plain(sentences ...string) string {
 	return strings.NewReplacer(":", "", ".", "").Replace(strings.ToLower(strings.Join(sentences, " ")))
+}
+
+// siteID returns the ID of a site, given its name in a sentence.
+func siteID(name string) string {
+	if name == (client.Naming{}).SiteName("default") {
+		return "default"
+	}
+	return name
 }
