@@ -108,6 +108,8 @@ func (d *deployment) terminalViews(n *devcluster.Agent) []view {
 func (d *deployment) pageViews(n *devcluster.Agent) []view {
 	overview, detail, nodes := d.page(n, "/ui"), d.page(n, "/ui/clusters/"+cluster), d.page(n, "/ui/nodes")
 	for _, v := range []*view{&overview, &detail} {
+		// The terminal has this advice beside the count of volumes, and not among its next steps.
+		v.text = regexp.MustCompile(`step: See why, and what protects them.*\ncommand: .*\n`).ReplaceAllString(v.text, "")
 		v.facts = facts{
 			votes:     v.find(canVote),
 			siteInUse: v.find(`^active: (\S+)$`),
