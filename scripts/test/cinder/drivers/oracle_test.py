@@ -16,14 +16,14 @@ HERE = pathlib.Path(__file__).resolve().parent
 OPTIONS = {"volume_driver": "recorder.Recorder", "volume_backend_name": BACKEND, "disk_geometry": "512e"}
 
 
-def tell(node, record, ready=lambda: None):
+def tell(node, record, ready=lambda: None, fail_over=None):
     """Run the story, and return the driver's calls with names in the place of ids."""
     def restart():
         node.kill()
         node.start()
         ready()
         wait("the exports are restored", lambda: "ensure_export" in record.read_text())
-    story = Story(node, restart, node.fail_over)
+    story = Story(node, restart, fail_over or node.fail_over)
     try:
         ready()
         story.tell()
@@ -51,7 +51,17 @@ def through_lockstep(directory):
     program.chmod(0o700)
     backend = hosted({**OPTIONS, "record_path": str(directory / "record"), "replication_device": [{"backend_id": "site-b"}]}, program)
     with Deployment(directory, {"node1": backend}, log_level="debug") as deployment:
-        return tell(deployment.nodes["node1"], directory / "record", deployment.await_serving)
+        node = deployment.nodes["node1"]
+        return tell(node, directory / "record", deployment.await_serving, lambda target: fail_over_and_accept(node, target))
+
+
+def fail_over_and_accept(node, target):
+    """The driver reports no lag, so a failover blocks the volume that the story has reverted. Cinder serves it at once."""
+    node.fail_over(target)
+    for volume in node.call("GET", "/v3/volumes/detail")["volumes"]:
+        if volume["status"] == "error":
+            block = node.call("GET", f"/v1/volumes/{volume['id']}/block")
+            node.call("POST", f"/v1/volumes/{volume['id']}/accept", {"causes": block["causes"], "project_id": block["recipient"]})
 
 
 def leaves(value, path):
