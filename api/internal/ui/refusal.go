@@ -62,9 +62,7 @@ func (h *Handlers) refuse(x *web.Exchange, f *web.Fault) error {
 	}
 	page := sheet{
 		Title: http.StatusText(f.Status), Say: r.Say, Body: r,
-		frame: frame{
-			At: time.Now(), User: cmp.Or(x.UserName, x.User, s.User), LogOut: loggedIn, Tenant: isTenant(x), MayAct: x.Allowed(mayFailOver) == nil,
-		},
+		At: time.Now(), User: cmp.Or(x.UserName, x.User, s.User), LogOut: loggedIn, Tenant: isTenant(x), MayAct: x.Allowed(mayFailOver) == nil,
 	}
 	return h.render(x, f.Status, "refused", page)
 }

@@ -97,11 +97,8 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	v := client.AutoPolicy{
 		Clusters: t.Clusters, Target: t.Target, Mode: string(t.Mode), After: t.After.String(), Servers: t.Servers, Enable: t.Enable,
 		Name: p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
+		Tolerate: formatTolerance(&t), Disarmed: p.Disarmed, AcceptedClusters: t.AcceptedClusters, UndrilledClusters: t.UndrilledClusters,
 	}
-	v.Tolerate = formatTolerance(&t)
-	v.Disarmed = p.Disarmed
-	v.AcceptedClusters = t.AcceptedClusters
-	v.UndrilledClusters = t.UndrilledClusters
 
 	switch {
 	case t.Mode == fsm.AutoOff:
