@@ -3,10 +3,8 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"iter"
 	"net/http"
-	"strings"
 	"time"
 )
 
@@ -192,7 +190,7 @@ func (c *Client) PlanRun(ctx context.Context, r RunRequest) (Plan, error) {
 	if r.Servers {
 		dry.wait = novaWait
 	}
-	return askRun[Plan](ctx, c, dry, r)
+	return ask[Plan](ctx, c, dry)
 }
 
 // RequestRun is [Client.RequestFailover] with the options of a run. [Failover.Run] names the run.
@@ -202,19 +200,7 @@ func (c *Client) RequestRun(ctx context.Context, r RunRequest, key string) (Fail
 	if r.Servers && r.planned() {
 		start.wait = novaWait
 	}
-	return askRun[Failover](ctx, c, start, r)
-}
-
-// askRun does without [RunOptions.With] if the node is too old for it: a site must fail over during an upgrade too.
-// Such a node names the unknown field only in its message.
-func askRun[T any](ctx context.Context, c *Client, req request, r RunRequest) (T, error) {
-	answer, err := ask[T](ctx, c, req)
-	if refused, ok := errors.AsType[*Error](err); ok && len(r.With) > 0 && refused.Status == http.StatusBadRequest && strings.Contains(refused.Message, "'with'") {
-		r.With = nil
-		req.body = r
-		return ask[T](ctx, c, req)
-	}
-	return answer, err
+	return ask[Failover](ctx, c, start)
 }
 
 // Run returns one run, with its servers.

@@ -475,6 +475,3 @@ var sentences = withJobs(map[fsm.Reason]string{
 
 // SeeRunHistory and the id of a run end a sentence whose details the run has.
 const SeeRunHistory = "; for the reasons, type: lockstep history runs show "
-
-// SeeRun is what nodes up to 0.5.0 send in place of [SeeRunHistory].
-const SeeRun = "; for the reasons, type: lockstep run show "

@@ -73,7 +73,7 @@ func printRun(w *term.Screen, r client.Run) {
 	}
 
 	// Remove the advice to look at this run: its details are printed below.
-	here := strings.NewReplacer(explain.SeeRunHistory+r.ID, "", explain.SeeRun+r.ID, "").Replace
+	here := strings.NewReplacer(explain.SeeRunHistory+r.ID, "").Replace
 	r.Error = here(r.Error)
 
 	var t term.Table
