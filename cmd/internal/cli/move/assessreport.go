@@ -62,9 +62,13 @@ func printCauses(w *term.Screen, r *assess.Report, title, verdict string) {
 
 // printRemedy keeps the command at the end of a remedy on one line, so that it can be copied.
 func printRemedy(w *term.Screen, remedy string) {
-	action, command, hasCommand := strings.Cut(remedy, " `")
-	printHanging(w, "    Next: ", action)
-	if hasCommand {
-		w.Line("          " + strings.TrimSuffix(command, "`"))
+	rest, endsWithCode := strings.CutSuffix(remedy, "`")
+	action, command, found := strings.CutLast(rest, " `")
+	if !endsWithCode || !found {
+		printHanging(w, "    Next: ", remedy)
+		return
 	}
+
+	printHanging(w, "    Next: ", action)
+	w.Line("          " + command)
 }

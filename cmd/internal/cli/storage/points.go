@@ -159,8 +159,11 @@ func ago(at time.Time) string {
 	if at.IsZero() {
 		return ""
 	}
-	return max(time.Since(at), 0).Round(time.Second).String() + " ago"
+	return ageOf(at) + " ago"
 }
+
+// ageOf formats the time since a moment, in whole seconds.
+func ageOf(at time.Time) string { return max(time.Since(at), 0).Round(time.Second).String() }
 
 func pointsSetCommand(a *term.App) *cobra.Command {
 	var change client.PointPolicy

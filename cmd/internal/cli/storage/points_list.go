@@ -49,7 +49,7 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	t := term.Table{Header: []string{"POINT", "TIME", "AGE", "DISKS", "USABLE AT", "NOTE"}}
 	var kept []string
 	for _, p := range slices.Backward(h.Points) {
-		t.Add(shortPointID(p.ID), term.Clock(p.At), strings.TrimSuffix(ago(p.At), " ago"), strconv.Itoa(len(p.Disks)),
+		t.Add(shortPointID(p.ID), term.Clock(p.At), ageOf(p.At), strconv.Itoa(len(p.Disks)),
 			strings.Join(h.SiteLabels(p.Sites), ", "), pointNote(p, h))
 		if p.Kept {
 			kept = append(kept, shortPointID(p.ID))
