@@ -67,34 +67,47 @@ func (c Config) siteIDs() []string {
 	return slices.Sorted(maps.Keys(c.Sites))
 }
 
-// Validate returns an error that names the invalid field.
+// OptionError says which option of a [Config] is invalid, and why.
+type OptionError struct {
+	Key     string // the option's path in YAML, such as sites.default
+	Problem string
+}
+
+// Error implements error.
+func (e *OptionError) Error() string { return e.Key + ": " + e.Problem }
+
+func invalidOption(key, format string, args ...any) error {
+	return &OptionError{Key: key, Problem: fmt.Sprintf(format, args...)}
+}
+
+// Validate returns an [*OptionError] for the first invalid option.
 func (c Config) Validate() error {
 	if err := cmp.Or(c.validateSites(), c.validateExports()); err != nil {
 		return err
 	}
 	switch {
 	case c.ReplicationInterval <= 0:
-		return fmt.Errorf("replication_interval: %s is not greater than zero", c.ReplicationInterval)
+		return invalidOption("replication_interval", "%s is not greater than zero", c.ReplicationInterval)
 	case c.BlockSize < MinBlockSize, c.BlockSize > MaxBlockSize, c.BlockSize&(c.BlockSize-1) != 0:
-		return fmt.Errorf("block_size: %d is not a power of two from %d to %d", c.BlockSize, MinBlockSize, MaxBlockSize)
+		return invalidOption("block_size", "%d is not a power of two from %d to %d", c.BlockSize, MinBlockSize, MaxBlockSize)
 	case c.LastSyncTimeout < 0:
-		return fmt.Errorf("last_sync_timeout: %s is less than zero", c.LastSyncTimeout)
+		return invalidOption("last_sync_timeout", "%s is less than zero", c.LastSyncTimeout)
 	case c.PromoteDelay < 0:
-		return fmt.Errorf("promote_delay: %s is less than zero", c.PromoteDelay)
+		return invalidOption("promote_delay", "%s is less than zero", c.PromoteDelay)
 	}
 	return nil
 }
 
 func (c Config) validateSites() error {
 	if _, ok := c.Sites[Primary]; !ok {
-		return fmt.Errorf("sites: the primary %q is missing in %q", Primary, c.siteIDs())
+		return invalidOption("sites", "the primary %q is missing in %q", Primary, c.siteIDs())
 	}
 	for _, id := range c.siteIDs() {
 		if !validID(id) {
-			return fmt.Errorf("sites: %q is not a backend id: 1 to 64 of 0-9 a-z A-Z - _ are allowed", id)
+			return invalidOption("sites", "%q is not a backend id: 1 to 64 of 0-9 a-z A-Z - _ are allowed", id)
 		}
 		if dir := c.Sites[id]; !filepath.IsAbs(dir) {
-			return fmt.Errorf("sites.%s: %q is not an absolute path", id, dir)
+			return invalidOption("sites."+id, "%q is not an absolute path", dir)
 		}
 	}
 	return c.validateApart()
@@ -106,16 +119,16 @@ func (c Config) exported() bool { return len(c.Exports) > 0 }
 // not follow a failover, or would stay at the old site.
 func (c Config) validateExports() error {
 	if ids := slices.Sorted(maps.Keys(c.Exports)); c.exported() && !slices.Equal(ids, c.siteIDs()) {
-		return fmt.Errorf("exports: %q are not the sites %q: give each site one export", ids, c.siteIDs())
+		return invalidOption("exports", "%q are not the sites %q: give each site one export", ids, c.siteIDs())
 	}
 	owners := map[string]string{}
 	for _, id := range slices.Sorted(maps.Keys(c.Exports)) {
 		export := c.Exports[id]
 		if host, _, ok := strings.Cut(export, ":/"); !ok || host == "" || strings.Contains(export, "://") {
-			return fmt.Errorf("exports.%s: %q is not of the form HOST:/PATH", id, export)
+			return invalidOption("exports."+id, "%q is not of the form HOST:/PATH", export)
 		}
 		if other, taken := owners[export]; taken {
-			return fmt.Errorf("exports.%s: %q is also the export of %s: give each site its own", id, export, other)
+			return invalidOption("exports."+id, "%q is also the export of %s: give each site its own", export, other)
 		}
 		owners[export] = id
 	}
@@ -130,7 +143,7 @@ func (c Config) validateApart() error {
 		for _, b := range ids[i+1:] {
 			da, db := filepath.Clean(c.Sites[a]), filepath.Clean(c.Sites[b])
 			if within(da, db) || within(db, da) {
-				return fmt.Errorf("sites.%s: %q and %q of %s contain each other", b, db, da, a)
+				return invalidOption("sites."+b, "%q and %q of %s contain each other", db, da, a)
 			}
 		}
 	}

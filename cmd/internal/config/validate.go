@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/lockstep-storage/lockstep/api/text/yamlfile"
+	"github.com/lockstep-storage/lockstep/driverhost/file"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -253,11 +254,14 @@ type optionError struct {
 
 func (e *optionError) Error() string { return e.field + ": " + e.err.Error() }
 
-// place returns the field that the driver names before the first colon.
+// place returns the field of the invalid option, or that of all options if the driver names none.
 func (e *optionError) place() string {
-	name, _, _ := strings.Cut(e.err.Error(), ":")
-	return e.field + "." + name
+	if invalid, ok := errors.AsType[*file.OptionError](e.err); ok {
+		return e.field + "." + invalid.Key
+	}
+	return e.field
 }
+
 func (e *optionError) Unwrap() error { return e.err }
 
 func (v *validation) limits(l FailoverLimits) {
