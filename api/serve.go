@@ -133,7 +133,7 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 	}
 	_ = x.Encode(f.Status, "application/problem+json", problem{
 		Type: "about:blank", Title: http.StatusText(f.Status), Status: f.Status, Detail: f.Message,
-		Code: f.Code, Field: f.Field, Value: f.Value, Allowed: f.Allowed, ExpiresIn: f.ExpiresIn,
+		Code: f.Code, Field: f.Field, Value: f.Value, Allowed: f.Allowed, Violation: f.Violation, ExpiresIn: f.ExpiresIn,
 	})
 }
 
@@ -148,5 +148,6 @@ type problem struct {
 	Value   string   `json:"value,omitempty"`
 	Allowed []string `json:"allowed,omitempty"`
 
+	Violation string `json:"violation,omitempty"`
 	ExpiresIn string `json:"expires_in,omitempty"`
 }

@@ -98,5 +98,8 @@ func TestNoLeader(t *testing.T) {
 		if got.At(t, "serviceUnavailable", "code") != 503.0 {
 			t.Errorf("got %s", got.Body)
 		}
+		if got.Header.Get("X-Lockstep-Error-Cause") != "no_leader" || got.Header.Get("X-Lockstep-Error-Subject") != "unanswered" {
+			t.Errorf("got the headers %v", got.Header)
+		}
 	})
 }

@@ -22,6 +22,8 @@ const (
 	CodeNeedsMigration = "needs_migration" // a retype must copy the volume, and its migration policy forbids that
 	CodeNoService      = "no_service"      // a cluster would fit, but has no service that is up and enabled
 	CodeUnknownRoute   = "unknown_route"   // the node's release lacks the route
+	CodeOwnerUnknown   = "owner_unknown"   // a rescue must name the project of a lost copy
+	CodeOwnerDiffers   = "owner_differs"   // a rescue names another project than that of a lost copy
 )
 
 // Values of [Error].Subject for [CodeNotFound]: the kind of object that is missing.
@@ -34,6 +36,7 @@ const (
 	SubjectGroup       = "group"
 	SubjectGuard       = "guard"
 	SubjectJob         = "job"
+	SubjectLostCopy    = "lost_copy"
 	SubjectNode        = "node"
 	SubjectRun         = "run"
 	SubjectSchedule    = "backup_schedule"
@@ -42,6 +45,10 @@ const (
 	SubjectVolume      = "volume"
 	SubjectVolumeType  = "volume_type"
 )
+
+// SubjectUnanswered is the [Error].Subject of a request that no leader has answered, and that may still take effect.
+// [CodeNoLeader] alone does not tell that, because it is also the code of other refusals with the status 503.
+const SubjectUnanswered = "unanswered"
 
 // readCause sets Cause and Subject. A response without a cause, such as that of a proxy, has Code as its cause.
 func (e *Error) readCause(header http.Header) {

@@ -40,6 +40,7 @@ type Error struct {
 	Value      string        // its value
 	Allowed    []string      // valid values
 	Message    string        // reason for people
+	Violation  string        // the part of Message that says how Field violates the schema of the request, if it does
 	RetryAfter time.Duration // when to retry; 0 if the node did not say
 	ExpiresIn  time.Duration // how long the failover or run may still begin; 0 if the node named no limit
 
@@ -48,7 +49,8 @@ type Error struct {
 	Cause string
 
 	// Subject completes Cause, and may be empty. It is the cluster for [CodeFrozen] and [CodeDisabled], the
-	// failover's ID for [CodeFailingOver], and a kind such as [SubjectVolume] for [CodeNotFound].
+	// failover's ID for [CodeFailingOver], the owner's project for [CodeOwnerDiffers], and a kind such as
+	// [SubjectVolume] for [CodeNotFound]. See also [SubjectUnanswered].
 	Subject string
 }
 
@@ -108,6 +110,7 @@ type problem struct {
 	Value   any      `json:"value"`
 	Allowed []string `json:"allowed"`
 
+	Violation string `json:"violation"`
 	ExpiresIn string `json:"expires_in"`
 }
 
@@ -123,6 +126,7 @@ func newError(resp *http.Response, body []byte) *Error {
 	var p problem
 	if json.Unmarshal(body, &p) == nil && (p.Code != "" || p.Detail != "" || p.Title != "") {
 		e.Code, e.Field, e.Allowed, e.Message = p.Code, p.Field, p.Allowed, p.Detail
+		e.Violation = p.Violation
 		e.ExpiresIn, _ = time.ParseDuration(p.ExpiresIn) // 0 if absent
 		if p.Value != nil {
 			e.Value = fmt.Sprint(p.Value)

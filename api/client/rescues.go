@@ -20,6 +20,10 @@ type RescueOutcome struct {
 	Existing bool `json:"existing,omitempty"`
 
 	Error string `json:"error,omitempty"` // why this copy was not rescued; only [Client.RescueCopies] sets it
+
+	// Cause and Subject accompany Error, and are like those of an [Error].
+	Cause   string `json:"cause,omitempty"`
+	Subject string `json:"subject,omitempty"`
 }
 
 // RescueCopy starts the rescue of a copy. If the copy is rescued already, only a new name makes a further volume.

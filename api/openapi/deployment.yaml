@@ -68,7 +68,7 @@ paths:
       summary: Turn up to 1,000 listed copies into new volumes
       description: Each copy is rescued as by a request of its own, without a name or a project. One that is refused does not stop the others.
       body: {record: {references: [short_text]}}
-      answers: {202: {record: {outcomes: [{record: {reference: text, volume_id?: text, name?: text, existing?: boolean, error?: text}}]}}}
+      answers: {202: {record: {outcomes: [{record: {reference: text, volume_id?: text, name?: text, existing?: boolean, error?: text, cause?: text, subject?: text}}]}}}
   /v1/clusters/{name}/rescues:
     get:
       summary: Show how far the rescues since the last switch are

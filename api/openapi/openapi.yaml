@@ -180,6 +180,7 @@ components:
         field?: text
         value?: text
         allowed?: [text]
+        violation?: {is: text, description: "The part of `detail` that says how `field` violates the schema of the request."}
         expires_in?: {is: duration, description: "With `no_leader`: how long the failover or run may still begin. Absent if the request does not expire."}
     problem_code:
       type: string

@@ -230,8 +230,10 @@ type copyRescue struct {
 func prepareRescue(x *web.Exchange, id string, asked client.RescueRequest, copies map[string]LostCopy) (copyRescue, error) {
 	found, isListed := copies[asked.Reference]
 	if !isListed {
-		return copyRescue{}, notFound("reference", asked.Reference,
-			fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s", siteInPath(x), web.Cut(asked.Reference), x.Param("name")))
+		message := fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s",
+			siteInPath(x), web.Cut(asked.Reference), x.Param("name"))
+		missing := notFound("reference", asked.Reference, message)
+		return copyRescue{}, web.WithCause(missing, web.Cause{Subject: client.SubjectLostCopy})
 	}
 	v, err := rescuedVolume(x, asked, found)
 	if err != nil {
@@ -274,14 +276,17 @@ func rescuedVolume(x *web.Exchange, asked client.RescueRequest, found LostCopy) 
 
 	project := cmp.Or(asked.ProjectID, lost.ProjectID)
 	if project == "" {
-		return fsm.Volume{}, web.FieldFault("project_id", "", fmt.Sprintf("%s was deleted or transferred, so an administrator must say whose these data are: add --project", lost.ID))
+		fault := web.FieldFault("project_id", "",
+			lost.ID+" was deleted or transferred, so an administrator must say whose these data are: add --project")
+		return fsm.Volume{}, web.WithCause(fault, web.Cause{Code: client.CodeOwnerUnknown})
 	}
 	if project != lost.ProjectID {
 		if err := x.Allowed("lockstep:lost_writes:give"); err != nil { //mutant:operator-gives-data-away
 			return fsm.Volume{}, err
 		}
 		if original.UserID = x.User; lost.ProjectID != "" {
-			return fsm.Volume{}, web.FieldFault("project_id", project, fmt.Sprintf("these data belong to project %s: omit --project", lost.ProjectID))
+			fault := web.FieldFault("project_id", project, "these data belong to project "+lost.ProjectID+": omit --project")
+			return fsm.Volume{}, web.WithCause(fault, web.Cause{Code: client.CodeOwnerDiffers, Subject: lost.ProjectID})
 		}
 	}
 

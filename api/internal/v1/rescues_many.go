@@ -49,6 +49,8 @@ func (h *Handlers) rescueEach(x *web.Exchange, references []string, copies map[s
 				return nil, err
 			}
 			outcome.Error = fault.Message
+			outcome.Cause = fault.ExactCode()
+			outcome.Subject = fault.Cause.Subject
 		}
 		outcome.Reference = reference
 		outcomes = append(outcomes, outcome)

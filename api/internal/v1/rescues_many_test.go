@@ -44,6 +44,10 @@ func TestOneRequestRescuesManyCopies(t *testing.T) {
 	if len(first) != 5 || !strings.Contains(first[2].Error, "whose these data are") || !strings.Contains(first[3].Error, "no lost copy") {
 		t.Fatalf("got %+v", first)
 	}
+	if first[2].Cause != client.CodeOwnerUnknown || first[3].Cause != client.CodeNotFound ||
+		first[3].Subject != client.SubjectLostCopy {
+		t.Errorf("the causes are missing in %+v", first)
+	}
 	if lists.Load() != 2 {
 		t.Errorf("the driver has listed the site %d times, want 2", lists.Load())
 	}

@@ -28,9 +28,12 @@ func NotFound(kind, format string, args ...any) error {
 	return WithCause(NewFault(http.StatusNotFound, format, args...), Cause{Subject: kind})
 }
 
+// ExactCode returns the code of the fault's cause, or else that of the fault.
+func (f *Fault) ExactCode() string { return cmp.Or(f.Cause.Code, string(f.Code)) }
+
 // SetCauseHeaders adds the cause of the fault to the headers of its response.
 func (f *Fault) SetCauseHeaders(header http.Header) {
-	header.Set(client.HeaderErrorCause, cmp.Or(f.Cause.Code, string(f.Code)))
+	header.Set(client.HeaderErrorCause, f.ExactCode())
 	if f.Cause.Subject != "" {
 		header.Set(client.HeaderErrorSubject, url.PathEscape(f.Cause.Subject))
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -35,9 +36,8 @@ type Fault struct {
 	Allowed []string
 	Cause   Cause
 
+	Violation string // see [SchemaFault]
 	ExpiresIn string // a duration; see [Exchange.Fault]
-
-	outcomeUnknown bool // no leader has answered, so the request may still take effect
 }
 
 // Error implements error.
@@ -125,7 +125,7 @@ func FaultOf(err error) Fault {
 		code = fsm.ErrNoLeader
 	}
 	if code == fsm.ErrNoLeader || code == fsm.ErrNotLeader {
-		return Fault{Code: code, Message: msgNoLeader, outcomeUnknown: true}
+		return Fault{Code: code, Message: msgNoLeader, Cause: Cause{Subject: client.SubjectUnanswered}}
 	}
 	if code == fsm.ErrInternal {
 		message = MsgInternal

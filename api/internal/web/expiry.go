@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -28,7 +29,7 @@ func (x *Exchange) Fault(err error) Fault {
 		f.Message = x.naming.NameSites(f.Message)
 	}
 
-	if !x.begins || !f.outcomeUnknown {
+	if !x.begins || f.Cause != (Cause{Subject: client.SubjectUnanswered}) {
 		return f
 	}
 

@@ -28,13 +28,17 @@ func (o Object) Unexpected(field string, raw json.RawMessage, allowed ...string)
 }
 
 // SchemaFault returns a fault that names a field and its value as Python's jsonschema
-// does. Without a field it has the message alone.
-func SchemaFault(field string, value json.RawMessage, message string, allowed ...string) error {
+// does. Without a field its message is the violation alone.
+func SchemaFault(field string, value json.RawMessage, violation string, allowed ...string) error {
 	shown := PyStr(value)
-	if field != "" {
-		message = fmt.Sprintf("Invalid input for field/attribute %s. Value: %s. %s", field, shown, message)
+	if field == "" {
+		return FieldFault(field, shown, violation, allowed...)
 	}
-	return FieldFault(field, shown, message, allowed...)
+
+	message := fmt.Sprintf("Invalid input for field/attribute %s. Value: %s. %s", field, shown, violation)
+	f := FaultOf(FieldFault(field, shown, message, allowed...))
+	f.Violation = violation
+	return &f
 }
 
 // Has reports whether a field is present and not null.

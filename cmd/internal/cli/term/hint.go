@@ -185,7 +185,7 @@ func adviceOnMissing(kind string) string {
 	}
 
 	switch kind {
-	case client.SubjectBackupStore, client.SubjectDeleted, client.SubjectGuard, client.SubjectSchedule:
+	case client.SubjectBackupStore, client.SubjectDeleted, client.SubjectGuard, client.SubjectLostCopy, client.SubjectSchedule:
 		return "" // the message has the next step
 	case client.SubjectSite:
 		return "'lockstep cluster site list' shows the valid names"
