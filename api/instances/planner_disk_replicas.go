@@ -192,7 +192,7 @@ func (p *planner) replicaBlockers(c *candidate) []Note {
 	}
 	if c.method == Migrate && !p.hostDown(c.Host) && !p.formerPrimaryFollows(c) {
 		return []Note{{codeDiskReadOnly, "Nova migrates the instance only once " + c.route.from + " has replicas of its disks again: " +
-			"power compute host " + c.Host + " off and give --lost-host " + c.Host + ", or run `lockstep reprotect` first"}}
+			"power compute host " + c.Host + " off and use --lost-host " + c.Host + ", or run `lockstep reprotect` first"}}
 	}
 	return nil
 }

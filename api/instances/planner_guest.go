@@ -32,7 +32,7 @@ func (p *planner) keepOnGuestHost(c *candidate, name string) {
 	host := p.hosts.byName[name]
 	if !host.Up {
 		c.Obstacles = append(c.Obstacles, Note{codeGuestMayRun, "an evacuation may have started the instance on " +
-			"compute host " + name + ", which is down: bring it back, or power it off and give --lost-host " + name})
+			"compute host " + name + ", which is down: bring it back, or power it off and use --lost-host " + name})
 		return
 	}
 	c.NewHost = name

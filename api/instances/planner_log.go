@@ -61,7 +61,7 @@ func (p *planner) compareWithLog(c *candidate) {
 	case c.route.sourceHosts[p.hostSinceCopy(c)]: // for any other host, see [planner.guestHost]
 		host := p.hostSinceCopy(c)
 		blockers = []Note{{codeNovaOutdated, "Nova does not know that the instance has moved to compute host " + host +
-			", where its guest may still run: power that host off, and give --lost-host " + host}}
+			", where its guest may still run: power that host off, and use --lost-host " + host}}
 	default:
 		blockers = slices.Concat(p.compareListedVolumes(c), p.compareAttachedVolumes(c))
 	}

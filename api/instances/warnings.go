@@ -40,7 +40,7 @@ func (n Note) Remedy() string {
 		warnShares:         "ask again, because an instance with a share cannot be recovered",
 		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",
 		warnNeverIsolated:  "add it to the aggregate of its site",
-		warnNoSites:        "set compute_hosts or target_zones of the backend, or give --lost-host",
+		warnNoSites:        "set compute_hosts or target_zones of the backend, or use --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",
 		warnProperty:       "correct it with `openstack server set --property`",
 		warnTestInstances:  "end it with `lockstep history drills cancel`",

@@ -53,7 +53,8 @@ var (
 		preflight.NoPromise:          "{cluster} has no RPO target: run `lockstep rpo set {cluster} 5m`",
 		preflight.LossUnknown:        "the replication lag of {cluster} at {target} is unknown: see `lockstep cluster show {cluster}`",
 		preflight.LossTooLarge:       "{target} was {span} behind {cluster} at the last contact, which exceeds the RPO target of {limit}",
-		preflight.NoNova:             "no member of {cluster} is configured for Nova: set openstack.nova, or pass --instances=false",
+		preflight.NoNova: "no member of {cluster} is configured for Nova: set openstack.nova, " +
+			"or run `lockstep auto set {policy} --instances=false`",
 		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep instances list {cluster} {target}`",
 		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `hooks` in the configuration of its nodes",
 		preflight.FenceMissing:       "no live member of {first} at {target} can run the fence hook {who}: install it there",

@@ -224,7 +224,7 @@ func attachmentsWords(a preflight.Attachments) Words {
 	case a.Follow:
 		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect, which the run does only for Nova instances", a.Reconnect))
 	case a.Nova:
-		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to recover Nova instances, add --instances", a.Reconnect))
+		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to recover Nova instances, use --instances", a.Reconnect))
 	default:
 		outcomes = append(outcomes, fmt.Sprintf("%d must reconnect afterwards; to list them, type: lockstep volume attachment list --stale", a.Reconnect))
 	}

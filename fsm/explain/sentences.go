@@ -250,7 +250,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.GroupedVolumeStatus:     "Volume {value} status must be ['available', 'in-use'], but current status is: {1}. Cannot failover replication.",
 	fsm.GroupedVolumeAttached:   "Volume {value} is attached but allow_attached_volume flag is False. Cannot failover replication.",
 	fsm.ClientsAttached: "attached clients that this switchover does not stop would lose their last writes ({1} in all, one on volume {2}): " +
-		"detach them, or add --instances for Nova instances; to switch all the same, use lockstep switchover with --allow-attached",
+		"detach them, or use --instances for Nova instances; " +
+		"to switch all the same, run Lockstep's switchover with --allow-attached",
 
 	// Group types.
 	fsm.GroupTypeNotFound:       "Group type {value} could not be found.",
@@ -349,7 +350,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.RunNotStopped:     "run {value} is {1}, and has not stopped at a failed step; type: lockstep history runs show {value}",
 	fsm.RunOfGroup:        `only the failover of a whole cluster can recover instances or enable it: ask for group "{value}" without that`,
 	fsm.RunWithoutPartner: "cluster {1} shares an instance with this one, and cannot switch now: fix what lockstep history runs show {2} names, cancel that run, and repeat the failover",
-	fsm.RunWithoutServers: "lost hosts and instances to leave apply only to instance recovery: add --instances",
+	fsm.RunWithoutServers: "lost hosts and instances to leave apply only to instance recovery: use --instances",
 	fsm.RunWithoutNova:    `no member of "{value}" can recover instances: set openstack.nova in the configuration of its nodes`,
 	fsm.RunWithoutSwitch:  "the failover has ended as {1}",
 	fsm.RunTakenOver:      "the later request {1} has taken over",
@@ -453,7 +454,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.DrillGroupUnknown:   `{1} has no group "{value}": take its id from: openstack volume group list`,
 	fsm.DrillOfAnOldSite:    "a failover has left site {value}, and the site is not replicating yet; type: lockstep reprotect {1}",
 	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep cluster thaw {value}`,
-	fsm.DrillTooLarge:       "a drill can copy at most {2 volume}, not {1}: add --sample, --project or --group",
+	fsm.DrillTooLarge:       "a drill can copy at most {2 volume}, not {1}: use --sample, --project or --group",
 	fsm.DrillVolumesFailed:  "{1 replica} did not pass, first {2}: {3}",
 	fsm.DrillWithoutMember:  `no member could run step "{1}": see lockstep status, fix the members or install the program, then drill again`,
 	fsm.DrillTakenOver:      "failover {1} has ended it",
@@ -463,7 +464,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.DrillTwinsFailed:    "{1 test instance} did not pass, first that of {2}: {3}",
 	fsm.TwinCopyClosed:      "drill {1} has no copy of volume {value} to give now; type: lockstep history drills show {1}",
 	fsm.TwinCopyTaken:       "volume {value} is a copy for one test instance in a drill: attach another volume",
-	fsm.SampleWithoutDrills: "a sample counts only for drills that run by themselves: add --drill-every",
+	fsm.SampleWithoutDrills: "a sample counts only for drills that run by themselves: use --drill-every",
 
 	// Autopilot.
 	fsm.RuleInvalid: "{field} must be {any}, not {value}",

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -11,7 +12,7 @@ import (
 )
 
 // labels returns what the forms call the fields of the API and the flags of the commands. A flag is
-// listed like a field, so --drill-every is drill_every.
+// listed like a field, so --drill-every is drill_every. A flag that selects a choice is listed with its value.
 func labels() map[string]string {
 	return map[string]string{
 		"allow_attached":        "“Allow attached clients”",
@@ -30,6 +31,7 @@ func labels() map[string]string {
 		"project":               "the field for the project",
 		"project_id":            "the field for the project",
 		"reason":                "“Reason”",
+		"recovery newest":       "“Newest writes”",
 		"sample":                "“Volumes to copy”",
 		"to":                    "“To”",
 	}
@@ -38,8 +40,8 @@ func labels() map[string]string {
 // The parts of a message that [inForm] looks at.
 const (
 	quotedPattern  = "\"[^\"]*\"|`[^`]*`"
-	commandPattern = `(?:type|with): (?:lockstep|cinder|openstack) [^;]*`
-	flagPattern    = `(?:\b(?:add|give|pass) |\B)--[a-z][a-z-]*`
+	commandPattern = `\b(?:lockstep|cinder|openstack) [^;]*` // from the program's name to the end of the clause
+	flagPattern    = `\B--(?:recovery \w+|[a-z][a-z-]*(?:=\w+)?)`
 	fieldPattern   = `[\w@./-]*_[\w@./-]*\w` // with all that can surround it in a name
 )
 
@@ -49,25 +51,9 @@ var apiTerm = regexp.MustCompile(strings.Join([]string{quotedPattern, commandPat
 // values nor whole commands, and no flag for which the forms have no field.
 func inForm(message string) string {
 	known := labels()
-	message = strings.NewReplacer(
-		"lockstep switchover with --", "--",
-		"--recovery newest", "“Newest writes”",
-		"pass --instances=false", "do without --instances",
-	).Replace(message)
-
 	return apiTerm.ReplaceAllStringFunc(message, func(term string) string {
-		verb, flag, isFlag := strings.Cut(term, "--")
-		if !isFlag {
-			flag = term
-		}
-		label, ok := known[strings.ReplaceAll(flag, "-", "_")]
-		switch {
-		case !ok || strings.Contains(term, ": "):
-			return term
-		case isFlag && verb != "":
-			return "use " + label
-		}
-		return label
+		name := strings.ReplaceAll(strings.TrimPrefix(term, "--"), "-", "_")
+		return cmp.Or(known[name], term)
 	})
 }
 
@@ -89,22 +75,31 @@ func errorInForm(err error) string {
 	return strings.TrimSuffix(message, ".") + "."
 }
 
-// describeRefusal replaces the field that a refusal is about, which may be an ordinary word.
+// describeRefusal words a refusal for a form, by its cause or its field. Otherwise it returns the API's message.
 func describeRefusal(why *client.Error, message string) string {
+	if own := describeRescueRefusal(why.Cause, why.Subject); own != "" {
+		return own
+	}
 	switch why.Field {
 	case "Idempotency-Key":
 		return "This form was sent before with other entries, and that request counts. Look at its result before you send this one"
 	case "set_aside":
 		return "The quarantined copies have changed since the page showed them; look at them again"
 	}
+
 	label, ok := labels()[why.Field]
 	if !ok {
 		return message
 	}
+	if why.Violation != "" {
+		return "Invalid input for " + label + ": " + why.Violation
+	}
+
+	// [inForm] skips a field whose name is an ordinary word. At the start of a refusal about it, that word is the field.
 	if rest, begins := strings.CutPrefix(message, why.Field+" "); begins && why.Code == client.CodeInvalid {
 		return label + " " + rest
 	}
-	return strings.Replace(message, "field/attribute "+why.Field, label, 1)
+	return message
 }
 
 // whyUnanswered is empty unless a request has ended without an answer from the leader. The API's own
@@ -113,7 +108,7 @@ func whyUnanswered(err error) string {
 	why, answered := errors.AsType[*client.Error](err)
 	_, unreachable := errors.AsType[*client.UnreachableError](err)
 	switch {
-	case answered && strings.HasPrefix(why.Message, web.MsgNoLeader):
+	case answered && why.Temporary() && why.Subject == client.SubjectUnanswered:
 		return web.MsgNoLeader
 	case unreachable || errors.Is(err, context.DeadlineExceeded):
 		return "No leader or member has answered in time."

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -127,9 +126,6 @@ func sendRescue(ctx context.Context, c *client.Client, e *entry) (string, error)
 func rescueOne(ctx context.Context, c *client.Client, e *entry, site, reference string) (string, error) {
 	asked := client.RescueRequest{Reference: reference, Name: e.Text("name"), ProjectID: e.Text("project")}
 	outcome, err := c.RescueCopy(ctx, e.Cluster.Name, site, asked)
-	if refused, ok := errors.AsType[*client.Error](err); ok {
-		refused.Message = inFormTerms(refused.Message)
-	}
 	if err != nil {
 		return "", err
 	}

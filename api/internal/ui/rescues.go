@@ -1,13 +1,13 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -75,7 +75,7 @@ func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referenc
 			case outcome.Existing:
 				others[value] = advice.AlreadyRescued(outcome)
 			case outcome.Error != "":
-				others[value] = inFormTerms(outcome.Error)
+				others[value] = cmp.Or(describeRescueRefusal(outcome.Cause, outcome.Subject), inForm(outcome.Error))
 			default:
 				begun++
 			}
@@ -92,10 +92,19 @@ func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referenc
 
 func countCopies(n int) string { return fmt.Sprint(n, verb(n, " copy", " copies")) }
 
-// inFormTerms replaces the command line's remedies in the refusal of a rescue.
-func inFormTerms(refusal string) string {
-	refusal, _, _ = strings.Cut(refusal, "; type: ")
-	return strings.NewReplacer("add --project", "choose only this copy, and fill in its project", "omit --project", "leave the project empty").Replace(refusal)
+// describeRescueRefusal words the refusals of a rescue whose next step differs from that of the command line.
+// It is empty for any other cause.
+func describeRescueRefusal(cause, subject string) string {
+	switch {
+	case cause == client.CodeOwnerUnknown:
+		return "its volume was deleted or transferred, so an administrator must say whose data these are: " +
+			"choose only this copy, and fill in its project"
+	case cause == client.CodeOwnerDiffers:
+		return "these data belong to project " + subject + ": leave the project empty"
+	case cause == client.CodeNotFound && subject == client.SubjectLostCopy:
+		return "the site has no lost copy that matches your choice: choose again from the list"
+	}
+	return ""
 }
 
 // rescueProgress is the content of the page with the rescues of a cluster.

@@ -150,7 +150,7 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 		return ""
 	}
 	return "its fence would stop " + strings.Join(stopped, " and ") + ", which it would not recover" +
-		": add replicated clusters to --clusters, pass --instances, fix what `lockstep protection` lists, or consent with --accept-downtime"
+		": add replicated clusters to --clusters, use --instances, fix what `lockstep protection` lists, or consent with --accept-downtime"
 }
 
 func (h *Handlers) stoppedInstances(x *web.Exchange, t *fsm.AutoTerms) ([]string, error) {

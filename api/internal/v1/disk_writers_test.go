@@ -42,7 +42,7 @@ func TestAFailoverWarnsOfAnInstanceThatHasOnlyDisks(t *testing.T) {
 			message = check.Message
 		}
 	}
-	if want := "1 must reconnect afterwards; to recover Nova instances, add --instances"; message != want {
+	if want := "1 must reconnect afterwards; to recover Nova instances, use --instances"; message != want {
 		t.Errorf("the plan says %q, want %q", message, want)
 	}
 	if cl := must(c.Cluster(t.Context(), apitest.ClusterAA)); cl.StaleDisks != 0 {

@@ -84,7 +84,7 @@ func checkScope(state *fsm.State, cmd fsm.RequestDrill) error {
 	case len(volumes) == 0:
 		return web.BadRequest("%s has no volume to copy at %s: create one of a replicated type first", cmd.Cluster, target)
 	case len(volumes) > fsm.MaxDrilled && cmd.Options.Sample == 0:
-		return web.BadRequest("a drill can copy at most %d volumes, not %d: add --sample, --project or --group", fsm.MaxDrilled, len(volumes))
+		return web.BadRequest("a drill can copy at most %d volumes, not %d: use --sample, --project or --group", fsm.MaxDrilled, len(volumes))
 	case cmd.Options.Before != 0 && !hasEarlierPoint(state, cmd.Cluster, target, cmd.Options.Before):
 		return web.BadRequest("%s has no recovery point from before %s at %s: choose a later time, see 'lockstep points list INSTANCE'",
 			cmd.Cluster, explain.Clock(cmd.Options.Before.Time()), target)

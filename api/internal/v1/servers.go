@@ -202,7 +202,7 @@ func caveatsOf(p instances.Plan, steps []fsm.Step) (all []string) {
 		all = append(all, fmt.Sprintf("%d unknown", n))
 	}
 	if len(p.AssumedLost) > 0 && !slices.ContainsFunc(steps, func(st fsm.Step) bool { return st.Kind == fsm.StepFence }) {
-		all = append(all, "if the hosts of "+p.From+" or their storage are lost, power the hosts off and add --hosts-off")
+		all = append(all, "if the hosts of "+p.From+" or their storage are lost, power the hosts off and use --hosts-off")
 	}
 	for _, w := range p.Warnings {
 		all = append(all, w.Message)

@@ -1,0 +1,59 @@
+package ui
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+)
+
+func TestAFormWordsARefusalWhateverItsMessageSays(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		refusal client.Error
+		want    string
+	}{
+		{client.Error{Status: http.StatusServiceUnavailable, Subject: client.SubjectUnanswered}, web.MsgNoLeader},
+		{client.Error{Status: http.StatusServiceUnavailable, Code: client.CodeNoLeader}, "Other words."},
+		{client.Error{Field: "sample", Violation: "9 is too great"}, "Invalid input for “Volumes to copy”: 9 is too great."},
+		{
+			client.Error{Cause: client.CodeOwnerDiffers, Subject: "p1"},
+			"These data belong to project p1: leave the project empty.",
+		},
+		{
+			client.Error{Cause: client.CodeNotFound, Subject: client.SubjectLostCopy},
+			"The site has no lost copy that matches your choice: choose again from the list.",
+		},
+	} {
+		tc.refusal.Message = "other words"
+		if got := errorInForm(&tc.refusal); got != tc.want {
+			t.Errorf("%+v: got %q, want %q", tc.refusal, got, tc.want)
+		}
+	}
+}
+
+func TestAFormReplacesOnlyFieldsAndFlags(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]string{
+		"try --instances, or max_loss":           "try “Recover instances”, or “Lose at most (RPO)”",
+		"loss with --recovery newest: 1s":        "loss with “Newest writes”: 1s",
+		"see lockstep drill --keep; or --sample": "see lockstep drill --keep; or “Volumes to copy”",
+	} {
+		if got := inForm(message); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	for _, message := range []string{
+		"try --instances=false",
+		"try --unknown",
+		`the name "max_loss" and the host max_loss@ceph`,
+		"run `rbd ls --group g`",
+		"to see them, enter openstack server list --project p",
+	} {
+		if got := inForm(message); got != message {
+			t.Errorf("got %q, want %q", got, message)
+		}
+	}
+}
