@@ -448,6 +448,7 @@ const (
 	AutoFenceLapsed   Reason = "auto_fence_lapsed"
 
 	// The causes of failed operations.
+	BackupCancelled    Reason = "backup_cancelled" // since log format 7
 	KeyUnavailable     Reason = "key_unavailable"
 	SignatureWrong     Reason = "signature_wrong"
 	StorageFull        Reason = "storage_full"

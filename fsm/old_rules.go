@@ -91,6 +91,7 @@ const (
 	checksHeaders     rule = 7 // an adoption reads the header of an encrypted volume
 	limitsByPool      rule = 7 // a new deployment limits its retained volumes by their pools
 	countsCharacters  rule = 7 // the bound of a type's name counts characters, not bytes
+	namesCancellation rule = 7 // a cancelled backup has a reason, in place of its member's text
 	holdsLargeRuns    rule = 7 // see [State.ServerLimits]
 )
 

@@ -226,6 +226,9 @@ func (s *State) endBackup(op *Operation, why *Refusal, m Meta) {
 	} else {
 		b.Status = StatusError
 		b.Problem = why
+		if op.Job.Cancelled && s.has(namesCancellation) {
+			b.Problem = refuse(ErrConflict, BackupCancelled)
+		}
 	}
 	s.putBackup(&b, m)
 }

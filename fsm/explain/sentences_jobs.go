@@ -95,6 +95,7 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.KeyInTransfer:       "the key of volume {value} is with its transfer: have the owner delete that first",
 	fsm.SnapshotsNeedTheKey: "snapshots of volume {value} would be left without their key: transfer them too, or delete those from before its last restore",
 
+	fsm.BackupCancelled:    "the backup was cancelled",
 	fsm.KeyUnavailable:     "its key is missing or wrong, or Barbican does not hand it to the nodes",
 	fsm.SignatureWrong:     "the data of the image do not match its signature",
 	fsm.StorageFull:        "the storage is full",

@@ -78,13 +78,26 @@ func TestAFailedBackupSaysWhy(t *testing.T) {
 		{"a second one", c.backUp(c.alice, nil), 400, "Volume to be backed up must be available"},
 		{"delete", c.alice.Do(del, half, nil), 400, "Backup status must be available or error"},
 	})
-	c.n.End(t, fsm.EndOperation{Error: "the store is full"})
+	c.n.End(t, fsm.EndOperation{Error: "no space in /srv/private", Cause: fsm.StorageFull})
 	apitest.WantAnswers(t, []apitest.Answered{
-		{"the reason", c.alice.Do(get, half, nil), 200, `"fail_reason":"the store is full"`},
+		{"the reason", c.alice.Do(get, half, nil), 200, `"fail_reason":"the storage is full"`},
 		{"the message", c.alice.Do(get, "/v3/messages", nil), 200, "VOLUME_VOLUME_BACKUP_013_020"},
 		{"export", c.admin.Do(get, half+"/export_record", nil), 400, "and not error"},
 		{"reset", c.reset(half, "Available"), 400, "is not whole"},
 		{"another status", c.reset(half, "creating"), 400, "valid statuses"},
+	})
+}
+
+func TestTheOwnerOfACancelledBackupSeesWhyItFailed(t *testing.T) {
+	t.Parallel()
+	c := newCloud(t)
+	id := fmt.Sprint(c.backUp(c.alice, nil).At(t, "backup", "id"))
+	var job uint64
+	c.n.View(func(s *fsm.State) { job = s.JobsOf(id)[0].ID })
+	c.n.Do(t, fsm.SteerJob{Operation: job, Cancel: true})
+	c.n.End(t, fsm.EndOperation{Error: "stopped at /srv/private"})
+	apitest.WantAnswers(t, []apitest.Answered{
+		{"the reason", c.alice.Do(get, all+"/"+id, nil), 200, `"fail_reason":"the backup was cancelled"`},
 	})
 }
 

@@ -3,7 +3,7 @@ package backup
 import (
 	"maps"
 	"net/http"
-	"strings"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -50,22 +50,22 @@ func failReason(x *kit.Exchange, b *fsm.VolumeBackup) string {
 	return explain.Refusal(problem)
 }
 
-// redactDriverText returns a copy of a problem with a fixed phrase in place of a driver's or a store's text.
+// redactDriverText returns a copy of a problem without a driver's or a store's text. A fixed phrase takes
+// the place of that text, unless the problem has a cause that is meant for users.
 func redactDriverText(problem *fsm.Refusal) *fsm.Refusal {
 	if problem == nil {
 		return nil
 	}
-	if problem.Reason != fsm.DriverError {
-		redacted := *problem
+	if problem.Reason == fsm.DriverError {
+		return &fsm.Refusal{Message: "the storage reported an error, which an operator can see"}
+	}
+
+	redacted := *problem
+	redacted.Cause = nil
+	if !slices.Contains(fsm.Causes(), problem.Reason) {
 		redacted.Cause = redactDriverText(problem.Cause)
-		return &redacted
 	}
-	for _, harmless := range []string{"the store is full", "cancelled"} {
-		if strings.Contains(explain.Refusal(problem), harmless) {
-			return &fsm.Refusal{Message: harmless}
-		}
-	}
-	return &fsm.Refusal{Message: "the storage reported an error, which an operator can see"}
+	return &redacted
 }
 
 // problemOf returns why a backup is in error, or why it cannot be restored although it is available.
