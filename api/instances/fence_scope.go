@@ -69,9 +69,11 @@ func (v *Survey) recoveredByPolicy(ctx context.Context, state *fsm.State, t *fsm
 			return nil, err
 		}
 		for _, verdict := range plan.Servers {
-			if soFar, seen := recovered[verdict.ID]; soFar || !seen {
-				recovered[verdict.ID] = verdict.Outlook != Blocked
+			recoveredSoFar, seen := recovered[verdict.ID]
+			if seen && !recoveredSoFar {
+				continue // an earlier cluster has blocked it
 			}
+			recovered[verdict.ID] = verdict.Outlook != Blocked
 		}
 	}
 	return recovered, nil

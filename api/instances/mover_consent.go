@@ -3,16 +3,14 @@ package instances
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Whoever accepts outdated or blank disks knows what one site loss has cost. Left in the server's metadata,
-// that consent would also give up the disks in the next loss. So the run that settles the server removes it.
+// An operator who accepts outdated or blank disks does so for one site loss. If that consent stayed in the
+// server's metadata, it would also give up the disks in the next loss. So the run that recovers the server removes it.
 
 const (
 	// acceptBlank is the value of localDiskKey that means [disposable] for one run.
@@ -37,42 +35,56 @@ func (s *Server) acceptsBlankDisks() bool {
 // MayLeaveItsDisks reports whether a run may evacuate or delete the server although its disks have no replica.
 func (s *Server) MayLeaveItsDisks() bool { return s.Metadata[localDiskKey] != "" }
 
-// hasSpentConsent reports whether a settled server has a consent that must not reach another run. The value
-// disposable describes the server, and stays, unless it has served to give up replicated disks.
+// hasSpentConsent reports whether a recovered server has a consent that must not apply to a later run. The value
+// [disposable] is a lasting property of the server, and is removed only if it was used to give up replicated disks.
 func (t *trackedServer) hasSpentConsent() bool {
 	value := t.server.Metadata[localDiskKey]
 	isForOneRun := value == acceptOutdated || value == acceptBlank || (value == disposable && t.givesUpReplicas)
 	return isForOneRun && (t.State == fsm.ServerFollowed || t.State == fsm.ServerCurrent)
 }
 
-// removeSpentConsents ends a move. It includes the servers that an earlier attempt has settled. A failure
-// leaves the server recovered, and is noted in its record.
+// removeSpentConsents runs at the end of the move step, also for the servers that an earlier attempt has
+// recovered. If Nova fails to remove a consent, the server still counts as recovered, and its record gets a warning.
 func (w *stepWorker) removeSpentConsents(ctx context.Context) error {
 	remover, ok := w.Compute.(PropertyRemover)
 	if !ok {
 		return nil
 	}
-	spent := slices.DeleteFunc(slices.Collect(maps.Values(w.byID)), func(t *trackedServer) bool { return !t.hasSpentConsent() })
+
+	var spent []*trackedServer
+	for _, t := range w.byID {
+		if t.hasSpentConsent() {
+			spent = append(spent, t)
+		}
+	}
+
+	// Read the records again, because the reachability check may have changed them.
 	run, _ := w.Log.Applied().Run(w.run.ID)
 	forEachParallel(spent, func(t *trackedServer) {
 		err := removeConsent(ctx, remover, t.ID)
-		record, isOwn := run.Server(t.ID) // the check of its network may have changed it
-		if err == nil || !isOwn {
+		record, isInRun := run.Server(t.ID)
+		if err == nil || !isInRun {
 			return
 		}
+
 		problem := fmt.Sprintf("the instance's consent to other disks would also apply to the next site loss (%.200v): "+
 			"run `openstack server unset --property %s %s`", err, localDiskKey, t.ID)
 		t.RunServer = record
 		t.Problem = fmt.Sprintf("%.1000s", strings.TrimSuffix(problem+"; "+record.Problem, "; "))
 	})
+
 	w.tracked = spent
 	return w.commitRecords(ctx)
 }
 
+// removeConsent retries with a growing pause, and returns Nova's last error.
 func removeConsent(ctx context.Context, remover PropertyRemover, server string) error {
 	for tries := 1; ; tries++ {
 		err := remover.RemoveProperty(ctx, server, localDiskKey)
-		if err == nil || tries == removalTries || pause(ctx, time.Duration(tries)*time.Second) != nil {
+		if err == nil || tries == removalTries {
+			return err
+		}
+		if pause(ctx, time.Duration(tries)*time.Second) != nil {
 			return err
 		}
 	}

@@ -10,32 +10,32 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// The step before the switch has surveyed the cloud, checked each server, and reserved its host. The member keeps
-// that for the step after the switch, during which the guests are off. That step then asks Nova only for its hosts
-// and its changes, and still reads each server before it acts. It surveys the cloud as usual if another member has
-// made the plan, or if the plan may be outdated.
+// A run's step before the site switch surveys the cloud, checks each server, and reserves a host for it. The member
+// keeps the result in memory as a preparation. That shortens the step after the switch, during which the guests are
+// off: it asks Nova only for the hosts and the changed servers, and still reads each server before it acts. It makes
+// a full survey instead if another member has run the earlier step, or if the preparation may be outdated.
 
 // preparationLifetime is how long a member keeps a preparation.
 const preparationLifetime = 15 * time.Minute
 
 // preparation is what a step hands to the next one of its run.
 type preparation struct {
-	run         uint64 // the log index of its request
+	run         uint64 // the log index of the run's request
 	survey      *Survey
 	ledger      *room.Ledger
 	checked     map[string]bool // by server
 	quotaRisks  map[string]quotaRisk
-	knownHosts  hostSet // those of which the survey is sure to have all servers
+	knownHosts  hostSet // the hosts whose servers are all in the survey
 	readsSingly bool    // the survey lacks the changes of the stop step, which are too many to list
 }
 
-// keepPreparation ends a step that has succeeded.
+// keepPreparation saves the survey and the reservations of a successful step for the next step. It saves nothing
+// if the survey is outdated or incomplete.
 func (w *stepWorker) keepPreparation() {
-	isMissing := func(err error) bool { return err != nil && !errors.Is(err, ErrRefused) }
-	lacksNetwork := isMissing(w.network.err) && !errors.Is(w.network.err, errPortsHidden)
-	if w.isOutdated || w.cellDown || isMissing(w.capacityErr) || isMissing(w.groupsErr) || lacksNetwork || len(w.keyBlockers) > 0 {
+	if w.isOutdated || w.cellDown || w.hasFailedReads() || len(w.keyBlockers) > 0 {
 		return
 	}
+
 	p := &preparation{
 		run: w.run.RequestedIn, survey: w.Survey, ledger: w.ledger, checked: w.checked, quotaRisks: w.quotaRisks,
 		knownHosts: w.vacatedHosts(), readsSingly: w.readsSingly,
@@ -43,18 +43,30 @@ func (w *stepWorker) keepPreparation() {
 	for host := range w.lostHostSet {
 		p.knownHosts[host] = true
 	}
+
 	w.kept.Store(p)
 	time.AfterFunc(preparationLifetime, func() { w.kept.CompareAndSwap(p, nil) })
+}
+
+// hasFailedReads reports whether the survey lacks the capacity, the server groups or the networks because of an
+// error that a new survey may not meet. A refusal would only be repeated.
+func (w *stepWorker) hasFailedReads() bool {
+	mayBeTemporary := func(err error) bool { return err != nil && !errors.Is(err, ErrRefused) }
+	lacksNetwork := mayBeTemporary(w.network.err) && !errors.Is(w.network.err, errPortsHidden)
+	return mayBeTemporary(w.capacityErr) || mayBeTemporary(w.groupsErr) || lacksNetwork
 }
 
 // takePreparation returns the preparation that the step may use, or nil. No other step gets it afterwards.
 func (w *stepWorker) takePreparation() *preparation {
 	p := w.kept.Swap(nil)
-	followsSwitch := w.isMove() || w.task.Kind == fsm.StepStart
+	isAfterSwitch := w.isMove() || w.task.Kind == fsm.StepStart
+	if p == nil || p.run != w.run.RequestedIn || !isAfterSwitch {
+		return nil
+	}
 
 	// After a site loss, a hook may start the control plane on an older database.
 	hasHook := slices.ContainsFunc(w.run.Steps, func(st fsm.Step) bool { return st.Kind == fsm.StepAfter })
-	if p == nil || p.run != w.run.RequestedIn || !followsSwitch || (w.Forced && hasHook) {
+	if w.Forced && hasHook {
 		return nil
 	}
 	return p
@@ -66,6 +78,8 @@ func (w *stepWorker) resumePlan(ctx context.Context) bool {
 	if prepared == nil {
 		return false
 	}
+
+	// Install the preparation, and restore the planner if the preparation turns out to be outdated.
 	unprepared := w.planner
 	w.Survey = prepared.survey
 	w.ledger = prepared.ledger
@@ -90,18 +104,21 @@ func (w *stepWorker) updatePreparation(ctx context.Context) bool {
 		return false
 	}
 
+	// The survey is invalid if a host was added or removed, has changed its zone, or has become usable.
 	before := w.hosts.byName
 	w.hosts = hostTracker{} // a heartbeat from before the fence does not show that a host is alive
-	if w.hosts.refresh(ctx, w.Compute) != nil || w.hosts.slow || len(w.hosts.byName) != len(before) {
+	err := w.hosts.refresh(ctx, w.Compute)
+	if err != nil || w.hosts.slow || len(w.hosts.byName) != len(before) {
 		return false
 	}
 	for name, now := range w.hosts.byName {
 		old := before[name]
-		hasJoined := (now.Up && !old.Up) || (old.Disabled && !now.Disabled)
-		if old.Name == "" || old.Zone != now.Zone || hasJoined {
+		hasBecomeUsable := (now.Up && !old.Up) || (old.Disabled && !now.Disabled)
+		if old.Name == "" || old.Zone != now.Zone || hasBecomeUsable {
 			return false
 		}
 	}
+
 	if w.prepared.readsSingly {
 		return true
 	}
@@ -110,7 +127,7 @@ func (w *stepWorker) updatePreparation(ctx context.Context) bool {
 	return err == nil && !w.isOutdated
 }
 
-// updateSurvey stores changed servers, and takes the capacity of those that have come to a host from the ledger.
+// updateSurvey stores changed servers. A server that has arrived on a host takes its capacity in the ledger.
 func (w *stepWorker) updateSurvey(changed []Server) {
 	for _, s := range changed {
 		old := w.servers[s.ID]

@@ -25,17 +25,17 @@ const (
 	reachabilityPause = 2 * time.Second
 )
 
-// reachability is what a check has found for one server. It is zero for one that can be reached.
+// reachability is the result of a network check for one server. It is zero for a server that can be reached.
 type reachability struct {
 	problem     string        // cause and remedy
 	unreachable bool          // otherwise the problem says what was not checked
-	patience    time.Duration // how long the problem may take to pass
+	gracePeriod time.Duration // how long to wait for the problem to end by itself
 }
 
 // networkCheck is a query to Neutron that runs in the background, because the rounds must not wait for it.
 type networkCheck struct {
 	records []fsm.RunServer
-	ids     []string // those of the servers that run
+	ids     []string // of the running servers among the records
 	cancel  context.CancelFunc
 	done    chan struct{}
 	network network // set once done is closed
@@ -108,7 +108,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 	// Check again the servers whose problem may be temporary, until the time allowed for that problem is over.
 	for {
 		pending := slices.DeleteFunc(slices.Clone(records), func(record fsm.RunServer) bool {
-			return time.Since(began) >= found[record.ID].patience
+			return time.Since(began) >= found[record.ID].gracePeriod
 		})
 		if len(pending) == 0 {
 			break
@@ -125,7 +125,7 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 
 		again := w.checkReachability(ctx, pending)
 		for _, record := range pending {
-			found[record.ID] = again[record.ID].after(found[record.ID])
+			found[record.ID] = again[record.ID].mergedWith(found[record.ID])
 		}
 	}
 
@@ -137,15 +137,16 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 	// fail.
 	run, _ := w.state.Run(w.run.ID)
 	unreachable := slices.DeleteFunc(records, func(record fsm.RunServer) bool { return !found[record.ID].unreachable })
-	if len(unreachable) == 0 || slices.ContainsFunc(run.Servers, func(record fsm.RunServer) bool { return !record.State.Settled() }) {
+	isUnrecovered := func(record fsm.RunServer) bool { return !record.State.Settled() }
+	if len(unreachable) == 0 || slices.ContainsFunc(run.Servers, isUnrecovered) {
 		return nil
 	}
 	first := unreachable[0]
 	return fmt.Errorf("%s: %s", describeServers(cmp.Or(first.Name, first.ID), len(unreachable)), found[first.ID].problem)
 }
 
-// after combines the finding with an earlier one. An unreachable server stays so if the new check has failed.
-func (r reachability) after(earlier reachability) reachability {
+// mergedWith combines the finding with an earlier one. An unreachable server stays so if the new check has failed.
+func (r reachability) mergedWith(earlier reachability) reachability {
 	if earlier.unreachable && r.problem != "" && !r.unreachable {
 		r.unreachable = true
 		r.problem = "the instance was unreachable at the last check; " + r.problem
@@ -237,12 +238,12 @@ func (w *stepWorker) judgeServers(n *network, ids []string, records []fsm.RunSer
 		found[id] = w.judgeReachability(n, &w.byID[id].server, gateways)
 	}
 	for _, record := range records {
-		found[record.ID] = found[record.ID].after(reachability{unreachable: record.Unreachable})
+		found[record.ID] = found[record.ID].mergedWith(reachability{unreachable: record.Unreachable})
 	}
 	return found
 }
 
-// judgeReachability returns the worst finding for a server. Judged has those of the gateways so far.
+// judgeReachability returns the worst finding for a server. The map judged caches the findings by gateway port.
 func (w *stepWorker) judgeReachability(n *network, s *Server, judged map[string]reachability) reachability {
 	if n.err != nil {
 		return notChecked("ports", n.err, "openstack port list --server "+s.ID)
@@ -271,13 +272,13 @@ func (w *stepWorker) judgeReachability(n *network, s *Server, judged map[string]
 }
 
 func unreachable(cause string) reachability {
-	return reachability{problem: "it runs, but " + cause, unreachable: true, patience: portTimeout}
+	return reachability{problem: "it runs, but " + cause, unreachable: true, gracePeriod: portTimeout}
 }
 
 func notChecked(what string, err error, command string) reachability {
 	found := reachability{problem: fmt.Sprintf("the instance runs, but its %s were not checked (%.400v): see `%s`", what, err, command)}
 	if !errors.Is(err, ErrRefused) && !errors.Is(err, errPortsHidden) {
-		found.patience = networkTimeout
+		found.gracePeriod = networkTimeout
 	}
 	return found
 }
@@ -298,7 +299,7 @@ func (w *stepWorker) gatewayReachability(n *network, g *Gateway) reachability {
 	case w.mayBeLost(agent):
 		problem := "the instance runs, but " + subject + " is on host " + g.Host + ", which has sent no heartbeat since the failover: " +
 			"see `openstack network agent show " + agent.ID + "`"
-		return reachability{problem: problem, patience: agentTimeout}
+		return reachability{problem: problem, gracePeriod: agentTimeout}
 	}
 	return reachability{}
 }

@@ -31,10 +31,15 @@ func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait 
 	}
 
 	c := w.assessServer(&t.server, t.RunServer)
-	switch {
-	case c.arrived && c.incomplete:
+	if c.arrived && c.incomplete {
 		return w.repairArrival(ctx, nova, t, c)
-	case !w.isReconnected(c):
+	}
+	if !w.isReconnected(c) {
+		return false, nil
+	}
+
+	// The attachments are complete, but Nova's state of the server may not match its guest.
+	switch {
 	case t.server.State == Broken, t.server.State == Offloaded:
 		return w.adoptRunningGuest(ctx, nova, t)
 	case t.server.State == Active && t.Way == fsm.WayMigrate && w.hasFailedBefore(t):
@@ -58,8 +63,9 @@ func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *tracke
 	// The attachments may be completed only if Nova has stored the new connections. The table at the top of
 	// this file has the cases.
 	stored := result == FailedAfterConnections || result == MoveUnrecorded || (result == FailedAtUnknownStage && runs)
+	isBeingAttached := result == MoveNotFailed || (result == FailedAfterConnections && c.unconnected)
 	switch {
-	case runs && (result == MoveNotFailed || (result == FailedAfterConnections && c.unconnected)):
+	case runs && isBeingAttached:
 		return t.awaitAttachments()
 	case !stored || c.unconnected: //mutant:old-connection-counts-as-current
 		t.hasOldConnections = c.Outlook != Current

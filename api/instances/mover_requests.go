@@ -70,7 +70,10 @@ func (w *stepWorker) noteRequests(t *trackedServer) {
 		return
 	}
 
-	detach := slices.Compact(slices.Sorted(slices.Values(slices.Concat(strings.Fields(t.Detach), own))))
+	// Record the volumes to detach after the move. If the record cannot hold them, note only the task.
+	detach := slices.Concat(strings.Fields(t.Detach), own)
+	slices.Sort(detach)
+	detach = slices.Compact(detach)
 	if len(own) > 0 && w.canDetachLater(&candidate{detach: detach}) {
 		t.Detach = strings.Join(detach, " ")
 		own = nil
@@ -83,27 +86,36 @@ func (w *stepWorker) noteRequests(t *trackedServer) {
 // maxTasks is how many tasks fit into [fsm.RunServer.Tasks].
 const maxTasks = 8
 
-// addTasks appends tasks to the record, which keeps each one once.
+// addTasks appends space-separated tasks to the record. The record keeps the newest maxTasks, each one once.
 func (t *trackedServer) addTasks(tasks string) {
 	added := strings.Fields(tasks)
 	earlier := slices.DeleteFunc(strings.Fields(t.Tasks), func(task string) bool { return slices.Contains(added, task) })
 	all := slices.Concat(earlier, added)
-	t.Tasks = strings.Join(all[max(len(all)-maxTasks, 0):], " ")
+	if len(all) > maxTasks {
+		all = all[len(all)-maxTasks:]
+	}
+
+	t.Tasks = strings.Join(all, " ")
 	t.Running = runsAfter(t.Tasks, t.Running)
 }
 
-// ownersTasks returns the interrupted tasks of a server, unless a run may have caused them. An owner can send a request
-// after a run's first intent, while a successor waits for an evacuation that was never sent.
+// ownersTasks returns the interrupted tasks that the server's owner has requested.
+//
+// Once a run has acted on a server, its task is normally the run's own. The exception is a request that the owner
+// sends after the run has recorded an evacuation, while the next attempt waits for that evacuation, which was never sent.
 func (w *stepWorker) ownersTasks(t *trackedServer) string {
-	isLate := t.server.Task != "" && !t.server.rebuilding() && (t.lastAction() == Evacuate || t.lastAction() == Reset)
-	dropsTask := t.intent == Evacuate || !t.evacuationIntended()
-	if touchedByRun(t) && (!isLate || !dropsTask) {
+	wasBeingEvacuated := t.lastAction() == Evacuate || t.lastAction() == Reset
+	hasLateRequest := wasBeingEvacuated && t.server.Task != "" && !t.server.rebuilding()
+	intentDropsTask := t.intent == Evacuate || !t.evacuationIntended()
+	losesLateRequest := hasLateRequest && intentDropsTask
+	if touchedByRun(t) && !losesLateRequest {
 		return ""
 	}
 	return w.interruptedTasks(&t.server, &fsm.RunServer{})
 }
 
-// judgeEndlessTask plans a server again whose task a lost host may have, because the mover would wait for its end.
+// judgeEndlessTask plans a server again if its task may belong to a lost host. Such a task never ends, and the
+// mover would wait for it.
 func (w *stepWorker) judgeEndlessTask(t *trackedServer) {
 	s := &t.server
 	if w.task.Kind != fsm.StepMove || s.Task == "" || touchedByRun(t) {

@@ -94,8 +94,13 @@ func (w *stepWorker) stepBegan() time.Time {
 	return notInFuture(step.Attempts[len(step.Attempts)-tries].AssignedAt)
 }
 
-// notInFuture converts a time of the leader's clock. If that clock differs, a wait ends early or restarts.
-func notInFuture(at fsm.Time) time.Time { return time.Now().Add(-max(time.Since(at.Time()), 0)) }
+// notInFuture converts a time of the leader's clock to this node's clock, and limits it to the present. If the
+// clocks differ, a wait ends early or restarts.
+func notInFuture(at fsm.Time) time.Time {
+	now := time.Now()
+	age := max(time.Since(at.Time()), 0)
+	return now.Add(-age)
+}
 
 // addProject adds the tiers of one project. The runs say what has happened before this attempt.
 func (b *bootTiers) addProject(servers []*trackedServer, runs []fsm.Run) {

@@ -9,8 +9,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// The wait of one project keeps the move step open. The retries that would follow the step therefore happen within
-// its attempt: that of an operator, that of a policy's run, and that after a drill's clean-up.
+// A project that waits for its boot tiers keeps the move step open. Retries of other servers normally follow the
+// step, and would be delayed by that wait. So three kinds of retry happen within the running attempt: one that an
+// operator requests, the automatic retry of an auto-failover run, and the retry after a drill's clean-up.
 
 // tierRetryBackoff is the pause before an automatic retry. It equals the longest one between two attempts.
 const tierRetryBackoff = 30 * time.Second
@@ -40,8 +41,9 @@ func (w *stepWorker) runMoveRounds(ctx context.Context) error {
 			return err
 		}
 		w.keepOnly(func(t *trackedServer) bool {
-			isRetried := (t.State == fsm.ServerBlocked && w.retries.retriesBlocked) || (t.State == fsm.ServerFailed && w.unattended())
-			return t.peerOnly || !t.State.Terminal() || isRetried
+			retriesBlocked := t.State == fsm.ServerBlocked && w.retries.retriesBlocked
+			retriesFailed := t.State == fsm.ServerFailed && w.unattended()
+			return t.peerOnly || !t.State.Terminal() || retriesBlocked || retriesFailed
 		})
 		w.retries.retriesBlocked = false
 		w.retries.onlyWaitsSince = time.Time{}
@@ -71,7 +73,8 @@ func (w *stepWorker) checkRetries(ctx context.Context) error {
 	idle := time.Since(r.onlyWaitsSince)
 
 	// Blocked servers get one retry with the capacity that a drill has freed.
-	if len(w.testInstances) > 0 && !r.retriedAfterDrill && (idle >= drillCleanupTimeout || !w.hasTestInstances(ctx)) {
+	awaitsDrillCleanup := len(w.testInstances) > 0 && !r.retriedAfterDrill
+	if awaitsDrillCleanup && (idle >= drillCleanupTimeout || !w.hasTestInstances(ctx)) {
 		r.retriedAfterDrill = true
 		r.retriesBlocked = true
 		return errRetryDue

@@ -31,8 +31,8 @@ const (
 // diskReplicas describes the replicated disks that Nova keeps for one server.
 type diskReplicas struct {
 	records  []fsm.Volume // empty unless their cluster is in the question
-	switched bool         // they are at the target, or will be, and the server is on a host of the former primary
-	absent   *Note        // set if the server is not at the former primary, and its host lacks them all the same
+	switched bool         // the disks are at the target, or will be, while the server's host is at the former primary
+	absent   *Note        // a blocker: the server is not at the former primary, and its host still cannot use the disks
 }
 
 func (r *diskReplicas) names() (names []string) {
@@ -69,25 +69,27 @@ func (p *planner) inspectReplicas(d *disks, s *Server, record *fsm.RunServer) (u
 	return nil
 }
 
-// absentDisksBlocker returns why the host of a server cannot use its disks, or nil. No gate precedes a mere
-// start, or the verdict that a server is current.
+// absentDisksBlocker returns why the host of a server cannot use its disks, or nil. The planner must find that out,
+// because [DiskGate] is not asked about a server that is only started, or that needs no recovery.
 func (p *planner) absentDisksBlocker(s *Server, record *fsm.RunServer, records []fsm.Volume) *Note {
 	r := p.routes[clusterOf(&records[0])]
 	if !r.targetHosts[s.Host] {
 		return &Note{codeDiskMissing, "compute host " + s.Host + " is at neither site, so its pool for Nova's disks is unknown: " +
 			"return the host to the zone or aggregate that compute_hosts names for its site, and retry"}
 	}
-	wasEvacuated := record.Mark != "" && record.NewHost == s.Host // with its consent to other disks
+
+	// A run evacuates a server without its current disks only if the operator has consented to that.
+	wasEvacuated := record.Mark != "" && record.NewHost == s.Host
 	for _, v := range records {
-		_, stays := p.failoverEffect(&v)
-		switch {
-		case !stays, wasEvacuated:
-		case v.PendingAt != "":
-			return new(p.volumeStaysBlocker(s, &v))
-		default:
-			return &Note{codeDiskMissing, "disk " + v.Name + " has missed the failover, and has stayed at " + v.Site + ": " +
-				"if Nova has replaced it since, retry in a minute; otherwise return to that site, or rebuild the instance"}
+		_, staysBehind := p.failoverEffect(&v)
+		if !staysBehind || wasEvacuated {
+			continue
 		}
+		if v.PendingAt != "" {
+			return new(p.volumeStaysBlocker(s, &v))
+		}
+		return &Note{codeDiskMissing, "disk " + v.Name + " has missed the failover, and has stayed at " + v.Site + ": " +
+			"if Nova has replaced it since, retry in a minute; otherwise return to that site, or rebuild the instance"}
 	}
 	return nil
 }

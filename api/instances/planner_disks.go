@@ -147,17 +147,22 @@ func isAttached(a fsm.Attachment) bool { return a.Status == fsm.AttachAttached }
 
 func isConnected(a fsm.Attachment) bool { return isAttached(a) || a.Status == fsm.AttachAttaching }
 
-// failoverEffect reports whether the failover changes how servers reach a volume, and whether it stays behind.
+// failoverEffect reports whether the failover changes how servers reach a volume, and whether the volume stays behind.
 func (p *planner) failoverEffect(v *fsm.Volume) (changes, stays bool) {
-	_, lost := p.state.LostAt(v.ID)
+	_, isLeftBehind := p.state.LostAt(v.ID)
 	r, affected := p.routes[clusterOf(v)]
 	alreadySwitched := affected && p.Target == "" && p.activeSite(clusterOf(v)) == r.to
 	if !affected || alreadySwitched {
-		return lost, lost
+		return isLeftBehind, isLeftBehind
 	}
-	away := v.Site != r.to
-	completed := p.Forced && v.PendingAt == r.to
-	return away, away && ((lost && !completed) || !v.Replicated)
+	if v.Site == r.to {
+		return false, false
+	}
+
+	// A volume that an earlier failover has left behind moves only if this one completes its pending promotion.
+	completesPromotion := p.Forced && v.PendingAt == r.to
+	staysLeftBehind := isLeftBehind && !completesPromotion
+	return true, staysLeftBehind || !v.Replicated
 }
 
 // isFailingOver reports whether a failover of a cluster is under way, or its run prepares one.

@@ -40,17 +40,22 @@ func (p *planner) unusableHostBlocker(c *candidate) *Note {
 	allowed := p.allowedHosts(c)
 	for _, name := range slices.Sorted(maps.Keys(p.hosts.byName)) {
 		host := p.hosts.byName[name]
-		switch {
-		case !allowed(name) || !host.Up || host.Disabled || !p.canReceive(host, c):
-		case p.isFenced(name):
+		novaWouldAccept := allowed(name) && host.Up && !host.Disabled && p.canReceive(host, c)
+		if !novaWouldAccept {
+			continue
+		}
+
+		if p.isFenced(name) {
 			return &Note{"host_fenced", "compute host " + name + " is fenced, and its guard would refuse the instance: " +
 				"run `lockstep guard readmit " + name + "`"}
-		case !p.isUnusable(c, name):
-		case p.lacksNetwork(c, name):
-			return p.networkBlocker(c, name)
-		default:
-			return &Note{"placement", p.differences.unschedulable[name]}
 		}
+		if !p.isUnusable(c, name) {
+			continue
+		}
+		if p.lacksNetwork(c, name) {
+			return p.networkBlocker(c, name)
+		}
+		return &Note{"placement", p.differences.unschedulable[name]}
 	}
 	return nil
 }

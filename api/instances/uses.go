@@ -11,8 +11,11 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// FindUses asks Nova which servers have the volumes whose use is in doubt. It omits a volume whose
-// server does not answer or is changing its volumes, and returns the others with the first error.
+// After a state restore, the log may be wrong about which servers use a volume: see [fsm.Doubt]. This file gets
+// the answer from Nova.
+
+// FindUses asks Nova which servers have the volumes whose use is in doubt. It omits a volume if the request for its
+// server fails, or if that server is changing its volumes. It returns the other volumes with the first error.
 func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.VolumeUse, error) {
 	// Only a complete list proves that no server has a volume.
 	listed, err := listServersAfresh(ctx, nova)
@@ -20,27 +23,34 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 		return nil, fmt.Errorf("list servers: %w", err)
 	}
 
-	// Only the servers whose attachments the log must take cost a further request.
-	found := usesFound{state: state, known: map[string]bool{}, servers: map[string][]fsm.ServerUse{}, unclear: map[string]bool{}}
-	var holders []Server
+	// Record what the list shows. Only a server whose attachment id the log needs costs a further request.
+	found := usesFound{
+		state:   state,
+		known:   map[string]bool{},
+		servers: map[string][]fsm.ServerUse{},
+		unclear: map[string]bool{},
+	}
+	var toAsk []Server
 	for _, s := range listed {
+		needsAttachmentID := func(volume string) bool { return found.takesAttachment(&s, volume) }
 		switch {
-		case s.State == Deleted:
+		case s.State == Deleted: // it uses no volume
 		case s.State == unknown || s.State == "":
 			return nil, fmt.Errorf("list servers: %w", ErrCellDown)
-		case slices.ContainsFunc(s.Volumes, func(volume string) bool { return found.takesAttachment(&s, volume) }):
-			holders = append(holders, s)
+		case slices.ContainsFunc(s.Volumes, needsAttachmentID):
+			toAsk = append(toAsk, s)
 		default:
 			found.add(&s, nil, nil)
 		}
 		found.known[s.ID] = true
 	}
-	forEachParallel(holders, func(s Server) {
+
+	forEachParallel(toAsk, func(s Server) {
 		attachments, err := nova.Attachments(ctx, s.ID)
 		found.add(&s, attachments, err)
 	})
 
-	// Report each doubt that Nova's answers settle.
+	// Report each volume in doubt for which Nova has given a clear answer.
 	var uses []fsm.VolumeUse
 	for doubt := range state.Doubts() {
 		if !doubt.Use || found.unclear[doubt.VolumeID] {
@@ -60,19 +70,23 @@ type usesFound struct {
 
 	mu      sync.Mutex
 	servers map[string][]fsm.ServerUse // by volume
-	unclear map[string]bool            // by volume
-	err     error
+	unclear map[string]bool            // the volumes for which a request has failed
+	err     error                      // the first such failure
 }
 
 // takesAttachment reports whether the log must get the attachment that Nova has for a server and a volume.
 //
-// A recent record may be newer than Nova's database. Nova then overrules no attachment, owner or deletion,
-// because the recovery of instances relies on those: see planner_log.go.
+// If the volume's records are recent, they may be newer than Nova's database. Nova's answer then overrules no
+// attachment, owner or deletion, because instance recovery relies on those: see planner_log.go.
 func (f *usesFound) takesAttachment(s *Server, volume string) bool {
 	doubt, _ := f.state.Doubt(volume)
-	if !doubt.Use || !doubt.Recent {
-		return doubt.Use
+	if !doubt.Use {
+		return false
 	}
+	if !doubt.Recent {
+		return true
+	}
+
 	v, _ := f.state.Volume(volume)
 	isFree := v.Status == fsm.StatusAvailable && !v.Retained() && len(f.state.Attachments(volume)) == 0
 	return isFree && v.ProjectID == s.Project
@@ -104,15 +118,19 @@ func (f *usesFound) useOf(doubt fsm.Doubt) (use fsm.VolumeUse, isConfirmed bool)
 	use = fsm.VolumeUse{VolumeID: volume, Servers: f.servers[volume]}
 	v, _ := f.state.Volume(volume)
 	isTaken := len(use.Servers) > 0 && !v.Multiattach
-	hasUnlistedClient := false
 	restore, _ := f.state.Recovered()
+
+	// Find the attachments that have ended, and whether any other one may belong to a client outside Nova.
+	hasUnlistedClient := false
 	for _, a := range f.state.Attachments(volume) {
 		isCurrent := slices.ContainsFunc(use.Servers, func(s fsm.ServerUse) bool { return s.AttachmentID == a.ID })
+		isNewerThanRestore := a.CreatedAt >= restore.At
+		if isCurrent || isNewerThanRestore {
+			continue
+		}
 
-		// An attachment stays if its client may not be Nova, or if a move since the restore has created it.
 		switch {
-		case isCurrent || a.CreatedAt >= restore.At:
-		case doubt.Recent: // see [usesFound.takesAttachment]
+		case doubt.Recent: // Nova ends no attachment, see [usesFound.takesAttachment]
 			hasUnlistedClient = hasUnlistedClient || !f.known[a.Instance]
 		case f.known[a.Instance] || isTaken:
 			use.Ended = append(use.Ended, a.ID)

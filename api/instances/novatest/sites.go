@@ -54,7 +54,10 @@ func (s *Sites) Capacity(context.Context) (*room.Capacity, error) {
 	const plenty = 1 << 20
 	c := &room.Capacity{Hosts: map[string]room.Stock{}}
 	for _, h := range s.hosts {
-		c.Hosts[h.name] = room.Stock{Free: room.Amounts{plenty, 0, s.free(h), plenty}, Largest: room.Amounts{plenty, 0, plenty, plenty}}
+		c.Hosts[h.name] = room.Stock{
+			Free:    room.Amounts{plenty, 0, s.free(h), plenty},
+			Largest: room.Amounts{plenty, 0, plenty, plenty},
+		}
 	}
 	return c, nil
 }
@@ -71,6 +74,7 @@ func (s *Sites) CheckKeystone(context.Context) error {
 	return s.NoKeystone
 }
 
+// free returns the unclaimed memory of a host, in MB.
 func (s *Sites) free(h *host) int64 {
 	free := s.MemoryMB[h.name]
 	for _, g := range s.guests {
@@ -81,43 +85,64 @@ func (s *Sites) free(h *host) int64 {
 	return free
 }
 
-func (g *Guest) claims(h *host) bool { return g.Host == h.name || g.action != "" && g.worker == h }
+// claims reports whether the guest is on a host, or an action is taking it there.
+func (g *Guest) claims(h *host) bool {
+	isArriving := g.action != "" && g.worker == h
+	return g.Host == h.name || isArriving
+}
 
 // Place implements [instances.Placer]. A migration or an unshelve without a valid host changes nothing.
 func (s *Sites) Place(ctx context.Context, id string, action instances.Action, to instances.Destination) error {
 	defer s.enter()()
-	g, h := s.guest(id), s.host(to.Host)
+	g := s.guest(id)
+	h := s.host(to.Host)
 	fits := to.Host != "" && h.up() && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
 	if err := s.begin(ctx, g, action); err != nil {
 		return err
 	}
-	if to.Stopped && g.State == instances.Active && (g.Pin == "" || !to.Force) { // microversion 2.95, which cannot force
+
+	// Microversion 2.95 leaves an evacuated server stopped, but cannot force it out of a pinned zone.
+	forcesOutOfZone := g.Pin != "" && to.Force
+	if to.Stopped && g.State == instances.Active && !forcesOutOfZone {
 		g.State = instances.Stopped
 	}
+
+	// Without a named host, the choice of [Nova.schedule] stands.
 	if to.Host == "" {
 		return nil
 	}
+
 	if action == instances.Unshelve && g.Pin != "" {
 		g.Pin = to.Zone
 	}
+	isForcedEvacuation := action == instances.Evacuate && to.Force
 	switch {
-	case fits && (g.Pin == "" || g.Pin == s.Zones[h.name] || (action == instances.Evacuate && to.Force)):
+	case fits && (g.Pin == "" || g.Pin == s.Zones[h.name] || isForcedEvacuation):
 		g.worker = h
-	case action == instances.Evacuate:
+	case action == instances.Evacuate: // it continues, and fails for lack of a host
 		g.worker = &host{}
 	default:
-		g.action, g.Task = "", ""
+		g.action = ""
+		g.Task = ""
 	}
 	return nil
 }
 
+// groupAllows reports whether the policy of the guest's server group, if it has one, allows a host.
 func (s *Sites) groupAllows(g *Guest, h *host) bool {
 	i := slices.IndexFunc(s.ServerGroups, func(group room.Group) bool { return slices.Contains(group.Members, g.ID) })
 	if i < 0 {
 		return true
 	}
+
 	group := s.ServerGroups[i]
-	there := slices.ContainsFunc(group.Members, func(id string) bool { return id != g.ID && s.guest(id).claims(h) })
-	placed := slices.ContainsFunc(group.Members, func(id string) bool { return id != g.ID && s.guest(id).Host != "" })
-	return (group.Policy != room.AntiAffinity || !there) && (group.Policy != room.Affinity || there || !placed)
+	otherIsOnHost := slices.ContainsFunc(group.Members, func(id string) bool { return id != g.ID && s.guest(id).claims(h) })
+	otherIsPlaced := slices.ContainsFunc(group.Members, func(id string) bool { return id != g.ID && s.guest(id).Host != "" })
+	if group.Policy == room.AntiAffinity {
+		return !otherIsOnHost
+	}
+	if group.Policy == room.Affinity {
+		return otherIsOnHost || !otherIsPlaced
+	}
+	return true
 }

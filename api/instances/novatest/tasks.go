@@ -41,31 +41,48 @@ func (n *Nova) Act(ctx context.Context, id string, action instances.Action) erro
 	return n.begin(ctx, n.guest(id), action)
 }
 
+// begin accepts or refuses an action as Nova's API does. [Nova.finish] carries it out once it is due.
 func (n *Nova) begin(ctx context.Context, g *Guest, action instances.Action) error {
-	task, from := rule(action)
-	switch home := n.host(g.Host); {
+	task, allowedStates := rule(action)
+	source := n.host(g.Host)
+	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case action == instances.Reset:
 		g.reset()
 		return nil
-	case !slices.Contains(from, g.State), g.Task != "" && action != instances.Evacuate:
+	case !slices.Contains(allowedStates, g.State), g.Task != "" && action != instances.Evacuate:
 		return fmt.Errorf("%w: %s in state %s, task %q", instances.ErrNotNow, action, g.State, g.Task)
 	case action == instances.Confirm && g.source != nil && (g.action == action || !g.source.up()):
 		return fmt.Errorf("%w: Instance has not been resized", instances.ErrRefused)
-	case action == instances.Evacuate && home.up():
+	case action == instances.Evacuate && source.up():
 		return fmt.Errorf("%w: host %s is in use", instances.ErrRefused, g.Host)
 	case action == instances.Evacuate:
-		if g.action == action || home.died.IsZero() || (g.localDisk() && !g.disposable() && !g.Replicated) {
-			g.Harm = append(g.Harm, fmt.Sprintf("evacuated during %q; live host: %t; local disk: %t", g.action, home.died.IsZero(), g.LocalDisk))
-		}
+		g.noteHarmfulEvacuation(source)
 		g.evacuation = instances.Evacuation{ID: n.newID()}
 	}
+
 	g.Accepted = append(g.Accepted, action)
 	g.abandonRequest()
 	g.listRequest(string(action))
-	g.action, g.Task, g.due, g.worker = action, task, n.nextStart().Add(n.Takes), n.schedule(g, action)
+
+	due := n.nextStart().Add(n.Takes)
+	g.worker = n.schedule(g, action)
+	g.action = action
+	g.Task = task
+	g.due = due
 	return nil
+}
+
+// noteHarmfulEvacuation records an evacuation that Nova accepts, although it may start a second guest or lose data.
+func (g *Guest) noteHarmfulEvacuation(source *host) {
+	isRepeated := g.action == instances.Evacuate
+	hostIsAlive := source.died.IsZero()
+	losesDisk := g.localDisk() && !g.disposable() && !g.Replicated
+	if isRepeated || hostIsAlive || losesDisk {
+		harm := fmt.Sprintf("evacuated during %q; live host: %t; local disk: %t", g.action, hostIsAlive, g.LocalDisk)
+		g.Harm = append(g.Harm, harm)
+	}
 }
 
 // schedule returns the host that does the work. It has no name if no host is left.
@@ -74,9 +91,14 @@ func (n *Nova) schedule(g *Guest, action instances.Action) *host {
 	if action == instances.Confirm && g.source != nil {
 		return g.source
 	}
-	if action != instances.Evacuate && action != instances.Unshelve && (action != instances.Migrate || !home.died.IsZero()) {
+
+	// A migration from a dead host never gets as far as a destination.
+	migrates := action == instances.Migrate && home.died.IsZero()
+	changesHost := action == instances.Evacuate || action == instances.Unshelve || migrates
+	if !changesHost {
 		return home
 	}
+
 	for _, h := range n.hosts {
 		if h != home && h.up() {
 			return h
@@ -85,15 +107,18 @@ func (n *Nova) schedule(g *Guest, action instances.Action) *host {
 	return &host{}
 }
 
+// finish carries out the guest's pending action, unless the test has arranged a failure.
 func (n *Nova) finish(g *Guest) {
 	action := g.action
-	g.action, g.Task = "", ""
+	g.action = ""
+	g.Task = ""
 	if action == instances.Evacuate && n.disturb(g) {
 		return
 	}
 	if n.failsOnHost(g, action) {
 		return
 	}
+
 	switch action {
 	case instances.Reset, instances.Delete, instances.Attach, instances.Detach:
 	case instances.Stop:
@@ -114,7 +139,8 @@ func (n *Nova) finish(g *Guest) {
 }
 
 func (g *Guest) localDisk() bool {
-	return g.LocalDisk && g.RootDevice != VolumeDevice || g.Flavor.EphemeralGB > 0
+	hasLocalRoot := g.LocalDisk && g.RootDevice != VolumeDevice
+	return hasLocalRoot || g.Flavor.EphemeralGB > 0
 }
 
 func (g *Guest) disposable() bool {
@@ -145,6 +171,7 @@ func (n *Nova) reserve(g *Guest) error {
 	return nil
 }
 
+// connect connects and completes each attachment on a host. Like Nova, it deletes an attachment that fails to complete.
 func (n *Nova) connect(g *Guest, to string) error {
 	if to == "" {
 		return errors.New("no valid host")
@@ -154,12 +181,9 @@ func (n *Nova) connect(g *Guest, to string) error {
 			return err
 		}
 		g.Stored[volume] = g.Uses[volume]
-		err := n.complete(g, volume)
-		if err != nil {
-			err = errors.Join(err, n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]}))
-		}
-		if err != nil {
-			return err
+		if err := n.complete(g, volume); err != nil {
+			errDelete := n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: g.Uses[volume]})
+			return errors.Join(err, errDelete)
 		}
 	}
 	return nil
