@@ -11,17 +11,28 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// connect picks the connections that Cinder must store, because it answers Nova from its row.
-// Cinder's own text stays while an attachment and its site are as they were.
+// connect chooses the attachments whose connection_info must be written, because Cinder answers Nova from that
+// column. Cinder's own text stays if neither the attachment nor its site has changed. The map connections has the
+// drivers' answers by attachment, and is nil until the deployment has paused.
 func (e *editor) connect(before, after *side, connections map[string]string) {
 	for _, r := range after.all(fsm.RecordAttachment) {
-		a, was := r.Attachment, before.records[fsm.RecordAttachment][r.Attachment.ID].Attachment
+		a := r.Attachment
+		imported := before.records[fsm.RecordAttachment][a.ID].Attachment
 		home := homeOf(after.volume(a.VolumeID))
-		switch {
-		case !a.Connected, was != nil && sameConnection(was, a) && before.site(home) == after.site(home):
-		case !slices.Contains([]string{"", "{}", "null"}, connections[a.ID]):
-			after.connections[a.ID] = connections[a.ID]
-		case connections != nil && (was == nil || !was.Connected):
+
+		isUnchanged := imported != nil && sameConnection(imported, a) && before.site(home) == after.site(home)
+		if !a.Connected || isUnchanged {
+			continue
+		}
+
+		info := connections[a.ID]
+		if info != "" && info != "{}" && info != "null" {
+			after.connections[a.ID] = info
+			continue
+		}
+
+		cinderHasInfo := imported != nil && imported.Connected
+		if connections != nil && !cinderHasInfo {
 			e.losses.add(lostConnection, describe(r.Key()))
 		}
 	}
@@ -44,7 +55,8 @@ func isFailedAttachment(stored dump.Row) bool {
 }
 
 func sameConnection(a, b *fsm.Attachment) bool {
-	return a.Connected == b.Connected && a.Connector == b.Connector && a.HostName == b.HostName && a.Mode == b.Mode && a.Export.Info == b.Export.Info
+	return a.Connected == b.Connected && a.Connector == b.Connector && a.HostName == b.HostName &&
+		a.Mode == b.Mode && a.Export.Info == b.Export.Info
 }
 
 func (s *side) attachmentRows(a *fsm.Attachment) []row {
@@ -69,7 +81,8 @@ func connectorOf(a *fsm.Attachment) string {
 	return string(text)
 }
 
-// initiatorRows merges what the clusters know of initiators, since Cinder has one table for all.
+// initiatorRows merges the initiator data of all clusters, because Cinder has one table for them. If two clusters
+// disagree about a key, the first one wins, and the other's data is a loss.
 func (s *side) initiatorRows(lost losses) []row {
 	var rows []row
 	seen := map[rowKey]any{}
@@ -78,10 +91,14 @@ func (s *side) initiatorRows(lost losses) []row {
 		if !ok {
 			lost.add(lostDriverData, describe(r.Key()))
 		}
+
 		for _, one := range own {
-			if value, twice := seen[one.key()]; !twice {
-				seen[one.key()], rows = one.values["value"], append(rows, one)
-			} else if value != one.values["value"] {
+			value := one.values["value"]
+			earlier, isDuplicate := seen[one.key()]
+			if !isDuplicate {
+				seen[one.key()] = value
+				rows = append(rows, one)
+			} else if earlier != value {
 				lost.add(lostDriverData, describe(r.Key()))
 			}
 		}
@@ -96,7 +113,8 @@ func rowsOfInitiator(i *fsm.Initiator) (rows []row, ok bool) {
 	}
 	for _, namespace := range slices.Sorted(maps.Keys(data)) {
 		for _, key := range slices.Sorted(maps.Keys(data[namespace])) {
-			rows = append(rows, row{table: initiatorTable, values: columns{"initiator": i.Name, "namespace": namespace, "key": key, "value": data[namespace][key]}})
+			values := columns{"initiator": i.Name, "namespace": namespace, "key": key, "value": data[namespace][key]}
+			rows = append(rows, row{table: initiatorTable, values: values})
 		}
 	}
 	return rows, true

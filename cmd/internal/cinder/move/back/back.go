@@ -86,7 +86,7 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 
 	// If the dump no longer converts to what was imported, Cinder has changed it since.
 	e := &editor{db: db, sql: dialectOf(db.Dialect), now: fsm.TimeOf(d.Now), losses: losses{}, tables: map[string]*Table{}}
-	imported, after := spareBackups(cloud.Records, d), todaysSide(db, d.Records)
+	imported, after := spareBackups(cloud.Records, d), currentSide(db, d.Records)
 	if fsm.TallyOf(imported).Digest.String() != d.Digest {
 		imported = e.spareNewer(imported, d)
 		e.losses.inspectDeleted(after, fsm.TimeOf(d.ImportedAt))

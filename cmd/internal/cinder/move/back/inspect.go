@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// inspect notes what today's records say, and no row of Cinder can.
+// inspect notes what the current records contain that Cinder's database cannot hold.
 func (l losses) inspect(before, after *side) {
 	for _, r := range after.records[fsm.RecordVolume] {
 		l.inspectVolume(after, r)
@@ -29,6 +29,7 @@ func (l losses) inspect(before, after *side) {
 	l.inspectSettings(before, after)
 }
 
+// inspectKeys notes the volumes and backups that share an encryption key. Cinder deletes a key with its first user.
 func (l losses) inspectKeys(after *side) {
 	users := map[string][]string{}
 	for _, r := range after.records[fsm.RecordVolume] {
@@ -46,20 +47,28 @@ func (l losses) inspectKeys(after *side) {
 }
 
 // inspectDeleted notes imported records that Cinder has deleted since. Their data may be gone, and
-// their ids are taken by rows that no dump has.
-func (l losses) inspectDeleted(after *side, imported fsm.Time) {
+// their ids are taken by soft-deleted rows, which a dump omits.
+func (l losses) inspectDeleted(after *side, importedAt fsm.Time) {
 	for kind, records := range after.records {
+		table := tableOf(kind)
+		if table == "" {
+			continue
+		}
+
 		for id, r := range records {
-			if table := tableOf(kind); table == "" || len(after.db.rows[table][id]) > 0 {
+			if len(after.db.rows[table][id]) > 0 {
 				continue
 			}
-			if created, ok := after.rows(r)[0].values["created_at"].(fsm.Time); ok && created != 0 && created < imported {
+			// A record without a row is new, unless it is older than the import.
+			createdAt, ok := after.rows(r)[0].values["created_at"].(fsm.Time)
+			if ok && createdAt != 0 && createdAt < importedAt {
 				l.add(lostRow, describe(r.Key()))
 			}
 		}
 	}
 }
 
+// inspectPlace notes a volume or a group whose backend Cinder lacks, or whose driver data it cannot store.
 func (l losses) inspectPlace(after *side, r fsm.Record, cluster, providerData string) {
 	if _, known := after.backends[cluster]; !known && cluster != "" {
 		l.add(lostBackend, describe(r.Key())+" on "+cluster)
@@ -81,16 +90,21 @@ func (l losses) inspectVolume(after *side, r fsm.Record) {
 	}
 }
 
-func (l losses) inspectGroup(after *side, r fsm.Record, was *fsm.Group) {
+// inspectGroup notes a group that Lockstep has failed over to another site than that of its backend.
+func (l losses) inspectGroup(after *side, r fsm.Record, imported *fsm.Group) {
 	g := r.Group
 	l.inspectPlace(after, r, g.Cluster, g.ProviderData)
-	leftByCinder := was != nil && was.Switch.BackendID == r.Shown.Site
-	if g.Replicated && r.Shown.Site != "" && r.Shown.Site != after.site(g.Cluster) && !leftByCinder {
+
+	isAtOtherSite := g.Replicated && r.Shown.Site != "" && r.Shown.Site != after.site(g.Cluster)
+	leftByCinder := imported != nil && imported.Switch.BackendID == r.Shown.Site
+	if isAtOtherSite && !leftByCinder {
 		l.add(lostGroupSite, describe(r.Key())+" at "+r.Shown.Site)
 	}
 }
 
+// inspectSites notes what the failovers since the import make unreachable for Cinder.
 func (l losses) inspectSites(before, after *side) {
+	// The new site of a backend must be a replication_device in cinder.conf.
 	moved := map[string]bool{}
 	for name, b := range after.backends {
 		site := after.site(name)
@@ -101,24 +115,36 @@ func (l losses) inspectSites(before, after *side) {
 			l.add(lostTarget, name+" at "+site)
 		}
 	}
+
+	// A volume that was never imported has missed those failovers.
 	for _, stored := range leftBehind(before, after, fsm.RecordVolume) {
-		if name := clusterOf(stored); moved[name] { // no failover of Lockstep knew of it
+		if name := clusterOf(stored); moved[name] {
 			l.add(lostSite, "volume "+stored.Text("id")+" at "+cmp.Or(before.site(name), fsm.DefaultBackendID))
 		}
 	}
 }
 
+// inspectParents notes the rows that were never imported, and refer to a record that users have deleted since.
 func (l losses) inspectParents(before, after *side) {
-	parents := map[string]fsm.RecordKind{"volume_id": fsm.RecordVolume, "volume_type_id": fsm.RecordVolumeType, "group_id": fsm.RecordGroup, "qos_specs_id": fsm.RecordQoS}
-	kinds := slices.DeleteFunc(fsm.RecordKinds(), func(k fsm.RecordKind) bool { return k == fsm.RecordBackup }) // it outlives its volume
-	for _, kind := range kinds {
+	parentKinds := map[string]fsm.RecordKind{ // by column
+		"volume_id":      fsm.RecordVolume,
+		"volume_type_id": fsm.RecordVolumeType,
+		"group_id":       fsm.RecordGroup,
+		"qos_specs_id":   fsm.RecordQoS,
+	}
+
+	for _, kind := range fsm.RecordKinds() {
+		if kind == fsm.RecordBackup {
+			continue // a backup outlives its volume
+		}
 		for _, stored := range leftBehind(before, after, kind) {
 			if kind == fsm.RecordAttachment && isFailedAttachment(stored) {
 				continue // it is deleted with its volume
 			}
-			for column, parent := range parents {
-				_, was := before.records[parent][stored.Text(column)]
-				if _, is := after.records[parent][stored.Text(column)]; was && !is {
+			for column, parentKind := range parentKinds {
+				_, wasImported := before.records[parentKind][stored.Text(column)]
+				_, stillExists := after.records[parentKind][stored.Text(column)]
+				if wasImported && !stillExists {
 					l.add(lostParent, describe(fsm.RecordKey{Kind: kind, ID: stored.Text("id")}))
 				}
 			}
@@ -126,11 +152,12 @@ func (l losses) inspectParents(before, after *side) {
 	}
 }
 
+// inspectTypes notes volume types whose names collide in Cinder's database, or that need snapshot mirroring.
 func (l losses) inspectTypes(before, after *side) {
 	seen := map[string]string{}
 	for _, name := range slices.Sorted(maps.Values(typeNames(before, after))) {
 		key := name
-		if after.db.Dialect == dump.MariaDB {
+		if after.db.Dialect == dump.MariaDB { // it ignores case
 			key = strings.ToLower(fitText(name, width("volume_types", "name")))
 		}
 		if other, twice := seen[key]; twice {
@@ -145,6 +172,7 @@ func (l losses) inspectTypes(before, after *side) {
 	}
 }
 
+// inspectSettings notes changed defaults that Cinder takes from cinder.conf, and not from its database.
 func (l losses) inspectSettings(before, after *side) {
 	if name := after.defaultType(); name != before.defaultType() {
 		l.add(lostSetting, "default_volume_type = "+name)
@@ -165,5 +193,8 @@ func (s *side) defaultType() string {
 }
 
 func (s *side) defaultLimits() []fsm.Limit {
-	return cmp.Or(s.records[fsm.RecordQuota][fsm.DefaultQuota].Quota, &fsm.Quota{}).Limits
+	if q := s.records[fsm.RecordQuota][fsm.DefaultQuota].Quota; q != nil {
+		return q.Limits
+	}
+	return nil
 }

@@ -8,7 +8,7 @@ import (
 
 // Loss is something that Cinder cannot hold.
 type Loss struct {
-	Name     string   `json:"name,omitempty"` // by which the operator accepts it; empty if it must be mended
+	Name     string   `json:"name,omitempty"` // by which the operator accepts it; empty if it must be fixed
 	What     string   `json:"what"`
 	Remedy   string   `json:"remedy"`
 	Count    int      `json:"count"`
@@ -41,7 +41,7 @@ const (
 	lostKey
 )
 
-// lossTexts returns the words for each kind.
+// lossTexts returns the description and the remedy of each loss, indexed by its lossKind.
 func lossTexts() []Loss {
 	return []Loss{
 		lostBackend: {
@@ -136,18 +136,25 @@ func stillUp(p plan.Plan) []Loss {
 	return nil
 }
 
-// losses holds the cases of each kind.
+// losses holds the affected records by kind of loss. A record may appear twice.
 type losses map[lossKind][]string
 
 func (l losses) add(kind lossKind, example string) { l[kind] = append(l[kind], example) }
 
+// list returns each loss that has occurred. Drop has the names of those that the operator accepts.
 func (l losses) list(drop []string) []Loss {
 	var list []Loss
 	for kind, loss := range lossTexts() {
-		if cases := slices.Compact(slices.Sorted(slices.Values(l[lossKind(kind)]))); len(cases) > 0 {
-			loss.Count, loss.Examples, loss.Dropped = len(cases), cases[:min(len(cases), maxExamples)], slices.Contains(drop, loss.Name)
-			list = append(list, loss)
+		cases := slices.Sorted(slices.Values(l[lossKind(kind)]))
+		cases = slices.Compact(cases)
+		if len(cases) == 0 {
+			continue
 		}
+
+		loss.Count = len(cases)
+		loss.Examples = cases[:min(len(cases), maxExamples)]
+		loss.Dropped = slices.Contains(drop, loss.Name)
+		list = append(list, loss)
 	}
 	return list
 }

@@ -9,57 +9,85 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// quotaRows renders the limits of a project. Cinder keeps the default limits in the quota class "default".
 func quotaRows(q *fsm.Quota) []row {
-	table, owner, name := "quotas", "project_id", q.ProjectID
+	table := "quotas"
+	ownerColumn := "project_id"
+	owner := q.ProjectID
 	if q.ProjectID == fsm.DefaultQuota {
-		table, owner, name = "quota_classes", "class_name", "default"
+		table = "quota_classes"
+		ownerColumn = "class_name"
+		owner = "default"
 	}
+
 	rows := make([]row, len(q.Limits))
 	for i, l := range q.Limits {
-		rows[i] = row{table: table, values: columns{owner: name, "resource": l.Resource, "hard_limit": l.Max}}
+		rows[i] = row{table: table, values: columns{ownerColumn: owner, "resource": l.Resource, "hard_limit": l.Max}}
 	}
 	return rows
 }
 
 // usage is how much each project has of each resource.
-type usage map[[2]string]int64
+type usage map[usageKey]int64
 
-// count adds a volume or a snapshot.
+// usageKey identifies a row of quota_usages.
+type usageKey struct{ project, resource string }
+
+func (k usageKey) compare(other usageKey) int {
+	return cmp.Or(cmp.Compare(k.project, other.project), cmp.Compare(k.resource, other.resource))
+}
+
+// count adds a volume or a snapshot, both to the project's totals and to those of its volume type.
 func (u usage) count(project, resource, volumeType string, gigabytes int64) {
 	for _, suffix := range []string{"", "_" + volumeType} {
-		u[[2]string{project, resource + suffix}]++
-		u[[2]string{project, fsm.ResourceGigabytes + suffix}] += gigabytes
+		u[usageKey{project, resource + suffix}]++
+		u[usageKey{project, fsm.ResourceGigabytes + suffix}] += gigabytes
 	}
 }
 
-// usageOf counts what Cinder will have: today's records, and the rows that stayed with it.
+// keep gives a key an entry even if nothing was counted for it, so that its row is set to 0.
+func (u usage) keep(key usageKey) {
+	if _, counted := u[key]; !counted {
+		u[key] = 0
+	}
+}
+
+// usageOf counts what Cinder will have: Lockstep's current records, and the rows that were never imported.
 func usageOf(before, after *side) usage {
-	u, perSnapshotGiB := usage{}, int64(1)
+	u := usage{}
+	snapshotWeight := int64(1) // 0 if snapshots do not count as gigabytes
 	if after.db.flag("no_snapshot_gb_quota", "false") {
-		perSnapshotGiB = 0
+		snapshotWeight = 0
 	}
 
 	for _, r := range after.records[fsm.RecordVolume] {
 		u.count(r.Volume.ProjectID, fsm.ResourceVolumes, typeName(r.Volume), r.Volume.Size)
 	}
 	for _, r := range after.records[fsm.RecordSnapshot] {
-		u.count(r.Snapshot.ProjectID, fsm.ResourceSnapshots, typeName(after.volume(r.Snapshot.VolumeID)), r.Snapshot.Size*perSnapshotGiB)
+		volumeType := typeName(after.volume(r.Snapshot.VolumeID))
+		u.count(r.Snapshot.ProjectID, fsm.ResourceSnapshots, volumeType, r.Snapshot.Size*snapshotWeight)
 	}
 
 	for _, r := range after.records[fsm.RecordGroup] {
-		u[[2]string{r.Group.ProjectID, fsm.ResourceGroups}]++
+		u[usageKey{r.Group.ProjectID, fsm.ResourceGroups}]++
 	}
 	for _, g := range leftBehind(before, after, fsm.RecordGroup) {
-		u[[2]string{g.Text("project_id"), fsm.ResourceGroups}]++
+		u[usageKey{g.Text("project_id"), fsm.ResourceGroups}]++
 	}
 	u.countBackups(before, after)
 
+	// Add the volumes and snapshots that were never imported, except Cinder's temporary ones.
 	names := typeNames(before, after)
-	for kind, resource := range map[fsm.RecordKind]string{fsm.RecordVolume: fsm.ResourceVolumes, fsm.RecordSnapshot: fsm.ResourceSnapshots} {
+	resources := map[fsm.RecordKind]string{fsm.RecordVolume: fsm.ResourceVolumes, fsm.RecordSnapshot: fsm.ResourceSnapshots}
+	for kind, resource := range resources {
 		for _, stored := range leftBehind(before, after, kind) {
-			if stored.Null("use_quota") || stored.Bool("use_quota") {
-				u.count(stored.Text("project_id"), resource, names[stored.Text("volume_type_id")], stored.Int("size")+stored.Int("volume_size")*perSnapshotGiB)
+			usesQuota := stored.Null("use_quota") || stored.Bool("use_quota")
+			if !usesQuota {
+				continue
 			}
+			// The column is size for a volume, and volume_size for a snapshot.
+			gigabytes := stored.Int("size") + stored.Int("volume_size")*snapshotWeight
+			u.count(stored.Text("project_id"), resource, names[stored.Text("volume_type_id")], gigabytes)
 		}
 	}
 	return u
@@ -80,22 +108,30 @@ func typeNames(before, after *side) map[string]string {
 // changeUsage writes quota_usages, which Cinder does not count again by itself.
 func (e *editor) changeUsage(before, after *side) {
 	const table = "quota_usages"
-	used, names := usageOf(before, after), slices.Collect(maps.Values(typeNames(before, after)))
+	used := usageOf(before, after)
+	existingTypes := slices.Collect(maps.Values(typeNames(before, after)))
+
+	// Go through the existing rows, because one whose usage has dropped to 0 must be written too.
+	counted := []string{fsm.ResourceVolumes, fsm.ResourceSnapshots, fsm.ResourceGigabytes, fsm.ResourceGroups}
 	for _, stored := range e.db.all(table) {
-		key := [2]string{stored.Text("project_id"), stored.Text("resource")}
-		resource, volumeType, typed := strings.Cut(key[1], "_")
+		key := usageKey{stored.Text("project_id"), stored.Text("resource")}
+		resource, volumeType, isPerType := strings.Cut(key.resource, "_") // as in gigabytes_ssd
 		switch {
-		case key[1] == fsm.ResourceBackups, key[1] == fsm.ResourceBackupGigabytes:
-			used[key] += 0
-		case !slices.Contains([]string{fsm.ResourceVolumes, fsm.ResourceSnapshots, fsm.ResourceGigabytes, fsm.ResourceGroups}, resource):
-		case typed && used[key] == 0 && !slices.Contains(names, volumeType):
-			e.remove(keyOf(table, stored.Text)) // MariaDB would take it for that of a type with other capitals
+		case key.resource == fsm.ResourceBackups, key.resource == fsm.ResourceBackupGigabytes:
+			used.keep(key)
+		case !slices.Contains(counted, resource):
+			// Lockstep does not count this resource, so its row stays as it is.
+		case isPerType && used[key] == 0 && !slices.Contains(existingTypes, volumeType):
+			// The type is gone. MariaDB ignores case, and would confuse the row with that of a similar name.
+			e.remove(keyOf(table, stored.Text))
 		default:
-			used[key] += 0
+			used.keep(key)
 		}
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(used), func(a, b [2]string) int { return cmp.Or(cmp.Compare(a[0], b[0]), cmp.Compare(a[1], b[1])) }) {
-		values := columns{"project_id": key[0], "resource": key[1], "in_use": used[key]}
-		e.put("project "+key[0], row{table, values, columns{"reserved": int64(0), "race_preventer": true}}, values)
+
+	for _, key := range slices.SortedFunc(maps.Keys(used), usageKey.compare) {
+		values := columns{"project_id": key.project, "resource": key.resource, "in_use": used[key]}
+		initial := columns{"reserved": int64(0), "race_preventer": true}
+		e.put("project "+key.project, row{table: table, values: values, initial: initial}, values)
 	}
 }

@@ -10,44 +10,55 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// side is a set of records, with all that it takes to render them as rows.
+// side is one side of the comparison that a rollback makes: the records as they were imported, or as they are now.
+// It also has the indexes that are needed to render them as rows of Cinder's database.
 type side struct {
 	db          *database
-	backends    map[string]backend // by Lockstep's name
-	records     map[fsm.RecordKind]map[string]fsm.Record
-	typeIDs     map[string]string // by name
-	qosOf       map[string]string // by type
-	attached    map[string]bool   // by volume
-	increments  map[string]int64  // by backup
-	aliases     map[string]bool   // see aliasesIn
-	connections map[string]string // by attachment, if Cinder's row is out of date
+	backends    map[string]backend                       // by Lockstep's name
+	records     map[fsm.RecordKind]map[string]fsm.Record // by kind and id
+	typeIDs     map[string]string                        // volume type ids, by name
+	qosOf       map[string]string                        // QoS spec ids, by volume type id
+	attached    map[string]bool                          // by volume id
+	increments  map[string]int64                         // the number of incremental backups, by their parent's id
+	aliases     map[string]bool                          // see aliasesIn
+	connections map[string]string                        // by attachment id, if Cinder's row is out of date
 
-	endedTransfers []*fsm.Transfer // Cinder could not check their keys
+	endedTransfers []*fsm.Transfer // these end, because Cinder could not check their keys
 }
 
 func newSide(db *database) *side {
 	return &side{
-		db: db, backends: backendsOf(db), records: map[fsm.RecordKind]map[string]fsm.Record{},
-		typeIDs: map[string]string{}, qosOf: map[string]string{}, attached: map[string]bool{}, connections: map[string]string{},
-		increments: map[string]int64{},
+		db:          db,
+		backends:    backendsOf(db),
+		records:     map[fsm.RecordKind]map[string]fsm.Record{},
+		typeIDs:     map[string]string{},
+		qosOf:       map[string]string{},
+		attached:    map[string]bool{},
+		connections: map[string]string{},
+		increments:  map[string]int64{},
 	}
 }
 
-// importedSide shows each record with the statuses of its row, since Cinder stores there what
-// Lockstep derives from a failover.
+// importedSide returns the records as they were imported. Each takes the statuses of its row, because Cinder stores
+// there what Lockstep derives from a failover.
 func importedSide(db *database, records []fsm.Record) *side {
 	s := newSide(db)
 	for _, r := range records {
 		key := r.Key()
 		stored := db.find(tableOf(key.Kind), key.ID)
-		r.Shown = &fsm.Shown{Status: fsm.VolumeStatus(stored.Text("status")), ReplicationStatus: fsm.ReplicationStatus(stored.Text("replication_status"))}
+		r.Shown = &fsm.Shown{
+			Status:            fsm.VolumeStatus(stored.Text("status")),
+			ReplicationStatus: fsm.ReplicationStatus(stored.Text("replication_status")),
+		}
 		s.add(r)
 	}
 	return s
 }
 
-func todaysSide(db *database, records []fsm.Record) *side {
-	s, builtIn := newSide(db), false
+// currentSide returns Lockstep's current records, adapted to what Cinder can hold.
+func currentSide(db *database, records []fsm.Record) *side {
+	s := newSide(db)
+	needsBuiltInType := false
 	for _, r := range records {
 		r.Shown = cmp.Or(r.Shown, &fsm.Shown{})
 		if r.Transfer != nil && !strings.HasPrefix(r.Transfer.KeyHash, cindersHash) {
@@ -55,11 +66,12 @@ func todaysSide(db *database, records []fsm.Record) *side {
 			continue
 		}
 		s.add(r)
-		builtIn = builtIn || usesBuiltInType(r)
+		needsBuiltInType = needsBuiltInType || usesBuiltInType(r)
 	}
-
 	s.aliases = aliasesIn(s.all(fsm.RecordBackup))
-	if builtIn && s.typeIDs[fsm.DefaultTypeName] == "" { // Cinder needs a row for it
+
+	// Lockstep's built-in volume type has no record, but Cinder needs a row for it.
+	if needsBuiltInType && s.typeIDs[fsm.DefaultTypeName] == "" {
 		s.add(fsm.Record{VolumeType: &fsm.VolumeType{ID: fsm.DefaultTypeID, Name: fsm.DefaultTypeName}})
 	}
 
@@ -84,10 +96,14 @@ func released(shown fsm.Shown) *fsm.Shown {
 }
 
 func usesBuiltInType(r fsm.Record) bool {
-	return r.Volume != nil && typeName(r.Volume) == fsm.DefaultTypeName ||
-		r.Group != nil && slices.Contains(r.Group.VolumeTypes, fsm.DefaultTypeID) ||
-		r.DefaultType != nil && r.DefaultType.TypeID == fsm.DefaultTypeID ||
-		r.QoS != nil && slices.Contains(r.QoS.Types, fsm.DefaultTypeID)
+	switch {
+	case r.Volume != nil && typeName(r.Volume) == fsm.DefaultTypeName,
+		r.Group != nil && slices.Contains(r.Group.VolumeTypes, fsm.DefaultTypeID),
+		r.DefaultType != nil && r.DefaultType.TypeID == fsm.DefaultTypeID,
+		r.QoS != nil && slices.Contains(r.QoS.Types, fsm.DefaultTypeID):
+		return true
+	}
+	return false
 }
 
 func typeName(v *fsm.Volume) string { return cmp.Or(v.VolumeType, fsm.DefaultTypeName) }
@@ -100,12 +116,14 @@ func (s *side) typeID(id string) string {
 	return id
 }
 
+// add stores a record, and updates the indexes.
 func (s *side) add(r fsm.Record) {
 	key := r.Key()
 	if s.records[key.Kind] == nil {
 		s.records[key.Kind] = map[string]fsm.Record{}
 	}
 	s.records[key.Kind][key.ID] = r
+
 	switch {
 	case r.VolumeType != nil:
 		s.typeIDs[r.VolumeType.Name] = key.ID
@@ -129,13 +147,17 @@ func (s *side) all(kind fsm.RecordKind) []fsm.Record {
 	return list
 }
 
+// volume returns a volume, or an empty one for an unknown id.
 func (s *side) volume(id string) *fsm.Volume {
 	return cmp.Or(s.records[fsm.RecordVolume][id].Volume, &fsm.Volume{})
 }
 
 // site returns the active site of a cluster.
 func (s *side) site(cluster string) string {
-	return cmp.Or(s.records[fsm.RecordBackend][cluster].Backend, &fsm.Backend{}).Site
+	if b := s.records[fsm.RecordBackend][cluster].Backend; b != nil {
+		return b.Site
+	}
+	return ""
 }
 
 // rows renders a record. The zero record has no rows.
@@ -146,11 +168,13 @@ func (s *side) rows(r fsm.Record) []row {
 	case r.VolumeType != nil:
 		return s.typeRows(r.VolumeType)
 	case r.TypeAccess != nil:
-		return []row{{table: "volume_type_projects", values: columns{"volume_type_id": r.TypeAccess.TypeID, "project_id": r.TypeAccess.ProjectID}}}
+		values := columns{"volume_type_id": r.TypeAccess.TypeID, "project_id": r.TypeAccess.ProjectID}
+		return []row{{table: "volume_type_projects", values: values}}
 	case r.QoS != nil:
 		return qosRows(r.QoS)
-	case r.DefaultType != nil && r.DefaultType.ProjectID != fsm.DefaultQuota: // that one is in cinder.conf
-		return []row{{table: "default_volume_types", values: columns{"volume_type_id": s.typeID(r.DefaultType.TypeID), "project_id": r.DefaultType.ProjectID}}}
+	case r.DefaultType != nil && r.DefaultType.ProjectID != fsm.DefaultQuota: // the cloud's default is in cinder.conf
+		values := columns{"volume_type_id": s.typeID(r.DefaultType.TypeID), "project_id": r.DefaultType.ProjectID}
+		return []row{{table: "default_volume_types", values: values}}
 	case r.Quota != nil:
 		return quotaRows(r.Quota)
 	case r.GroupType != nil:
@@ -176,7 +200,8 @@ func (s *side) rows(r fsm.Record) []row {
 // tableOf returns the table in which a record has a row with its id, or "".
 func tableOf(kind fsm.RecordKind) string {
 	switch kind {
-	case fsm.RecordVolumeType, fsm.RecordGroupType, fsm.RecordGroup, fsm.RecordGroupSnapshot, fsm.RecordVolume, fsm.RecordSnapshot, fsm.RecordTransfer, fsm.RecordBackup:
+	case fsm.RecordVolumeType, fsm.RecordGroupType, fsm.RecordGroup, fsm.RecordGroupSnapshot,
+		fsm.RecordVolume, fsm.RecordSnapshot, fsm.RecordTransfer, fsm.RecordBackup:
 		return string(kind) + "s"
 	case fsm.RecordAttachment:
 		return "volume_attachment"
@@ -190,8 +215,8 @@ func tableOf(kind fsm.RecordKind) string {
 // leftBehind returns the live rows of a kind that have never been in Lockstep.
 func leftBehind(before, after *side, kind fsm.RecordKind) []dump.Row {
 	return slices.DeleteFunc(before.db.all(tableOf(kind)), func(stored dump.Row) bool {
-		_, was := before.records[kind][stored.Text("id")]
-		_, is := after.records[kind][stored.Text("id")]
-		return was || is || stored.Bool("deleted")
+		_, wasImported := before.records[kind][stored.Text("id")]
+		_, isInLockstep := after.records[kind][stored.Text("id")]
+		return wasImported || isInLockstep || stored.Bool("deleted")
 	})
 }

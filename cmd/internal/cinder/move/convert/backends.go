@@ -16,8 +16,8 @@ import (
 const (
 	volumeBinary    = "cinder-volume"
 	defaultDownTime = time.Minute // Cinder's service_down_time
-	// retiredAfter tells a backend that is gone from one that was stopped with the others. No node
-	// would serve it, so it would hold up the finish.
+	// retiredAfter distinguishes a retired backend from one that was stopped with the other services. No node
+	// would serve a retired backend, so importing it would block `lockstep import finish`.
 	retiredAfter = 24 * time.Hour
 
 	maxNodes = 7 + 64 // the voters and the spares of a deployment
@@ -27,58 +27,67 @@ const (
 type backend struct {
 	plan.Backend
 
-	section string
-	state   dump.Row // of its cluster, or else of its first service
-	members []dump.Row
+	section string     // of cinder.conf
+	state   dump.Row   // the row of its cluster, or else of its first service
+	members []dump.Row // the rows of its services
 	zones   []string
-	used    bool
+	used    bool // a volume or a group is on it
 
-	silence time.Duration // from its last heartbeat to the last one of any service
+	downFor time.Duration // from its last heartbeat to the last one of any service
 }
 
+// findBackends groups Cinder's volume services into backends.
 func (c *converter) findBackends() {
 	c.noteServicesUp()
 
 	for _, row := range c.rows["services"] {
 		name := cmp.Or(row.Text("cluster_name"), row.Text("host"))
-		left, section, ok := strings.Cut(name, "@")
+		prefix, section, ok := strings.Cut(name, "@")
 		if !ok || row.Text("binary") != volumeBinary { // Cinder runs no backend without a section
 			continue
 		}
+
 		b := c.backends[name]
 		if b == nil {
 			b = &backend{section: section, state: row}
-			b.Cinder, b.Cluster, b.Site = name, cinderconf.ClusterName(left, section), siteOf(row)
+			b.Cinder = name
+			b.Cluster = cinderconf.ClusterName(prefix, section)
+			b.Site = siteOf(row)
 		}
-		b.members, b.zones = append(b.members, row), append(b.zones, row.Text("availability_zone"))
+		b.members = append(b.members, row)
+		b.zones = append(b.zones, row.Text("availability_zone"))
 		b.Services++
-		c.backends[name], c.hosts[row.Text("host")] = b, b
+		c.backends[name] = b
+		c.hosts[row.Text("host")] = b
 	}
 
 	// A cluster's own row decides the state and the site of its backend.
 	for _, row := range c.rows["clusters"] {
-		if b := c.backends[row.Text("name")]; b != nil && row.Text("binary") == volumeBinary && b.state.Text("cluster_name") != "" {
-			b.state, b.Site = row, siteOf(row)
+		b := c.backends[row.Text("name")]
+		if b != nil && row.Text("binary") == volumeBinary && b.state.Text("cluster_name") != "" {
+			b.state = row
+			b.Site = siteOf(row)
 		}
 	}
 
 	// Measure each backend's last heartbeat against the newest of any service.
-	latest := lastHeard(c.rows["services"]...)
+	latest := lastHeartbeat(c.rows["services"]...)
 	for _, b := range c.backends {
-		b.silence = latest.Sub(lastHeard(b.members...))
+		b.downFor = latest.Sub(lastHeartbeat(b.members...))
 	}
 
+	// A backend whose volumes the deployment has is not retired: release 0.3.0 imported such backends. See [Reread].
 	for _, v := range c.inOrder {
 		if b := c.backendOf(v.at); b != nil && c.held[v.ID] {
-			b.silence = 0 // 0.3.0 imported it
+			b.downFor = 0
 		}
 	}
 }
 
 func siteOf(row dump.Row) string { return cmp.Or(row.Text("active_backend_id"), fsm.DefaultBackendID) }
 
-// lastHeard returns the latest heartbeat of some services.
-func lastHeard(services ...dump.Row) time.Time {
+// lastHeartbeat returns the latest heartbeat of some services.
+func lastHeartbeat(services ...dump.Row) time.Time {
 	var last fsm.Time
 	for _, row := range services {
 		last = max(last, timeOf(row, "created_at"), timeOf(row, "updated_at"))
@@ -86,15 +95,18 @@ func lastHeard(services ...dump.Row) time.Time {
 	return last.Time()
 }
 
+// noteServicesUp names the services that Cinder counted as up when the dump was made.
 func (c *converter) noteServicesUp() {
 	c.downAfter = defaultDownTime
 	if seconds, set := c.number("service_down_time"); set {
 		c.downAfter = time.Duration(seconds) * time.Second
 	}
-	down := c.downAfter
+
 	for _, row := range c.rows["services"] {
-		if silent := c.header.At.Sub(lastHeard(row)); silent <= down {
-			c.notes.Addf(plan.ServicesUp, "%s on %s: last heartbeat %s ago, timeout %s", row.Text("binary"), row.Text("host"), silent.Truncate(time.Second), down)
+		age := c.header.At.Sub(lastHeartbeat(row))
+		if age <= c.downAfter {
+			c.notes.Addf(plan.ServicesUp, "%s on %s: last heartbeat %s ago, timeout %s",
+				row.Text("binary"), row.Text("host"), age.Truncate(time.Second), c.downAfter)
 		}
 	}
 }
@@ -105,7 +117,12 @@ type place struct{ host, cluster, pool, zone string }
 func (c *converter) placeOf(row dump.Row) place {
 	host, pool, _ := strings.Cut(c.shared(row, "host"), "#")
 	cluster, clusterPool, _ := strings.Cut(c.shared(row, "cluster_name"), "#")
-	return place{host: cmp.Or(host, cluster), cluster: cluster, pool: cmp.Or(pool, clusterPool), zone: c.shared(row, "availability_zone")}
+	return place{
+		host:    cmp.Or(host, cluster),
+		cluster: cluster,
+		pool:    cmp.Or(pool, clusterPool),
+		zone:    c.shared(row, "availability_zone"),
+	}
 }
 
 // backendOf returns the backend at a place, or nil. Rows can lag behind a service that has joined
@@ -114,24 +131,28 @@ func (c *converter) backendOf(at place) *backend {
 	return cmp.Or(c.backends[at.cluster], c.hosts[at.host])
 }
 
-// backendAt returns the backend with which a record moves, or nil.
+// backendAt returns the backend with which a record is migrated. Without one, it adds a finding and returns nil.
 func (c *converter) backendAt(at place, record string) *backend {
 	b := c.backendOf(at)
 	if b == nil {
 		c.notes.Addf(plan.UnknownBackend, "%s on %s", record, at.host)
 		return nil
 	}
-	if b.used = true; b.silence > retiredAfter {
-		c.notes.Addf(plan.DeadBackends, "%s on %s, last heard at %s", record, b.Cinder, lastHeard(b.members...).UTC().Format(time.DateTime))
+
+	b.used = true
+	if b.downFor > retiredAfter {
+		lastHeard := lastHeartbeat(b.members...).UTC().Format(time.DateTime)
+		c.notes.Addf(plan.DeadBackends, "%s on %s, last heard at %s", record, b.Cinder, lastHeard)
 		return nil
 	}
+
 	if at.zone != "" && !slices.Contains(b.zones, at.zone) {
 		c.notes.Addf(plan.Zones, "%s is in %s, and %s in %s", record, at.zone, b.Cinder, b.zones[0])
 	}
 	return b
 }
 
-// providerData returns what the host of Cinder's drivers keeps with a record.
+// providerData returns the pool and the geometry in the form that the process for Cinder drivers stores.
 func providerData(pool, geometry string) string {
 	if pool == "" && geometry == "" {
 		return ""
@@ -142,26 +163,30 @@ func providerData(pool, geometry string) string {
 	}{pool, geometry})
 }
 
+// addBackends adds a record for each backend that is migrated, and a finding for each other one.
 func (c *converter) addBackends() {
-	clusters, sections := map[string]string{}, map[string][]*backend{}
+	cinderNames := map[string]string{} // by Lockstep's cluster name
+	sections := map[string][]*backend{}
 	for _, name := range slices.Sorted(maps.Keys(c.backends)) {
-		switch b := c.backends[name]; {
-		case b.silence > retiredAfter && b.used: // the finding about its records names it
-		case b.silence > retiredAfter:
+		b := c.backends[name]
+		switch {
+		case b.downFor > retiredAfter && b.used: // backendAt has already named it
+		case b.downFor > retiredAfter:
 			c.notes.Addf(plan.RetiredBackends, "%s", name)
-		case clusters[b.Cluster] != "":
-			c.notes.Addf(plan.SameCluster, "%s and %s", clusters[b.Cluster], name)
+		case cinderNames[b.Cluster] != "":
+			c.notes.Addf(plan.SameCluster, "%s and %s", cinderNames[b.Cluster], name)
 		default:
-			clusters[b.Cluster], sections[b.section] = name, append(sections[b.section], b)
-			c.noteSigns(b)
+			cinderNames[b.Cluster] = name
+			sections[b.section] = append(sections[b.section], b)
+			c.noteFailoverProblems(b)
 			c.noteUnserved(b)
 			c.moving = append(c.moving, b.Backend)
 			c.add(fsm.Record{Backend: b.record()})
 		}
 	}
 
-	for _, namesakes := range sections {
-		c.noteSection(namesakes)
+	for _, backends := range sections {
+		c.noteSection(backends)
 	}
 	c.noteBackendNames(sections)
 	c.noteNodeLimit()
@@ -184,22 +209,27 @@ func (c *converter) noteNodeLimit() {
 
 // noteUnserved names a backend that the nodes may lack, or may be unable to work with.
 func (c *converter) noteUnserved(b *backend) {
-	if b.silence > c.downAfter {
-		c.notes.Addf(plan.BackendsDown, "%s, for %s", b.Cinder, b.silence.Truncate(time.Second))
+	if b.downFor > c.downAfter {
+		c.notes.Addf(plan.BackendsDown, "%s, for %s", b.Cinder, b.downFor.Truncate(time.Second))
 	}
-	if options, enabled := c.header.Config[b.section]; !enabled {
+
+	options, enabled := c.header.Config[b.section]
+	if !enabled {
 		c.notes.Addf(plan.BackendsElsewhere, "%s", b.Cinder)
-	} else if cinderconf.NeedsRoot(cmp.Or(options["volume_driver"], c.header.Config["backend_defaults"]["volume_driver"])) {
+		return
+	}
+	driver := cmp.Or(options["volume_driver"], c.header.Config["backend_defaults"]["volume_driver"])
+	if cinderconf.NeedsRoot(driver) {
 		c.notes.Addf(plan.Root, "%s", b.Cinder)
 	}
 }
 
-// noteSection judges the backends of one section. If there are several, each has its own
-// cinder.conf, and the dump knows only one.
-func (c *converter) noteSection(namesakes []*backend) {
-	for _, b := range namesakes {
+// noteSection checks that a backend's site is a replication target of its section. That is impossible if several
+// backends have the same section name: each has its own cinder.conf, and the dump has only one.
+func (c *converter) noteSection(backends []*backend) {
+	for _, b := range backends {
 		targets, known := c.targets(b.section)
-		if len(namesakes) > 1 {
+		if len(backends) > 1 {
 			c.notes.Addf(plan.SameSection, "%s", b.Cinder)
 		} else if known && b.Site != fsm.DefaultBackendID && !slices.Contains(targets, b.Site) {
 			c.notes.Addf(plan.UnknownSite, "%s is at %s, and its targets are %q", b.Cinder, b.Site, targets)
@@ -207,27 +237,33 @@ func (c *converter) noteSection(namesakes []*backend) {
 	}
 }
 
-// record leaves out what Lockstep derives.
+// record returns the backend's record, without the fields that Lockstep derives.
 func (b *backend) record() *fsm.Backend {
 	r := &fsm.Backend{Cluster: b.Cluster, Site: b.Site, Frozen: b.state.Bool("frozen")}
 	r.Enabled = b.Site != fsm.DefaultBackendID && !b.state.Bool("disabled")
 	if disabledByOperator(b.state) {
-		r.Disabled, r.DisabledReason = true, b.state.Text("disabled_reason")
+		r.Disabled = true
+		r.DisabledReason = b.state.Text("disabled_reason")
 	}
 	return r
 }
 
+// disabledByOperator is false for a service or a cluster that Cinder itself has disabled, in a failover or a freeze.
 func disabledByOperator(row dump.Row) bool {
 	reason := row.Text("disabled_reason")
-	return row.Bool("disabled") && reason != fsm.ReasonFailedOver && reason != fsm.ReasonFrozen && replicationOf(row) != fsm.ReplicationError
+	byCinder := reason == fsm.ReasonFailedOver || reason == fsm.ReasonFrozen || replicationOf(row) == fsm.ReplicationError
+	return row.Bool("disabled") && !byCinder
 }
 
 // addInitiators gives each backend all rows, as Cinder does: only a driver knows its namespace.
 func (c *converter) addInitiators() {
 	initiators := map[string]map[string]map[string]string{} // values by initiator, namespace and key
 	for _, row := range c.rows["driver_initiator_data"] {
-		inner(inner(initiators, row.Text("initiator")), row.Text("namespace"))[row.Text("key")] = row.Text("value")
+		namespaces := inner(initiators, row.Text("initiator"))
+		values := inner(namespaces, row.Text("namespace"))
+		values[row.Text("key")] = row.Text("value")
 	}
+
 	for name, namespaces := range initiators {
 		data := jsonOf(namespaces)
 		for _, b := range c.moving {

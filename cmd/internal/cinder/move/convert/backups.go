@@ -7,26 +7,35 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// backupsSince is the first version of a dump whose backups move. An older dump keeps the records
-// that its release made of it.
+// backupsSince is the first dump version whose backups are migrated. An older dump is converted as its own
+// release did, without them.
 const backupsSince = 2
 
-// addBackups adds each chain from its full backup on, so a gap or a cycle leaves the rest behind.
+// addBackups adds the backups that can be migrated, each after its parent. If a chain of incremental backups has a
+// gap or a cycle, the rest of that chain stays in Cinder.
 func (c *converter) addBackups() {
-	children := map[string][]*fsm.VolumeBackup{}
+	children := map[string][]*fsm.VolumeBackup{} // by the parent's id; "" has the full backups
 	for _, row := range c.rows["backups"] {
-		if b := c.backupOf(row); c.backupMoves(b, row) {
+		b := c.backupOf(row)
+		if c.backupMoves(b, row) {
 			children[b.ParentID] = append(children[b.ParentID], b)
 		}
 	}
-	for parents := []string{""}; len(parents) > 0; parents = parents[1:] {
-		for _, b := range children[parents[0]] {
+
+	// Walk the chains breadth first, from the full backups.
+	queue := []string{""}
+	for len(queue) > 0 {
+		parent := queue[0]
+		queue = queue[1:]
+		for _, b := range children[parent] {
 			c.add(fsm.Record{Backup: b})
-			parents = append(parents, b.ID)
+			queue = append(queue, b.ID)
 			c.noteStore(b)
 		}
-		delete(children, parents[0])
+		delete(children, parent)
 	}
+
+	// The walk has not reached the remaining backups.
 	for _, orphans := range children {
 		for _, b := range orphans {
 			c.notes.Addf(plan.Backups, "%s lacks its parent %s", label("backup", b.ID, b.Name), b.ParentID)
@@ -34,48 +43,77 @@ func (c *converter) addBackups() {
 	}
 }
 
+// noteStore names the backup store that the nodes need for a backup.
 func (c *converter) noteStore(b *fsm.VolumeBackup) {
-	switch {
-	case !b.Stored:
-	case b.Service == cinderconf.CephBackups: // a store has one pool
-		c.notes.Addf(plan.BackupStores, "%s with the pool %q", b.Service, b.Container)
-	default:
-		c.notes.Addf(plan.BackupStores, "%s", b.Service)
+	if !b.Stored {
+		return
 	}
+	if b.Service == cinderconf.CephBackups { // a Ceph store has one pool
+		c.notes.Addf(plan.BackupStores, "%s with the pool %q", b.Service, b.Container)
+		return
+	}
+	c.notes.Addf(plan.BackupStores, "%s", b.Service)
 }
 
-// backupOf takes no failed backup for whole, because its row does not tell how far it got.
+// backupOf converts a row of the table backups.
 func (c *converter) backupOf(row dump.Row) *fsm.VolumeBackup {
 	b := &fsm.VolumeBackup{
-		ID: row.Text("id"), VolumeID: row.Text("volume_id"), SnapshotID: row.Text("snapshot_id"), ParentID: row.Text("parent_id"),
-		ProjectID: c.shared(row, "project_id"), UserID: c.shared(row, "user_id"), Zone: c.shared(row, "availability_zone"),
-		Name: described(row, "display_name"), Description: described(row, "display_description"), Metadata: c.pairsOf("backup_metadata", row.Text("id")),
-		Service: cinderconf.BackupDriver(row.Text("service")), Container: row.Text("container"), Key: row.Text("service_metadata"),
-		Status: fsm.StatusAvailable, Stored: true, Whole: true, Size: row.Int("size"), Objects: int(row.Int("object_count")),
-		DataAt: timeOf(row, "data_timestamp"), CreatedAt: timeOf(row, "created_at"), UpdatedAt: timeOf(row, "updated_at"),
+		ID:          row.Text("id"),
+		VolumeID:    row.Text("volume_id"),
+		SnapshotID:  row.Text("snapshot_id"),
+		ParentID:    row.Text("parent_id"),
+		ProjectID:   c.shared(row, "project_id"),
+		UserID:      c.shared(row, "user_id"),
+		Zone:        c.shared(row, "availability_zone"),
+		Name:        described(row, "display_name"),
+		Description: described(row, "display_description"),
+		Metadata:    c.pairsOf("backup_metadata", row.Text("id")),
+		Service:     cinderconf.BackupDriver(row.Text("service")),
+		Container:   row.Text("container"),
+		Key:         row.Text("service_metadata"),
+		Status:      fsm.StatusAvailable,
+		Stored:      true,
+		Whole:       true,
+		Size:        row.Int("size"),
+		Objects:     int(row.Int("object_count")),
+		DataAt:      timeOf(row, "data_timestamp"),
+		CreatedAt:   timeOf(row, "created_at"),
+		UpdatedAt:   timeOf(row, "updated_at"),
+		KeyID:       row.Text("encryption_key_id"),
 	}
-	b.KeyID = row.Text("encryption_key_id")
 	if b.KeyID != "" && c.volumes[b.VolumeID] != nil {
 		b.TypeID = c.volumes[b.VolumeID].typeID
 	}
-	if failed(statusOf(row)) {
-		b.Status, b.Whole, b.Stored = fsm.StatusError, false, b.Service != "" && b.Key != "" || b.Service == cinderconf.CephBackups // that sets its key last
-		if why := row.Text("fail_reason"); why != "" {
-			b.Problem = &fsm.Refusal{Code: fsm.ErrConflict, Reason: fsm.DriverError, Args: []string{why}}
-		}
+	if !failed(statusOf(row)) {
+		return b
+	}
+
+	// A failed backup never counts as complete, because its row does not show how far it got. It may have data in
+	// the store once it has a location. Cinder's Ceph driver records the location last, so it may have data earlier.
+	b.Status = fsm.StatusError
+	b.Whole = false
+	hasLocation := b.Service != "" && b.Key != ""
+	b.Stored = hasLocation || b.Service == cinderconf.CephBackups
+	if reason := row.Text("fail_reason"); reason != "" {
+		b.Problem = &fsm.Refusal{Code: fsm.ErrConflict, Reason: fsm.DriverError, Args: []string{reason}}
 	}
 	return b
 }
 
-// backupMoves reports whether a backup can move if its parent does, and otherwise notes why not.
+// backupMoves reports whether a backup can be migrated if its parent is. Otherwise it adds a finding.
 func (c *converter) backupMoves(b *fsm.VolumeBackup, row dump.Row) bool {
-	name, status, driver := label("backup", b.ID, b.Name), statusOf(row), row.Text("service")
+	name := label("backup", b.ID, b.Name)
+	status := statusOf(row)
+	driver := row.Text("service")
+
+	skippedByEarlierImport := b.KeyID != "" && c.rules.OnlyHeld && !c.held[b.ID]
+	needsDriver := driver != "" || status == fsm.StatusAvailable
 	switch {
 	case c.header.Version < backupsSince && !c.rereads:
 		c.notes.Addf(plan.Backups, "%s needs a dump by this release's reader", name)
-	case c.foreignKey(b.KeyID) != "", b.KeyID != "" && c.rules.OnlyHeld && !c.held[b.ID]:
+	case c.foreignKey(b.KeyID) != "", skippedByEarlierImport:
 		c.notes.Addf(plan.Backups, "%s %s", name, c.foreignKey(b.KeyID))
-	case b.Service == "" && (driver != "" || status == fsm.StatusAvailable):
+	case b.Service == "" && needsDriver: // Lockstep does not know the driver
 		c.notes.Addf(plan.Backups, "%s needs the driver %q", name, driver)
 	case status == fsm.StatusAvailable, status == fsm.StatusRestoring, failed(status):
 		c.noteStatus(name, status, c.idleFor(b.CreatedAt, b.UpdatedAt))

@@ -8,14 +8,14 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Cinder writes the effects of a failover into its rows. Lockstep derives them from sites. So this
-// file reads the sites from those effects, and notes where they contradict each other.
+// Cinder stores the effects of a failover as statuses in its rows. Lockstep stores sites, and derives the statuses
+// from them. So this file infers the sites from the statuses, and adds a finding where those contradict each other.
 
 func replicationOf(row dump.Row) fsm.ReplicationStatus {
 	return fsm.ReplicationStatus(row.Text("replication_status"))
 }
 
-// contradicts reports whether a status belongs to another site.
+// contradicts reports whether a replication status is impossible at a site, such as failed-over at the primary.
 func contradicts(status fsm.ReplicationStatus, site string) bool {
 	if site == fsm.DefaultBackendID {
 		return status == fsm.ReplicationFailedOver
@@ -23,7 +23,8 @@ func contradicts(status fsm.ReplicationStatus, site string) bool {
 	return status == fsm.ReplicationEnabled
 }
 
-func (c *converter) noteSigns(b *backend) {
+// noteFailoverProblems adds findings for the failovers of a backend that are stuck, or that a service has missed.
+func (c *converter) noteFailoverProblems(b *backend) {
 	status := replicationOf(b.state)
 	stuck := status == fsm.ReplicationFailingOver || status == fsm.ReplicationFailoverError || contradicts(status, b.Site)
 	if stuck {
@@ -35,7 +36,9 @@ func (c *converter) noteSigns(b *backend) {
 		if site := siteOf(member); site != b.Site { //mutant:split-cluster-moves
 			c.notes.Addf(plan.SplitCluster, "%s is at %s, and %s at %s", host, site, b.Cinder, b.Site)
 		}
-		switch own := replicationOf(member); {
+
+		own := replicationOf(member)
+		switch {
 		case own == fsm.ReplicationFailingOver && !stuck:
 			c.notes.Addf(plan.StuckFailover, "%s is still %s", host, own)
 		case own == fsm.ReplicationError:
@@ -52,11 +55,13 @@ func (c *converter) noteSigns(b *backend) {
 // that it did, which is enough if there is one target.
 func (c *converter) locateGroup(g *fsm.Group, status fsm.ReplicationStatus, b *backend) {
 	targets, _ := c.targets(b.section)
-	away := contradicts(status, b.Site)
+	isAtOtherSite := contradicts(status, b.Site)
+	unclear := []fsm.ReplicationStatus{fsm.ReplicationFailingOver, fsm.ReplicationFailoverError, fsm.ReplicationError}
 	switch {
-	case away && b.Site == fsm.DefaultBackendID && len(targets) == 1:
-		g.ReplicationStatus, g.Switch.BackendID = fsm.ReplicationEnabled, targets[0]
-	case away, slices.Contains([]fsm.ReplicationStatus{fsm.ReplicationFailingOver, fsm.ReplicationFailoverError, fsm.ReplicationError}, status):
+	case isAtOtherSite && b.Site == fsm.DefaultBackendID && len(targets) == 1:
+		g.ReplicationStatus = fsm.ReplicationEnabled
+		g.Switch.BackendID = targets[0]
+	case isAtOtherSite, slices.Contains(unclear, status):
 		c.notes.Addf(plan.GroupSite, "%s is %s, and %s is at %s", label("group", g.ID, g.Name), status, b.Cinder, b.Site)
 	case status == fsm.ReplicationEnabled, status == fsm.ReplicationFailedOver:
 		g.ReplicationStatus = fsm.ReplicationEnabled
@@ -67,23 +72,26 @@ func (c *converter) locateGroup(g *fsm.Group, status fsm.ReplicationStatus, b *b
 	}
 }
 
-// locateVolume finds the site that has a volume's data, given the one where it should be.
+// locateVolume corrects v.site, which is that of the volume's backend or group, if the volume has missed a failover.
 func (c *converter) locateVolume(v *volume) {
-	marked := v.replication == fsm.ReplicationFailoverError || v.replication == fsm.ReplicationNotCapable && v.previous != ""
+	// Cinder's failover sets an unreplicated volume to not-capable, and saves its previous status.
+	wasUnreplicated := v.replication == fsm.ReplicationNotCapable && v.previous != ""
+	missedFailover := v.replication == fsm.ReplicationFailoverError || wasUnreplicated
 	switch {
-	case marked && v.site != fsm.DefaultBackendID: //mutant:left-volume-taken-for-moved
+	case missedFailover && v.site != fsm.DefaultBackendID: //mutant:left-volume-taken-for-moved
 		v.leaveAtDefault()
 		c.notes.Addf(plan.OutOfReach, "%s was %s", v, v.Status)
-	case marked && v.Status == fsm.StatusError:
+	case missedFailover && v.Status == fsm.StatusError:
 		c.notes.Addf(plan.NotRestored, "%s is %s, and was %s", v, v.replication, v.previous)
 	case v.Replicated && contradicts(v.replication, v.site):
 		c.notes.Addf(plan.LostResults, "%s is %s at %s", v, v.replication, v.site)
 	}
 }
 
-// leaveAtDefault undoes what a failover has written into a volume that did not follow.
+// leaveAtDefault puts a volume that did not fail over at the primary site, with the status that it had before.
 func (v *volume) leaveAtDefault() {
-	v.BackendID, v.site = fsm.DefaultBackendID, fsm.DefaultBackendID
+	v.BackendID = fsm.DefaultBackendID
+	v.site = fsm.DefaultBackendID
 	if v.Status == fsm.StatusError && settled(v.previous) {
 		v.Status = v.previous
 	}
@@ -95,12 +103,16 @@ func (c *converter) applyReplicationStatus(v *volume, b *backend) {
 	replicated := v.replication != fsm.ReplicationDisabled && v.replication != fsm.ReplicationNotCapable
 	targets, configured := c.targets(b.section)
 	group := c.groups[v.GroupID]
-	switch {
-	case replicated == v.Replicated, v.replication == "", c.rules.Before050:
-	case replicated && configured && len(targets) == 0: // the status has outlived the replication target
-	case !replicated && group != nil && group.Replicated: // the status is that of the group
-	default:
-		v.Replicated = replicated
-		c.notes.Addf(plan.ReplicationByType, "%s of type %q is %s", v, v.VolumeType, v.replication)
+	if replicated == v.Replicated || v.replication == "" || c.rules.Before050 {
+		return
 	}
+	if replicated && configured && len(targets) == 0 {
+		return // the status has outlived the replication target
+	}
+	if !replicated && group != nil && group.Replicated {
+		return // the status is that of the group
+	}
+
+	v.Replicated = replicated
+	c.notes.Addf(plan.ReplicationByType, "%s of type %q is %s", v, v.VolumeType, v.replication)
 }

@@ -16,6 +16,7 @@ func (c *converter) option(name string) string {
 	return strings.TrimSpace(c.header.Config["DEFAULT"][name])
 }
 
+// number returns a numeric option of [DEFAULT]. It adds a finding for a value that is not a number.
 func (c *converter) number(name string) (n int64, set bool) {
 	text := c.option(name)
 	n, err := strconv.ParseInt(text, 10, 64)
@@ -36,6 +37,7 @@ func Targets(config map[string]map[string]string, section string) (sites []strin
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' }), known
 }
 
+// noteHeader adds the findings about the dump's header: the configuration, the policy files and unknown tables.
 func (c *converter) noteHeader() {
 	c.noteLosses()
 	c.notePolicy()
@@ -44,35 +46,45 @@ func (c *converter) noteHeader() {
 	}
 }
 
-// noteLosses names the options that Lockstep does not follow.
+// noteLosses names the options that Lockstep does not honour.
 func (c *converter) noteLosses() {
 	for _, l := range cinderconf.Losses() {
 		for section, options := range c.header.Config {
-			if value := options[l.Option]; (l.Section == section || l.Section == cinderconf.EachBackend) && l.Applies(value) {
+			isInSection := l.Section == section || l.Section == cinderconf.EachBackend
+			if isInSection && l.Applies(options[l.Option]) {
 				c.notes.Addf(plan.Options, "[%s] %s: %s", section, l.Option, l.Then)
 			}
 		}
 	}
-	for option, known := range map[string][]string{"scheduler_default_filters": scheduler.Filters(), "scheduler_default_weighers": scheduler.Weighers()} {
+
+	schedulerClasses := map[string][]string{
+		"scheduler_default_filters":  scheduler.Filters(),
+		"scheduler_default_weighers": scheduler.Weighers(),
+	}
+	for option, known := range schedulerClasses {
 		for _, name := range cinderconf.UnknownClasses(c.option(option), known) {
 			c.notes.Addf(plan.Options, "[DEFAULT] %s: volumes will be placed without %s", option, name)
 		}
 	}
+
 	if driver := c.header.Config["oslo_messaging_notifications"]["driver"]; driver != "" && driver != "noop" {
 		c.notes.Addf(plan.Notifications, "driver = %s", driver)
 	}
 }
 
-// notePolicy has the nodes' own evaluator judge the policy files.
+// notePolicy checks Cinder's policy files with the evaluator that the nodes use.
 func (c *converter) notePolicy() {
 	enforce := c.header.Config["oslo_policy"]["enforce_new_defaults"]
-	files, contents := auth.PolicyFiles{OldDefaults: enforce != "" && !cinderconf.IsTrue(enforce)}, map[string][]byte{}
+	files := auth.PolicyFiles{OldDefaults: enforce != "" && !cinderconf.IsTrue(enforce)}
+	contents := map[string][]byte{}
 	for _, file := range c.header.Policy {
-		files.More, contents[file.Path] = append(files.More, file.Path), file.Content
+		files.More = append(files.More, file.Path)
+		contents[file.Path] = file.Content
 		if hasRules(file.Content) {
 			c.notes.Addf(plan.Policy, "%s", file.Path)
 		}
 	}
+
 	findings, err := auth.CheckPolicies(files, func(path string) ([]byte, error) { return contents[path], nil })
 	if err != nil {
 		c.notes.Addf(plan.PolicyRules, "%v", err)

@@ -25,7 +25,7 @@ const (
 	Root                Code = "root"
 )
 
-func missing() []Finding {
+func unsupportedFeatures() []Finding {
 	return []Finding{
 		{
 			Code: EncryptedVolumes, Effect: StopsImport, Drop: "encryption", What: "Volumes with an encryption that Lockstep cannot serve",

@@ -71,9 +71,9 @@ type Finding struct {
 // Catalogue returns every kind of finding, without cases.
 func Catalogue() []Finding {
 	return slices.Concat(
-		about(TopicRecords, obstacles(), activities(), leftovers()),
-		about(TopicFeatures, missing(), differences()),
-		about(TopicFailovers, signs()),
+		about(TopicRecords, recordProblems(), unfinishedWork(), leftovers()),
+		about(TopicFeatures, unsupportedFeatures(), differences()),
+		about(TopicFailovers, failoverProblems()),
 	)
 }
 

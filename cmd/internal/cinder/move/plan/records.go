@@ -26,7 +26,7 @@ const (
 	AttachStatus      Code = "attach-status"
 )
 
-func obstacles() []Finding {
+func recordProblems() []Finding {
 	return []Finding{
 		{
 			Code: NoBackend, Effect: StopsImport, What: "No backend to migrate",
@@ -90,7 +90,7 @@ func obstacles() []Finding {
 	}
 }
 
-func activities() []Finding {
+func unfinishedWork() []Finding {
 	return []Finding{
 		{
 			Code: ServicesUp, Effect: StopsFinish, What: "Services of Cinder that were still up",

@@ -14,7 +14,7 @@ const (
 	OldConnections Code = "old-connections"
 )
 
-func signs() []Finding {
+func failoverProblems() []Finding {
 	return []Finding{
 		{
 			Code: StuckFailover, Effect: StopsImport, What: "Failovers that have not ended well",
