@@ -86,7 +86,7 @@ func (p Period) Around(t time.Time) (begin, end time.Time) {
 	return begin, p.begin(t, 1)
 }
 
-// begin returns when a period begins in the unit that is later units after that of t.
+// begin returns the start of the period in the hour, day, month or year of t, shifted by later such units.
 func (p Period) begin(t time.Time, later int) time.Time {
 	year, month, day := t.Date()
 	switch p.unit {
@@ -115,12 +115,14 @@ func (v *validation) notifications(n Notifications) {
 	v.amqpName("notifications.exchange", n.Exchange)
 	v.checkSecret(filepath.IsAbs(n.PasswordFile), "notifications.password_file", "the absolute path of a file with the password for the brokers")
 
-	for _, file := range [][2]string{{"ca", n.CA}, {"cert", n.Cert}, {"key", n.Key}} {
-		v.check(file[1] == "" || n.TLS && filepath.IsAbs(file[1]), "notifications."+file[0], file[1], "the absolute path of a PEM file, with 'tls: true'")
+	for _, file := range []setting{{"ca", n.CA}, {"cert", n.Cert}, {"key", n.Key}} {
+		isValid := file.value == "" || (n.TLS && filepath.IsAbs(file.value))
+		v.check(isValid, "notifications."+file.field, file.value, "the absolute path of a PEM file, with 'tls: true'")
 	}
 	v.check((n.Cert == "") == (n.Key == ""), "notifications.key", n.Key, "set both cert and key, or neither")
 
-	v.check(len(n.Topics) >= 1 && len(n.Topics) <= maxTopics, "notifications.topics", fmt.Sprint(len(n.Topics), " topics"), fmt.Sprint("1 to ", maxTopics))
+	v.check(len(n.Topics) >= 1 && len(n.Topics) <= maxTopics, "notifications.topics",
+		fmt.Sprint(len(n.Topics), " topics"), fmt.Sprint("1 to ", maxTopics))
 	for i, topic := range n.Topics {
 		field := fmt.Sprintf("notifications.topics[%d]", i)
 		v.amqpName(field, topic)
@@ -136,9 +138,8 @@ func (v *validation) brokers(n Notifications) {
 	v.check(len(n.Brokers) <= maxBrokers, "notifications.brokers", fmt.Sprint(len(n.Brokers), " brokers"), fmt.Sprint("at most ", maxBrokers))
 	for i, broker := range n.Brokers {
 		field := fmt.Sprintf("notifications.brokers[%d]", i)
-		host, port, err := net.SplitHostPort(broker)
-		number, errPort := strconv.ParseUint(port, 10, 16)
-		if err != nil || errPort != nil || number == 0 || host == "" || strings.ContainsAny(host, "@/ ") { // a transport_url has the password
+		if !isHostAndPort(broker) {
+			// The value is not shown, because a pasted transport_url contains the password.
 			v.checkSecret(false, field, "host:port without a user, as in rabbit1.example.org:5672")
 			continue
 		}
@@ -147,7 +148,17 @@ func (v *validation) brokers(n Notifications) {
 	}
 }
 
-// amqpName checks a text that AMQP limits to 255 bytes. A topic needs room for its priority.
+// isHostAndPort reports whether an address is host:port, without a user or a path.
+func isHostAndPort(address string) bool {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || host == "" || strings.ContainsAny(host, "@/ ") {
+		return false
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && number != 0
+}
+
+// amqpName checks a text that AMQP limits to 255 bytes. A topic needs 5 of them for its suffix .info.
 func (v *validation) amqpName(field, value string) {
 	v.check(value != "" && len(value) <= 250 && !strings.HasPrefix(value, "amq."), field, value, "1 to 250 bytes that do not begin with 'amq.'")
 }

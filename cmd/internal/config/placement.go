@@ -25,7 +25,7 @@ var (
 // ValidRatio reports whether text is a max_over_subscription_ratio: auto, or a number from 1 on.
 func ValidRatio(text string) bool {
 	ratio, _ := strconv.ParseFloat(text, 64)
-	return text == "auto" || decimal.MatchString(text) && ratio >= 1
+	return text == "auto" || (decimal.MatchString(text) && ratio >= 1)
 }
 
 // CheckFunction returns the first mistake in a filter_function or goodness_function, with its place.
@@ -71,20 +71,29 @@ func (v *validation) multiplier(field string, value float64) {
 	v.check(math.Abs(value) <= scheduler.MaxMultiplier, field, fmt.Sprint(value), fmt.Sprintf("%d to %d", -scheduler.MaxMultiplier, scheduler.MaxMultiplier))
 }
 
-// function is a formula in the file, with the filter or weigher that evaluates it.
-type function struct{ field, text, reader string }
+// function is a filter_function or goodness_function of a backend.
+type function struct {
+	field, text string
+	evaluator   string // the filter or weigher that must be enabled for it to have an effect
+}
 
-// functions returns those of all backends. One among a driver's options counts only while it has a
-// reader, because earlier releases accepted any text there.
+// functions returns the functions of all backends. One among a driver's options counts only while its
+// evaluator is enabled, because earlier releases accepted any text there.
 func (c Config) functions() (all []function) {
 	for i, b := range c.Backends {
 		options := b.Options.values()
-		for _, f := range []function{{"filter_function", b.Filter, scheduler.DriverFilter}, {"goodness_function", b.Goodness, scheduler.GoodnessWeigher}} {
-			if option, _ := options[f.field].(string); f.text == "" && c.Placement.Has(f.reader) {
-				f.field, f.text = "options."+f.field, option
+		candidates := []function{
+			{"filter_function", b.Filter, scheduler.DriverFilter},
+			{"goodness_function", b.Goodness, scheduler.GoodnessWeigher},
+		}
+
+		for _, f := range candidates {
+			if f.text == "" && c.Placement.Has(f.evaluator) {
+				f.text, _ = options[f.field].(string)
+				f.field = "options." + f.field
 			}
-			f.field = fmt.Sprintf("backends[%d].%s", i, f.field)
 			if f.text != "" {
+				f.field = fmt.Sprintf("backends[%d].%s", i, f.field)
 				all = append(all, f)
 			}
 		}
@@ -94,7 +103,11 @@ func (c Config) functions() (all []function) {
 
 // values returns nil for options that have a mistake, which the validation of the driver reports.
 func (o Options) values() (values map[string]any) {
-	if text, err := o.JSON(nil); err != nil || json.Unmarshal(text, &values) != nil {
+	text, err := o.JSON(nil)
+	if err != nil {
+		return nil
+	}
+	if err := json.Unmarshal(text, &values); err != nil {
 		return nil
 	}
 	return values
@@ -123,8 +136,8 @@ func (c *Config) warnOfFunctions(path string, root ast.Node) {
 		if parsed, err := formula.Parse(f.text); err == nil {
 			doubts = parsed.Doubts
 		}
-		if !c.Placement.Has(f.reader) {
-			doubts = []error{errors.New("it has no effect: add " + f.reader + " to the section placement")}
+		if !c.Placement.Has(f.evaluator) {
+			doubts = []error{errors.New("it has no effect: add " + f.evaluator + " to the section placement")}
 		}
 		for _, doubt := range doubts {
 			c.warnings = append(c.warnings, newError(path, f.field+": "+doubt.Error(), at(root, f.field)).Error())

@@ -13,38 +13,51 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// readNewest is like [Read], but path may also be a directory into which agents have saved. It then
-// takes the newest sound backup with volumes: agents that have lost their data may have saved since.
+// readNewest is like [Read], but path may also be a directory in which agents save state backups. It then takes
+// the newest readable backup that has volumes, because an agent that has lost its data may have saved an empty one.
 func readNewest(a *term.App, path, deployment string) (fsm.Backup, *fsm.State, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return Read(a, path)
 	}
-	names, err := newestFirst(path, deployment)
+
+	names, errList := newestFirst(path, deployment)
 	for _, name := range names {
-		switch about, s, err := snapshotfile.Read(filepath.Join(path, name)); {
-		case err != nil:
+		about, state, err := snapshotfile.Read(filepath.Join(path, name))
+		if err != nil {
 			a.Err.Line("skipped: " + err.Error())
-		case s.VolumeCount() == 0:
-			a.Err.Line("skipped: " + name + " holds no volumes")
-		default:
-			a.Err.Line("taken: " + name)
-			a.Err.Say("Another node may have a newer backup: compare the times in the file names on all nodes before you continue.")
-			return about, s, nil
+			continue
 		}
+		if state.VolumeCount() == 0 {
+			a.Err.Line("skipped: " + name + " holds no volumes")
+			continue
+		}
+
+		a.Err.Line("taken: " + name)
+		a.Err.Say("Another node may have a newer backup: compare the times in the file names on all nodes before you continue.")
+		return about, state, nil
 	}
-	return fsm.Backup{}, nil, cmp.Or(err, fmt.Errorf("%s has no backup of %s with volumes: look on another node, or name a file", path, deployment))
+
+	if errList != nil {
+		return fsm.Backup{}, nil, errList
+	}
+	return fsm.Backup{}, nil, fmt.Errorf("%s has no backup of %s with volumes: look on another node, or name a file",
+		path, deployment)
 }
 
-// newestFirst lists the files DEPLOYMENT@NODE@TIME@ORIGIN.snapshot of a directory.
+// newestFirst lists the files DEPLOYMENT@NODE@TIME@ORIGIN.snapshot of a directory. After an error, it still
+// returns those that it has found.
 func newestFirst(dir, deployment string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
 	times := map[string]string{}
 	for _, entry := range entries {
 		name := entry.Name()
-		if parts := strings.Split(name, "@"); len(parts) > 2 && parts[0] == deployment && strings.HasSuffix(name, ".snapshot") {
-			names, times[name] = append(names, name), parts[2]
+		parts := strings.Split(name, "@")
+		if len(parts) > 2 && parts[0] == deployment && strings.HasSuffix(name, ".snapshot") {
+			names = append(names, name)
+			times[name] = parts[2]
 		}
 	}
+
 	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(times[b], times[a]) })
 	return names, err
 }

@@ -23,40 +23,47 @@ const (
 func Ways(ctx context.Context, cfg config.Config, names map[string]string) []Finding {
 	var all []Finding
 	var longest time.Duration
-	var remote string
+	var farthestNode string
 	for _, address := range cfg.Gossip.Join {
 		if address == cfg.Gossip.Endpoint().Address() {
 			continue
 		}
 
 		trip, err := roundTrip(ctx, address)
-		if name := names[address]; name != "" && err != nil {
-			err = fmt.Errorf("%s: %w", name, err)
-		} else if name != "" {
-			address = name + " at " + address
+		if name := names[address]; name != "" {
+			if err != nil {
+				err = fmt.Errorf("%s: %w", name, err)
+			} else {
+				address = name + " at " + address
+			}
 		}
-		all = append(all, Found("network", err, Warning, fmt.Sprintf("%s answers in %v", address, trip.Round(10*time.Microsecond))))
+
+		answers := fmt.Sprintf("%s answers in %v", address, trip.Round(10*time.Microsecond))
+		all = append(all, Found("network", err, Warning, answers))
 		if trip > longest {
-			longest, remote = trip, address
+			longest = trip
+			farthestNode = address
 		}
 	}
 
 	if longest > 0 {
-		all = append(all, Distance(remote, longest))
+		all = append(all, Distance(farthestNode, longest))
 	}
 	return all
 }
 
 // roundTrip returns the shortest of a few TCP handshakes, because one may lose a packet.
 func roundTrip(ctx context.Context, address string) (time.Duration, error) {
-	dialer, shortest := net.Dialer{Timeout: dialTimeout}, dialTimeout
+	dialer := net.Dialer{Timeout: dialTimeout}
+	shortest := dialTimeout
 	for range 3 {
 		began := time.Now()
 		conn, err := dialer.DialContext(ctx, "tcp", address)
 		if err != nil {
 			return 0, err
 		}
-		shortest, address = min(shortest, time.Since(began)), conn.RemoteAddr().String() // no further lookup of a name
+		shortest = min(shortest, time.Since(began))
+		address = conn.RemoteAddr().String() // so the next handshakes need no DNS lookup
 		if err := conn.Close(); err != nil {
 			return 0, err
 		}
@@ -76,23 +83,29 @@ func Distance(node string, trip time.Duration) Finding {
 // Patience warns of a timing that is shorter than the default, because a stall or a slow disk then
 // stops services.
 func Patience(cfg config.Config) []Finding {
-	has, usual := cfg.Raft.Timing, config.Default()
-	var short []string
-	for _, s := range []struct {
-		key       string
-		is, usual time.Duration
+	timing := cfg.Raft.Timing
+	defaults := config.Default()
+	settings := []struct {
+		key             string
+		value, standard time.Duration
 	}{
-		{"raft.timing.heartbeat", has.Heartbeat, usual.Raft.Timing.Heartbeat},
-		{"raft.timing.election", has.Election, usual.Raft.Timing.Election},
-		{"raft.timing.leader_lease", has.LeaderLease, usual.Raft.Timing.LeaderLease},
-		{"lease.duration", cfg.Lease.Duration, usual.Lease.Duration},
-	} {
-		if s.is < s.usual {
-			short = append(short, fmt.Sprintf("%s is %v (default %v)", s.key, s.is, s.usual))
+		{"raft.timing.heartbeat", timing.Heartbeat, defaults.Raft.Timing.Heartbeat},
+		{"raft.timing.election", timing.Election, defaults.Raft.Timing.Election},
+		{"raft.timing.leader_lease", timing.LeaderLease, defaults.Raft.Timing.LeaderLease},
+		{"lease.duration", cfg.Lease.Duration, defaults.Lease.Duration},
+	}
+
+	var tooShort []string
+	for _, s := range settings {
+		if s.value < s.standard {
+			tooShort = append(tooShort, fmt.Sprintf("%s is %v (default %v)", s.key, s.value, s.standard))
 		}
 	}
-	if short == nil {
+	if tooShort == nil {
 		return nil
 	}
-	return []Finding{{"timing", Warning, strings.Join(short, ", ") + ", so a stall or a slow disk may stop services: remove raft.timing and lease from the configuration"}}
+
+	message := strings.Join(tooShort, ", ") +
+		", so a stall or a slow disk may stop services: remove raft.timing and lease from the configuration"
+	return []Finding{{"timing", Warning, message}}
 }

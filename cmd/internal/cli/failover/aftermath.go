@@ -14,43 +14,37 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// showSites ends the output of a failover with the state of each former primary. If the failover left the cluster
-// held, it says so, because no member serves then.
+// showSites ends the output of a failover with the state of the sites, and the next steps.
 func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Failover) {
 	failed := f.Phase == client.PhaseFailed
-	if !failed && (f.Phase != client.PhaseDone || (f.Group != "" && f.Results.Failed == 0)) {
+	done := f.Phase == client.PhaseDone
+	if !failed && !done {
 		return
+	}
+	if done && f.Group != "" && f.Results.Failed == 0 {
+		return // a complete group failover leaves nothing to do
 	}
 
 	name := cmp.Or(f.Cluster, f.Host)
 	cl, err := c.Cluster(ctx, name)
-	if failed && err == nil {
+	if err != nil {
+		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
+		return
+	}
+	if failed {
 		cl = awaitReopening(ctx, c, cl)
 	}
 
 	switch {
-	case err != nil:
-		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
-	case f.Group != "" && !failed, f.Completes && failed:
+	case done && f.Group != "", failed && f.Completes:
 		showStayed(ctx, a, c, f)
 		showPending(a, cl, f)
-	case !failed:
+	case done:
 		showStayed(ctx, a, c, f)
 		showPending(a, cl, f)
 		showFallbacks(ctx, a, c, name)
 		health.PrintOldSites(a.Err, cl)
-		if cl.Run != nil && !cl.Run.Finished() { // the run's remaining steps come first
-			return
-		}
-
-		showStaleAttachments(ctx, a, c)
-		showFencedHosts(ctx, a, c)
-		if cl.Run == nil || cl.Run.ID != f.Run || !cl.Run.Asked.Servers { // otherwise the run has reported it
-			health.PrintSteps(a.Err, advice.Following(cl))
-		}
-		if cl.Disabled {
-			a.Err.Printf("%[1]s takes no new volumes, snapshots or extensions (%[2]s)\nto allow them, type: lockstep cluster enable %[1]s\n", cl.Name, cmp.Or(cl.DisabledReason, "disabled"))
-		}
+		showNextSteps(ctx, a, c, cl, f)
 	case cl.Shown != "", cl.Down():
 		health.PrintSteps(a.Err, advice.Steps(cl, nil))
 	default:
@@ -58,14 +52,35 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 	}
 }
 
+// showNextSteps says what the operator still has to do after a cluster has failed over.
+func showNextSteps(ctx context.Context, a *term.App, c *client.Client, cl client.Cluster, f client.Failover) {
+	if cl.Run != nil && !cl.Run.Finished() {
+		return // the run's remaining steps come first
+	}
+
+	showStaleAttachments(ctx, a, c)
+	showFencedHosts(ctx, a, c)
+
+	runReportedInstances := cl.Run != nil && cl.Run.ID == f.Run && cl.Run.Asked.Servers
+	if !runReportedInstances {
+		health.PrintSteps(a.Err, advice.Following(cl))
+	}
+	if cl.Disabled {
+		a.Err.Printf("%[1]s takes no new volumes, snapshots or extensions (%[2]s)\n"+
+			"to allow them, type: lockstep cluster enable %[1]s\n", cl.Name, cmp.Or(cl.DisabledReason, "disabled"))
+	}
+}
+
 // awaitReopening gives the members a moment to serve at the unchanged active site again after a failed failover, so
-// that the cluster is not reported as down.
+// that the cluster is not reported as down. It returns the last state that it has read, even after a timeout.
 func awaitReopening(ctx context.Context, c *client.Client, cl client.Cluster) client.Cluster {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	_ = term.AwaitStatus(ctx, cl.Name, client.StateBehind, "lockstep status", func() (string, error) { // the last answer counts
-		if cl.Held || !slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateBehind }) {
-			return "", nil
+
+	isBehind := func(m client.ClusterMember) bool { return m.State == client.StateBehind }
+	_ = term.AwaitStatus(ctx, cl.Name, client.StateBehind, "lockstep status", func() (string, error) {
+		if cl.Held || !slices.ContainsFunc(cl.Members, isBehind) {
+			return "", nil // ends the wait
 		}
 		now, err := c.Cluster(ctx, cl.Name)
 		if err == nil {
@@ -78,23 +93,31 @@ func awaitReopening(ctx context.Context, c *client.Client, cl client.Cluster) cl
 
 // printWhereLeft says where a failed failover has left its cluster or group.
 func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
-	site, only := cl.ActiveBackendID, ""
+	site := cl.ActiveBackendID
+	groupFlag := ""
 	if f.Group != "" && (!cl.Held || cl.HeldGroup.ID == f.Group) {
-		site, only = f.From, " --group "+f.Group
+		site = f.From
+		groupFlag = " --group " + f.Group
 	}
-	if cl.Held {
-		w.Printf("%s is held: %s may have been promoted, so no member serves\n", cl.Name, cl.SitePhrase(f.Target))
-		leaves := f.Mode == client.Forced && f.Target != site
-		if leaves {
-			w.Printf("to finish the failover, type: lockstep failover %s %s%s\n", cl.Name, cl.SiteLabel(f.Target), only)
-		}
-		if !leaves || !slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Name == site && s.Lost }) {
-			w.Printf("to use %s again, type: lockstep failover %s %s%s\n", cl.SiteName(site), cl.Name, cl.SiteLabel(site), only)
-		}
+
+	if !cl.Held {
+		w.Printf("%s is still active at %s\n", f.Subject(), cl.SiteName(site))
+		w.Printf("to check %s again, type: lockstep failover %s %s%s --dry-run\n",
+			cl.SiteName(f.Target), cl.Name, cl.SiteLabel(f.Target), groupFlag)
 		return
 	}
-	w.Printf("%s is still active at %s\n", f.Subject(), cl.SiteName(site))
-	w.Printf("to check %s again, type: lockstep failover %s %s%s --dry-run\n", cl.SiteName(f.Target), cl.Name, cl.SiteLabel(f.Target), only)
+
+	// The cluster is blocked to prevent split brain, until a failover to either site succeeds.
+	w.Printf("%s is held: %s may have been promoted, so no member serves\n", cl.Name, cl.SitePhrase(f.Target))
+	if f.Mode == client.Forced && f.Target != site {
+		w.Printf("to finish the failover, type: lockstep failover %s %s%s\n", cl.Name, cl.SiteLabel(f.Target), groupFlag)
+
+		siteIsLost := slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Name == site && s.Lost })
+		if siteIsLost {
+			return
+		}
+	}
+	w.Printf("to use %s again, type: lockstep failover %s %s%s\n", cl.SiteName(site), cl.Name, cl.SiteLabel(site), groupFlag)
 }
 
 // describeLeftBehind counts the volumes that did not fail over, as the heading of their list.
@@ -140,22 +163,26 @@ func showPending(a *term.App, cl client.Cluster, f client.Failover) {
 // who may not list them.
 func showStaleAttachments(ctx context.Context, a *term.App, c *client.Client) {
 	const most = 100 // a longer list takes time, and changes nothing
-	n, more := 0, ""
+	count := 0
+	orMore := ""
 	for _, err := range c.StaleAttachments(ctx) {
 		if err != nil {
 			return
 		}
-		if n++; n == most {
-			more = " or more"
+		count++
+		if count == most {
+			orMore = " or more"
 			break
 		}
 	}
-	if n > 0 {
-		a.Err.Printf("still connected to a former primary: %s%s; to list them, type: lockstep volume attachment list --stale\n", explain.Count(n, "attachment"), more)
+
+	if count > 0 {
+		a.Err.Printf("still connected to a former primary: %s%s; to list them, type: lockstep volume attachment list --stale\n",
+			explain.Count(count, "attachment"), orMore)
 	}
 }
 
-// showFencedHosts matters most after a failback, whose instances cannot start on these hosts.
+// showFencedHosts names the fenced compute hosts. After a failback, instances cannot start on them.
 func showFencedHosts(ctx context.Context, a *term.App, c *client.Client) {
 	if s, err := c.Status(ctx); err == nil { // only a hint
 		health.PrintSteps(a.Err, advice.FencedHosts(s.Guards))

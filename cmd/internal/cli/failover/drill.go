@@ -131,7 +131,7 @@ func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) e
 	var err error
 	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.awaitDrill(ctx, c, id) })
 	if err != nil {
-		return outOfSight(ctx, "drill", "history drills watch", id, err)
+		return stillRunningError(ctx, "drill", "history drills watch", id, err)
 	}
 	r := j.run
 	if err := a.Show(r, func(w *term.Screen) { w.Blank(); printDrill(w, r, fewVolumes) }); err != nil {

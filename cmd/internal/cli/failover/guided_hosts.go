@@ -20,8 +20,8 @@ import (
 const (
 	// hostPollInterval is how often the command looks at the hosts that it waits for.
 	hostPollInterval = 2 * time.Second
-	// forecastInterval is the least pause between two dry runs, because each lists all instances.
-	forecastInterval = 15 * time.Second
+	// dryRunInterval is the least pause between two dry runs, because each lists all instances.
+	dryRunInterval = 15 * time.Second
 	// startTimeout is how long the command waits for a host that shows signs of life, even if the failback does not
 	// need it. nova-compute may take 3 minutes to end before it starts again.
 	startTimeout = 4 * time.Minute
@@ -166,7 +166,7 @@ func (r *hostReturn) awaitNeededHosts(ctx context.Context, waits []hostWait) (aw
 		if r.blocker, err = r.findHostBlocker(ctx, waits); err != nil {
 			return "", err
 		}
-		r.nextCheck = time.Now().Add(forecastInterval)
+		r.nextCheck = time.Now().Add(dryRunInterval)
 	}
 	switch {
 	case r.blocker == "":

@@ -137,7 +137,7 @@ func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failov
 	}
 	defer cancel()
 	var r client.Run
-	err = asking(ctx, a, c, f.wait, func() (err error) {
+	err = submit(ctx, a, c, f.wait, func() (err error) {
 		r, err = c.FollowServers(ctx, f.following(cluster), "")
 		return err
 	})

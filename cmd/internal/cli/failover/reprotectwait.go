@@ -12,23 +12,25 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
-// awaitSite waits until nothing is pending for a cluster, and says each thing that it waits for.
-func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster string, pending func(client.Cluster) string) error {
-	var said string
+// awaitSite polls a cluster until waitsFor returns "", and prints each new reason that it returns.
+func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster string, waitsFor func(client.Cluster) string) error {
+	var lastReason string
 	err := term.AwaitStatus(ctx, cluster, "pending", "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
-		now := pending(cl)
-		if err != nil || now == "" {
+		reason := waitsFor(cl)
+		if err != nil || reason == "" {
 			return "", err
 		}
-		if now != said {
-			a.Err.Say("waiting: " + now)
+
+		if reason != lastReason {
+			a.Err.Say("waiting: " + reason)
 		}
-		said = now
+		lastReason = reason
 		return "pending", nil
 	})
-	if err != nil && said != "" && ctx.Err() != nil {
-		return term.Exit(term.ExitRefused, fmt.Errorf("%s; nothing was requested, so repeat this command", said))
+
+	if err != nil && lastReason != "" && ctx.Err() != nil {
+		return term.Exit(term.ExitRefused, fmt.Errorf("%s; nothing was requested, so repeat this command", lastReason))
 	}
 	return err
 }
@@ -36,24 +38,30 @@ func awaitSite(ctx context.Context, a *term.App, c *client.Client, cluster strin
 // awaitReturn waits for a site that resumes replication by itself when it returns, or for all such sites if site is
 // empty. Only then is it known what they have quarantined. It reports true if it had to wait and nothing is left to
 // discard.
-func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (follows bool, err error) {
+func awaitReturn(a *term.App, cmd *cobra.Command, cluster, site string) (replicates bool, err error) {
 	c, ctx, cancel, err := a.ClientToWait(cmd, true)
 	if err != nil {
 		return false, err
 	}
 	defer cancel()
 
-	var awaited string
+	var awaited string // the site that the command has waited for, unless a reprotect has become due
 	err = awaitSite(ctx, a, c, cluster, func(cl client.Cluster) string {
-		meant := func(id string) bool { return site == "" || id == cl.SiteID(site) }
-		i := slices.IndexFunc(cl.Replication, func(r client.Replication) bool { return meant(r.BackendID) && !r.Healthy && !r.Untold })
-		switch {
-		case cl.LastFailover == "":
-		case slices.ContainsFunc(advice.DueSites(cl), meant):
+		if cl.LastFailover == "" {
+			return ""
+		}
+
+		isSelected := func(id string) bool { return site == "" || id == cl.SiteID(site) }
+		if slices.ContainsFunc(advice.DueSites(cl), isSelected) {
 			awaited = ""
-		case i >= 0:
-			awaited = cl.SitePhrase(cl.Replication[i].BackendID)
-			return awaited + " is not replicating yet"
+			return ""
+		}
+
+		for _, r := range cl.Replication {
+			if isSelected(r.BackendID) && !r.Healthy && !r.Untold {
+				awaited = cl.SitePhrase(r.BackendID)
+				return awaited + " is not replicating yet"
+			}
 		}
 		return ""
 	})

@@ -202,7 +202,7 @@ func (f *failoverFlags) report(ctx context.Context, a *term.App, c *client.Clien
 	case asked:
 		r, err := c.Run(ctx, record.Run)
 		if err != nil {
-			return outOfSight(ctx, "run", "history runs watch", record.Run, err)
+			return stillRunningError(ctx, "run", "history runs watch", record.Run, err)
 		}
 		return showAccepted(a, r)
 	}

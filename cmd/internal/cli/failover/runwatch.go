@@ -23,16 +23,16 @@ const progressInterval = 2 * time.Second
 type journal struct {
 	phases
 
-	said     map[string]string // the last line about each step and server
+	printed  map[string]string // the last line about each step and server
 	run      client.Run
 	failover client.Failover // without an ID unless the run has one of its own
 
-	back       int // in the last line about the progress
+	recovered  int // the number of recovered instances in the last progress line
 	progressAt time.Time
 }
 
 func newJournal(w *term.Screen, begin time.Time) *journal {
-	return &journal{phases: phases{lines{w: w}, begin}, said: map[string]string{}}
+	return &journal{phases: phases{lines{w: w}, begin}, printed: map[string]string{}}
 }
 
 // await returns when the run has ended or stopped.
@@ -75,20 +75,22 @@ func (j *journal) show(f client.Failover, elapsed time.Duration) {
 func (j *journal) note(r client.Run) {
 	labels := serverLabels(r.Servers)
 	for i, s := range r.Servers {
-		said := advice.Server(s)
+		sentence := advice.Server(s)
 		if s.State == client.ServerMoving {
-			said.Text = term.WithReason(said.Text, s.Way)
+			sentence.Text = term.WithReason(sentence.Text, s.Way)
 		}
-		if j.run.ID == "" && said.Level == advice.Good {
-			j.said[s.ID] = said.Text + said.More
+		isFirstCall := j.run.ID == ""
+		if isFirstCall && sentence.Level == advice.Good {
+			j.printed[s.ID] = sentence.Text + sentence.More
 		}
 		if s.State != client.ServerWaiting || s.Problem != "" {
-			j.say(r, s.ID, "instance "+labels[i], said)
+			j.say(r, s.ID, "instance "+labels[i], sentence)
 		}
 	}
 
 	for _, s := range r.Steps {
-		if s.State != client.StepWaiting || s.Message != "" && s.Stage == client.StageFence {
+		hasFenceMessage := s.Stage == client.StageFence && s.Message != ""
+		if s.State != client.StepWaiting || hasFenceMessage {
 			j.say(r, s.Stage+" "+s.Name, "step "+s.Name, advice.RunStep(s))
 		}
 		if s.WaitsFor != "" {
@@ -106,8 +108,8 @@ func (j *journal) noteProgress(r client.Run) {
 		return
 	}
 	isFirst := j.progressAt.IsZero()
-	if isFirst || (r.Progress.Back != j.back && time.Since(j.progressAt) >= progressInterval) {
-		j.back = r.Progress.Back
+	if isFirst || (r.Progress.Back != j.recovered && time.Since(j.progressAt) >= progressInterval) {
+		j.recovered = r.Progress.Back
 		j.progressAt = time.Now()
 		j.say(r, "progress", "progress", advice.Sentence{Text: advice.RunProgress(r)})
 	}
@@ -129,11 +131,13 @@ func serverLabels(servers []client.RunServer) []string {
 	return labels
 }
 
+// say prints a line about a subject, unless it equals the last line with that key.
 func (j *journal) say(r client.Run, key, subject string, s advice.Sentence) {
-	if j.said[key] == s.Text+s.More {
+	if j.printed[key] == s.Text+s.More {
 		return
 	}
-	j.said[key] = s.Text + s.More
+	j.printed[key] = s.Text + s.More
+
 	if s.More != "" {
 		s.Text += ", " + s.More
 	}
@@ -149,20 +153,26 @@ func asFailover(j *journal) any { return j.failover }
 func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, record func(*journal) any) error {
 	j := newJournal(a.Err, time.Now())
 	var err error
-	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.await(ctx, c, id) })
+	warn := func(reason []string) { j.warn(reason, time.Since(j.begin)) }
+	watchingLeader(ctx, c, warn, func() { err = j.await(ctx, c, id) })
 	if err != nil {
-		return outOfSight(ctx, "run", "history runs watch", id, err)
+		return stillRunningError(ctx, "run", "history runs watch", id, err)
 	}
+
 	if err := a.Show(record(j), j.printEnd); err != nil {
 		return err
 	}
 	showSites(ctx, a, c, j.failover)
 	health.PrintSteps(a.Err, advice.RunSteps(j.run))
-	return cmp.Or(runVerdict(j.run), verdict(j.failover))
+
+	if err := runVerdict(j.run); err != nil {
+		return err
+	}
+	return verdict(j.failover)
 }
 
-// outOfSight is the error for a failover, run or drill that was accepted, and that this command no longer follows.
-func outOfSight(ctx context.Context, kind, watch, id string, cause error) error {
+// stillRunningError is the error for a failover, run or drill that was accepted, and that this command no longer watches.
+func stillRunningError(ctx context.Context, kind, watch, id string, cause error) error {
 	// If the command itself has ended, the cause would blame the node that was asked last.
 	switch {
 	case errors.Is(context.Cause(ctx), term.ErrDeadline):
@@ -170,7 +180,8 @@ func outOfSight(ctx context.Context, kind, watch, id string, cause error) error 
 	case ctx.Err() != nil:
 		cause = errors.New("interrupted")
 	}
-	return term.Exit(term.ExitRunning, fmt.Errorf("%s %s continues without this command (%s): watch it with lockstep %s %[2]s", kind, id, cause.Error(), watch))
+	err := fmt.Errorf("%s %s continues without this command (%s): watch it with lockstep %s %[2]s", kind, id, cause.Error(), watch)
+	return term.Exit(term.ExitRunning, err)
 }
 
 func (j *journal) printEnd(w *term.Screen) {

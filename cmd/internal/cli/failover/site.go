@@ -160,11 +160,19 @@ func confirmMoves(a *term.App, o departure.Order, moves departure.Moves, f failo
 	if err := moves.Veto(); err != nil {
 		return term.Exit(term.ExitRefused, err)
 	}
-	needed := ((o.Servers || f.alwaysAsk || moves.AttachedClients() > 0) && a.CanAsk()) || o.HostsOff || o.Mode == client.Forced
-	if f.consent == (term.Consent{}) && (!needed || !slices.ContainsFunc(moves, (*departure.Move).Due)) {
+
+	// A forced failover and --hosts-off always need consent. The other risks are only put to a person.
+	affectsGuests := o.Servers || moves.AttachedClients() > 0
+	asksPerson := (affectsGuests || f.alwaysAsk) && a.CanAsk()
+	isRisky := asksPerson || o.HostsOff || o.Mode == client.Forced
+	needsConsent := isRisky && slices.ContainsFunc(moves, (*departure.Move).Due)
+	hasConsentFlag := f.consent != (term.Consent{})
+	if !needsConsent && !hasConsentFlag {
 		return nil
 	}
-	return a.Confirm(f.consent, o.Site, "a "+o.Mode+" failover", append(siteSwitchoverOffer(o, moves), o.Stakes(moves)...)...)
+
+	warning := append(siteSwitchoverOffer(o, moves), o.Stakes(moves)...)
+	return a.Confirm(f.consent, o.Site, "a "+o.Mode+" failover", warning...)
 }
 
 // siteSwitchoverOffer is empty unless a switchover could replace every forced failover.
@@ -197,16 +205,21 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 	}
 	defer cancel()
 
+	// watchSince returns a function that watches one failover to its end, and prints the times since begin.
 	watchSince := func(begin time.Time) func(*departure.Move) {
-		return func(m *departure.Move) { moves[slices.Index(plan, m)].watch(ctx, c, newJournal(a.Err, begin)) }
+		return func(planned *departure.Move) {
+			m := moves[slices.Index(plan, planned)]
+			m.watch(ctx, c, newJournal(a.Err, begin))
+		}
 	}
-	_ = asking(ctx, a, c, f.wait, func() error { return plan.Request(ctx, c) }) // each move keeps its own error
+	_ = submit(ctx, a, c, f.wait, func() error { return plan.Request(ctx, c) }) // each move keeps its own error
 	plan.RequestRest(ctx, c, watchSince(time.Now()))
 
 	if f.wait {
 		begin := time.Now()
 		all := &phases{lines{w: a.Err}, begin}
-		watchingLeader(ctx, c, func(reason []string) { all.warn(reason, time.Since(begin)) }, func() { plan.Watch(watchSince(begin)) })
+		warn := func(reason []string) { all.warn(reason, time.Since(begin)) }
+		watchingLeader(ctx, c, warn, func() { plan.Watch(watchSince(begin)) })
 		showAlarms(ctx, a, c, moves)
 	}
 

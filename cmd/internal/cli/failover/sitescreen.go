@@ -20,14 +20,17 @@ func printMoves(w *term.Screen, moves departure.Moves) {
 	found := moves.Findings()
 	t := term.Table{Header: []string{"CLUSTER", "FROM", "TO", "MODE", "PROBLEMS"}}
 	for _, m := range moves {
-		own, first := found.Own[m], ""
-		if len(own) > 0 {
-			first, own = own[0].Text, own[1:]
+		// The first finding shares the row of its move, and each further one gets a row of its own.
+		findings := found.Own[m]
+		first := ""
+		if len(findings) > 0 {
+			first = findings[0].Text
+			findings = findings[1:]
 		} else if _, refused := m.Obstacle(); refused {
 			first = seeBelow
 		}
 		t.Add(m.Subject(), m.SiteLabel(m.From), m.SiteLabel(m.To), m.Mode, first)
-		for _, s := range own {
+		for _, s := range findings {
 			t.Add(" ", " ", " ", " ", s.Text)
 		}
 	}
@@ -104,7 +107,8 @@ func printSiteOutcome(w *term.Screen, moves []*move) {
 	var problems notes
 	sum := client.Run{Counts: map[string]int{}}
 	for _, s := range slices.CompactFunc(all, func(a, b client.RunServer) bool { return a.ID == b.ID }) {
-		if sum.Counts[s.State]++; s.Problem != "" {
+		sum.Counts[s.State]++
+		if s.Problem != "" {
 			problems.add(cmp.Or(s.Name, s.ID), s.State+", "+s.Problem)
 		}
 	}

@@ -80,7 +80,7 @@ func (s *steering) send(ctx context.Context, a *term.App, c *client.Client, r cl
 	if !s.resumes || r.Kind != client.KindFailover || r.Failover != "" {
 		return s.call(c, ctx, r.ID)
 	}
-	err = asking(ctx, a, c, s.wait, func() (err error) {
+	err = submit(ctx, a, c, s.wait, func() (err error) {
 		changed, err = s.call(c, ctx, r.ID)
 		return err
 	})

@@ -20,18 +20,24 @@ import (
 // watch shows a failover until it ends, and returns the outcome as an error with an exit
 // code.
 func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover) error {
-	p, begin, stopped := newProgress(a), time.Now(), false
-	var last client.Failover
-	var err error
-	watchingLeader(ctx, c, func(reason []string) {
-		stopped = len(reason) > 0
-		p.warn(reason, time.Since(begin))
-	}, func() { last, err = follow(ctx, c, f, p) })
-
-	if last.Phase == "" && ctx.Err() != nil && f.Phase != "" { // the node has accepted it
-		return outOfSight(ctx, "failover", "history failovers watch", f.ID, err)
+	display := newProgress(a)
+	begin := time.Now()
+	leaderless := false
+	warn := func(reason []string) {
+		leaderless = len(reason) > 0
+		display.warn(reason, time.Since(begin))
 	}
-	if last.Phase == "" { // the first request failed, and no record of the failover is known
+
+	var last client.Failover // the last record that a node has sent
+	var err error
+	watchingLeader(ctx, c, warn, func() { last, err = follow(ctx, c, f, display) })
+
+	// Without any record, the failover is known to run only if a node has accepted it before.
+	if last.Phase == "" {
+		wasAccepted := f.Phase != ""
+		if ctx.Err() != nil && wasAccepted {
+			return stillRunningError(ctx, "failover", "history failovers watch", f.ID, err)
+		}
 		return err
 	}
 	if last.Phase == client.PhasePreparing {
@@ -41,15 +47,18 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 	if showErr := a.Show(last, func(w *term.Screen) { printEnd(w, last) }); showErr != nil {
 		return showErr
 	}
+
+	// The command has stopped watching before the failover has ended.
 	if err != nil {
-		known := "is still " + last.Phase + "; it continues"
+		status := "is still " + last.Phase + "; it continues"
 		switch {
-		case stopped:
-			known = "was " + last.Phase + " when it was last seen; it continues once there is a leader"
+		case leaderless:
+			status = "was " + last.Phase + " when it was last seen; it continues once there is a leader"
 		case !errors.Is(err, term.ErrDeadline) && !errors.Is(ctx.Err(), context.Canceled):
-			known = fmt.Sprintf("was %s when it was last seen (%s); it continues", last.Phase, err)
+			status = fmt.Sprintf("was %s when it was last seen (%s); it continues", last.Phase, err)
 		}
-		return term.Exit(term.ExitRunning, fmt.Errorf("failover %s %s: watch it with lockstep history failovers watch %s", last.ID, known, last.ID))
+		return term.Exit(term.ExitRunning,
+			fmt.Errorf("failover %s %s: watch it with lockstep history failovers watch %s", last.ID, status, last.ID))
 	}
 
 	showSites(ctx, a, c, last)
@@ -190,7 +199,8 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	if client.Passing(err) {
 		return []string{"No node answers.", "next: start the agents, or name other nodes with --addr"}
 	}
-	if err != nil || s.Leader != "" && s.FailureTolerance >= 0 { // a leader outlasts its majority for a while
+	hasQuorum := s.Leader != "" && s.FailureTolerance >= 0 // a leader outlasts its majority for a while
+	if err != nil || hasQuorum {
 		return nil
 	}
 

@@ -36,8 +36,12 @@ the RPO target, with each cause and its remedy. Those that could not be checked 
 				q.Limit = 0
 			}
 
-			q.Cluster, a.Timeout = strings.Join(args, ""), a.TimeoutOr(wait+time.Minute)
-			return a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return protection(ctx, a, c, q, wait) })(cmd, args)
+			q.Cluster = strings.Join(args, "") // empty without the argument
+			a.Timeout = a.TimeoutOr(wait + time.Minute)
+			run := a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
+				return protection(ctx, a, c, q, wait)
+			})
+			return run(cmd, args)
 		},
 	}
 
@@ -55,27 +59,37 @@ func protection(ctx context.Context, a *term.App, c *client.Client, q client.Pro
 	if q.Limit == 0 {
 		read = c.WholeProtection
 	}
+
 	done := a.IfSlow("still checking; Nova has up to " + wait.String() + " to list its instances")
 	p, err := read(ctx, q, wait)
-	if done(); err != nil {
+	done()
+	if err != nil {
 		return err
 	}
 	if q.Cause != "" && !advice.KnownCause(p, q.Cause) {
 		return term.Usage("--cause %q: must be a cause such as unreplicated; leave the flag out to see those that apply", q.Cause)
 	}
-	switch err := a.Show(p, func(w *term.Screen) { printProtection(w, p, q) }); {
-	case err != nil, a.Outdated != nil, p.Verdict == client.Protected:
+
+	if err := a.Show(p, func(w *term.Screen) { printProtection(w, p, q) }); err != nil {
 		return err
+	}
+
+	// The exit code tells the result, unless the answer is outdated.
+	switch {
+	case a.Outdated != nil, p.Verdict == client.Protected:
+		return nil
 	case p.Verdict == client.Unprotected:
 		return term.Exit(term.ExitUnprotected, errors.New("not everything is protected"))
 	}
 	return term.Exit(term.ExitUnchecked, errors.New("not everything could be checked"))
 }
 
+// printProtection prints the summary, each cause with its remedy, and the tables of volumes and instances.
 func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQuery) {
-	said := advice.Protection(p)
-	if w.Say(said.Text); said.More != "" {
-		w.Say(said.More)
+	summary := advice.Protection(p)
+	w.Say(summary.Text)
+	if summary.More != "" {
+		w.Say(summary.More)
 	}
 	for _, v := range p.Verification {
 		w.Say(advice.Verification(v).Text + ".")
@@ -84,10 +98,11 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	for _, c := range p.Causes {
 		step := advice.Protect(c)
 		w.Printf("\n%s (%s)\n", c.Code, advice.Verdict(c.Verdict).Text)
-		if w.Say(step.Problem); c.Detail != "" {
+		w.Say(step.Problem)
+		if c.Detail != "" {
 			w.Say(c.Detail)
 		}
-		step.Problem = ""
+		step.Problem = "" // already printed
 		PrintSteps(w, []advice.Step{step})
 	}
 
@@ -96,40 +111,59 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		w.Say(warning)
 	}
 
-	printCovered(w, []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG", "BACKUP", "VERIFIED"}, p.Volumes, p.NextVolumes, func(v client.VolumeProtection) []string {
-		return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cmp.Or(v.Cause.Code, v.Verdict), v.Lag, backupAge(v), verifiedAge(v)}
-	})
-	switch {
-	case len(p.Volumes)+len(p.Servers) > 0:
-	case q.Search != "" && q.Cause == "" && !q.All:
-		w.Line("", "Nothing at risk matches. To search the protected ones too, add --all.")
-	case q.Search != "", q.Cause != "", p.VolumeCounts.Unprotected+p.ServerCounts.Unprotected > 0:
-		w.Line("", "No volume or instance matches.")
+	volumeHeader := []string{"VOLUME", "ID", "PROJECT", "CAUSE", "LAG", "BACKUP", "VERIFIED"}
+	printProtectionPage(w, volumeHeader, p.Volumes, p.NextVolumes, volumeProtectionRow)
+	if len(p.Volumes)+len(p.Servers) == 0 {
+		explainEmptyList(w, p, q)
 	}
 	if p.OwnOnly {
 		w.Say(advice.OwnOnly)
 	}
 
-	printCovered(w, []string{"INSTANCE", "ID", "PROJECT", "CAUSE"}, p.Servers, p.NextServers, func(s client.ServerProtection) []string {
-		var codes []string
-		for _, c := range s.Causes {
-			codes = append(codes, c.Code)
-		}
-		return []string{cmp.Or(s.Name, s.ID), shortID(s.ID), s.Project, cmp.Or(strings.Join(codes, ", "), s.Verdict)}
-	})
+	instanceHeader := []string{"INSTANCE", "ID", "PROJECT", "CAUSE"}
+	printProtectionPage(w, instanceHeader, p.Servers, p.NextServers, instanceProtectionRow)
+}
+
+// explainEmptyList says that nothing matches, if the user could have expected rows.
+func explainEmptyList(w *term.Screen, p client.Protection, q client.ProtectionQuery) {
+	switch {
+	case q.Search != "" && q.Cause == "" && !q.All:
+		w.Line("", "Nothing at risk matches. To search the protected ones too, add --all.")
+	case q.Search != "", q.Cause != "", p.VolumeCounts.Unprotected+p.ServerCounts.Unprotected > 0:
+		w.Line("", "No volume or instance matches.")
+	}
+}
+
+func volumeProtectionRow(v client.VolumeProtection) []string {
+	cause := cmp.Or(v.Cause.Code, v.Verdict)
+	return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cause, v.Lag, backupAge(v), verifiedAge(v)}
+}
+
+func instanceProtectionRow(s client.ServerProtection) []string {
+	var codes []string
+	for _, c := range s.Causes {
+		codes = append(codes, c.Code)
+	}
+	causes := cmp.Or(strings.Join(codes, ", "), s.Verdict)
+	return []string{cmp.Or(s.Name, s.ID), shortID(s.ID), s.Project, causes}
+}
+
+// ageInMinutes formats the time since t in whole minutes, and as at least one.
+func ageInMinutes(t time.Time) string {
+	return explain.Span(max(time.Since(t).Round(time.Minute), time.Minute))
 }
 
 func backupAge(v client.VolumeProtection) string {
 	var parts []string
 	if !v.BackupAt.IsZero() {
-		parts = append(parts, explain.Span(max(time.Since(v.BackupAt).Round(time.Minute), time.Minute))+" old")
+		parts = append(parts, ageInMinutes(v.BackupAt)+" old")
 	}
 	switch {
-	case v.OffSiteBackupAt.Equal(v.BackupAt):
+	case v.OffSiteBackupAt.Equal(v.BackupAt): // the newest backup is off-site, or there is none
 	case v.OffSiteBackupAt.IsZero():
 		parts = append(parts, "on-site only")
 	default:
-		parts = append(parts, "off-site "+explain.Span(max(time.Since(v.OffSiteBackupAt).Round(time.Minute), time.Minute))+" old")
+		parts = append(parts, "off-site "+ageInMinutes(v.OffSiteBackupAt)+" old")
 	}
 	if v.BackupUnscheduled {
 		parts = append(parts, "left its schedule")
@@ -144,12 +178,13 @@ func verifiedAge(v client.VolumeProtection) string {
 	if v.Verification != string(preflight.Verified) {
 		return v.Verification
 	}
-	return explain.Span(max(time.Since(v.VerifiedAt).Round(time.Minute), time.Minute)) + " ago"
+	return ageInMinutes(v.VerifiedAt) + " ago"
 }
 
 func shortID(id string) string { return id[:min(len(id), 8)] }
 
-func printCovered[T any](w *term.Screen, header []string, page []T, next string, row func(T) []string) {
+// printProtectionPage prints one page of a list as a table. Next is the marker of the next page, if there is one.
+func printProtectionPage[T any](w *term.Screen, header []string, page []T, next string, row func(T) []string) {
 	if len(page) == 0 {
 		return
 	}
@@ -157,8 +192,10 @@ func printCovered[T any](w *term.Screen, header []string, page []T, next string,
 	for _, one := range page {
 		t.Add(row(one)...)
 	}
+
 	w.Blank()
-	if w.Table(t); next != "" {
+	w.Table(t)
+	if next != "" {
 		w.Say("There are more: add --limit 0 to list all, or --cause to choose.")
 	}
 }

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -41,7 +40,7 @@ To move to the other site, run 'lockstep switchover' afterwards.`,
 	return a.TakesReason(cmd)
 }
 
-// settling is one run of the command.
+// settling is one run of `lockstep cluster settle`.
 type settling struct {
 	*term.App
 
@@ -50,6 +49,7 @@ type settling struct {
 	volumes []string // ids of those that the user has confirmed
 }
 
+// confirm lists the manually switched volumes, and asks for the user's consent.
 func (s *settling) confirm(ctx context.Context, c *client.Client, args []string) error {
 	cl, err := c.Cluster(ctx, args[0])
 	if err != nil {
@@ -79,37 +79,47 @@ func (s *settling) run(ctx context.Context, c *client.Client, cluster string) er
 	}
 
 	var failure error
-	shown := 0
+	lastPrinted := 0
 	err := term.AwaitStatus(ctx, cluster, "settling", "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
-		var left int
-		if left, failure = s.left(cl.Strays); left == 0 {
+		var remaining int
+		remaining, failure = s.remaining(cl.Strays)
+		if remaining == 0 {
 			return "", err
 		}
-		if left != shown {
-			s.Err.Printf("volumes left: %d\n", left)
+
+		if remaining != lastPrinted {
+			s.Err.Printf("volumes left: %d\n", remaining)
 		}
-		shown = left
+		lastPrinted = remaining
 		return "settling", nil
 	})
-	if err := cmp.Or(err, failure); err != nil {
+	if err != nil {
 		return err
+	}
+	if failure != nil {
+		return failure
 	}
 
 	s.Err.Say("if both sites took writes, those of the other one are quarantined; to see them, type: lockstep lost-writes list " + cluster)
 	return s.Done("settled %s of %s", count, cluster)
 }
 
-// left counts the confirmed volumes that may still come back, and returns why another one has not.
-func (s *settling) left(strays *client.Strays) (count int, failure error) {
-	for _, v := range cmp.Or(strays, &client.Strays{}).Volumes {
-		switch {
-		case !slices.Contains(s.volumes, v.ID):
-		case v.Error != "":
-			failure = fmt.Errorf("volume %s: %s", v.ID, v.Error)
-		default:
-			count++
+// remaining counts the confirmed volumes that are still being reconciled. It also returns the error of one that
+// has failed, if any.
+func (s *settling) remaining(strays *client.Strays) (count int, failure error) {
+	if strays == nil {
+		return 0, nil
+	}
+	for _, v := range strays.Volumes {
+		if !slices.Contains(s.volumes, v.ID) {
+			continue
 		}
+		if v.Error != "" {
+			failure = fmt.Errorf("volume %s: %s", v.ID, v.Error)
+			continue
+		}
+		count++
 	}
 	return count, failure
 }

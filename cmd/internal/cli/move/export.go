@@ -64,14 +64,20 @@ func checkOutput(path string) error {
 	if path == "" {
 		return term.Usage("name the file to write with --sql, or add --dry-run")
 	}
-	if old, err := os.Lstat(path); err == nil && (!old.Mode().IsRegular() || old.Size() > 0 && !isExport(path)) { //mutant:export-overwrites
+	if old, err := os.Lstat(path); err == nil && !mayOverwrite(path, old) { //mutant:export-overwrites
 		return term.Usage("--sql %q exists, and is no earlier export: choose another name", path)
 	}
+
 	trial, err := os.CreateTemp(filepath.Dir(path), ".lockstep-*")
 	if err != nil {
 		return term.Usage("--sql %q: %v: choose a directory that you can write to", path, errors.Unwrap(err))
 	}
 	return errors.Join(trial.Close(), os.Remove(trial.Name()))
+}
+
+// mayOverwrite reports whether an existing file is empty, or an earlier export.
+func mayOverwrite(path string, info os.FileInfo) bool {
+	return info.Mode().IsRegular() && (info.Size() == 0 || isExport(path))
 }
 
 func isExport(path string) bool {
@@ -96,7 +102,8 @@ type export struct {
 
 func (e *export) run(ctx context.Context) error {
 	name := e.status.Deployment
-	if e.paused = e.found.Phase == client.MovePaused; !e.paused && e.found.Phase != client.MoveServing {
+	e.paused = e.found.Phase == client.MovePaused
+	if !e.paused && e.found.Phase != client.MoveServing {
 		return refused("deployment %s has not served yet, so Cinder lacks nothing: stop the nodes, and start Cinder", name)
 	}
 
@@ -109,12 +116,14 @@ func (e *export) run(ctx context.Context) error {
 	}
 
 	err := e.app.Confirm(e.consent, name, "an export",
-		fmt.Sprintf("Deployment %s pauses until 'lockstep export cancel'.", name), "Users cannot write, and nothing fails over. Cinder must still be stopped.")
+		fmt.Sprintf("Deployment %s pauses until 'lockstep export cancel'.", name),
+		"Users cannot write, and nothing fails over. Cinder must still be stopped.")
 	if err != nil {
 		return err
 	}
 
-	if err = e.write(ctx); err != nil && e.paused {
+	err = e.write(ctx)
+	if err != nil && e.paused {
 		stays := errors.New("the deployment stays paused: repeat the export, or end it with 'lockstep export cancel'")
 		return term.Exit(term.ExitError, errors.Join(err, stays)) // a refusal would claim that nothing has changed
 	}
@@ -160,14 +169,16 @@ func (e *export) compareAtRest(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if e.paused = now.Phase == client.MovePaused; !e.paused || now.Index != released.Index { //mutant:export-of-two-states
+	e.paused = now.Phase == client.MovePaused
+	if !e.paused || now.Index != released.Index { //mutant:export-of-two-states
 		return errors.New("somebody has ended or repeated the export meanwhile, so no SQL was written: agree on who exports, and repeat this")
 	}
 	return nil
 }
 
+// compare sets e.changes to the differences between the deployment's records and the dump.
 func (e *export) compare(ctx context.Context, connections map[string]string) error {
-	e.changes = nil // frees the last one
+	e.changes = nil // frees the memory of the last comparison
 	records, err := e.readRecords(ctx)
 	if err != nil {
 		return err
@@ -175,9 +186,12 @@ func (e *export) compare(ctx context.Context, connections map[string]string) err
 	if _, err := e.dump.Seek(0, io.SeekStart); err != nil {
 		return fmt.Errorf("%w: save the dump in a regular file", err)
 	}
-	e.changes, err = back.Compare(e.dump, back.Deployment{
-		Records: records, Connections: connections, Cloud: e.found.Source.Cloud, ImportedAt: e.found.Source.At, Digest: e.found.Digest, Now: time.Now(),
-	}, e.drop)
+
+	current := back.Deployment{
+		Records: records, Connections: connections,
+		Cloud: e.found.Source.Cloud, ImportedAt: e.found.Source.At, Digest: e.found.Digest, Now: time.Now(),
+	}
+	e.changes, err = back.Compare(e.dump, current, e.drop)
 	if err != nil {
 		return refused("%s: %w", e.dump.Name(), err)
 	}

@@ -100,7 +100,8 @@ func (f finish) confirm(consent term.Consent) error {
 		"Cinder must not have run since then, and must stay stopped.")
 }
 
-// advance takes the steps that are left.
+// advance checks the storage, and lets the deployment serve unless a finding blocks that. After an error it can
+// run again.
 func (f finish) advance(ctx context.Context) error {
 	m, err := f.Move(ctx)
 	if err != nil || f.done(m) {
@@ -112,7 +113,9 @@ func (f finish) advance(ctx context.Context) error {
 		return err
 	}
 
-	f.summary.Phase, f.summary.Checks, f.summary.Findings = m.Phase, m.Checks, []client.ImportFinding{}
+	f.summary.Phase = m.Phase
+	f.summary.Checks = m.Checks
+	f.summary.Findings = []client.ImportFinding{}
 	for finding, err := range f.ImportFindings(ctx) {
 		if err != nil {
 			return err
@@ -120,7 +123,8 @@ func (f finish) advance(ctx context.Context) error {
 		f.summary.Findings = append(f.summary.Findings, finding)
 	}
 
-	if f.done(m) || (f.summary.blockingFindings() > 0 && !f.accept) {
+	isBlocked := f.summary.blockingFindings() > 0 && !f.accept
+	if f.done(m) || isBlocked {
 		return nil
 	}
 	m, err = f.OpenImport(ctx, m.Round, f.accept || len(f.summary.Findings) > 0)
@@ -136,21 +140,23 @@ func (f finish) check(ctx context.Context) (client.Move, error) {
 		return client.Move{}, err
 	}
 	f.summary.Changed = true
+
 	m, err := f.Move(ctx)
-	if joins := checking(m) && f.isSourceOf(f.found); err == nil && !joins && !f.done(m) {
-		m, err = f.FinishImport(ctx, f.summary.Tally)
+	joinsRound := checking(m) && f.isSourceOf(f.found)
+	if err == nil && !joinsRound && !f.done(m) {
+		m, err = f.FinishImport(ctx, f.summary.Tally) // starts a round
 	}
 
-	shown := newProgress(f.app.Err)
+	bars := newProgress(f.app.Err)
 	for err == nil && checking(m) {
-		shown.update(barsOf(m.Checks)...)
-		_ = ticks.Sleep(ctx, term.LookEvery)
+		bars.update(barsOf(m.Checks)...)
+		_ = ticks.Sleep(ctx, term.LookEvery) // if ctx has ended, the next request fails
 		m, err = f.Move(ctx)
 	}
 	if err != nil {
 		return m, err
 	}
-	shown.end(barsOf(m.Checks)...)
+	bars.end(barsOf(m.Checks)...)
 
 	if m.Phase == client.MoveImporting || m.Tally != f.summary.Tally {
 		return m, errors.New("another import has changed the records meanwhile: let it end, and repeat this with the newest dump")
@@ -158,6 +164,7 @@ func (f finish) check(ctx context.Context) (client.Move, error) {
 	return m, nil
 }
 
+// checking reports whether a round of storage checks is under way.
 func checking(m client.Move) bool {
 	return m.Phase == client.MoveChecking && slices.ContainsFunc(m.Checks, func(c client.ImportCheck) bool { return !c.Done })
 }

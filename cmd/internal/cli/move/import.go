@@ -94,7 +94,7 @@ func (d *deployment) importDump(ctx context.Context, path string, flags importFl
 	return d.app.Show(p.summary, func(w *term.Screen) {
 		p.summary.print(w)
 		if early {
-			p.summary.printOutlook(w)
+			p.summary.printReadiness(w)
 		}
 	})
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// batchBytes bounds the records of one request. It leaves room for Base64 and for the seals
-// of secrets within the 1 MiB of a body and of a log entry.
+// batchBytes bounds the records of one request. A request body and a Raft log entry hold 1 MiB, and the records
+// grow by Base64 and by the encryption of their secrets.
 const batchBytes = 256 << 10
 
 // pass makes the records of a deployment equal those of a dump.
@@ -60,19 +60,21 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 
-	shown, sent := newProgress(p.app.Err), bar{label: "Sending records", total: uint64(len(changes))}
+	progress := newProgress(p.app.Err)
+	sent := bar{label: "Sending records", total: uint64(len(changes))}
 	for sent.done < sent.total {
 		n, err := p.sendBatch(ctx, changes[sent.done:])
 		if err != nil {
 			return err
 		}
 		sent.done += uint64(n)
-		shown.update(sent)
+		progress.update(sent)
 	}
-	shown.end(sent)
+	progress.end(sent)
 	return nil
 }
 
+// isSourceOf reports whether the deployment's last import came from this dump.
 func (p *pass) isSourceOf(m client.Move) bool {
 	return m.Source.Cloud == p.source.Cloud && m.Source.At.Equal(p.source.At)
 }
@@ -80,13 +82,14 @@ func (p *pass) isSourceOf(m client.Move) bool {
 // refusal returns why the Raft log would refuse this dump, with advice for the command line, or nil.
 func (p *pass) refusal(m client.Move) error {
 	const remedy = "start a new deployment with await_import: true, which 'lockstep config import --move-in' writes"
-	name, awaits := p.status.Deployment, m.Phase == client.MoveImporting || m.Phase == client.MoveChecking
+	name := p.status.Deployment
+	awaitsImport := m.Phase == client.MoveImporting || m.Phase == client.MoveChecking
 	switch {
-	case !awaits && m.Imported:
+	case !awaitsImport && m.Imported:
 		return refused("deployment %s is already in service, so no dump may change its records: to migrate again, %s", name, remedy)
-	case !awaits && p.status.Services == 0:
+	case !awaitsImport && p.status.Services == 0:
 		return refused("deployment %s has no member yet: repeat this when 'lockstep status' shows the clusters", name)
-	case !awaits:
+	case !awaitsImport:
 		return refused("deployment %s has served, so it takes no import: %s", name, remedy)
 	case p.replace || m.Source.At.IsZero():
 		return nil
@@ -98,30 +101,35 @@ func (p *pass) refusal(m client.Move) error {
 	return nil
 }
 
-// compare returns what differs. Drops come first, so that a new record finds its name free.
+// compare returns the records that differ. Deletions come first, so that a new record finds its name free.
 func (p *pass) compare(ctx context.Context) ([]change, error) {
-	places := make(map[client.RecordKey]int, len(p.records))
+	indexOf := make(map[client.RecordKey]int, len(p.records))
 	for i := range p.records {
-		places[keyOf(&p.records[i])] = i
+		indexOf[keyOf(&p.records[i])] = i
 	}
 
+	// Go through the deployment's records. One that the dump lacks is deleted.
 	var changes []change
-	known, equal := make([]bool, len(p.records)), make([]bool, len(p.records))
-	shown, seen := newProgress(p.app.Err), bar{label: "Comparing records"}
-	for have, err := range p.RecordHashes(ctx) {
+	known := make([]bool, len(p.records))
+	equal := make([]bool, len(p.records))
+	progress := newProgress(p.app.Err)
+	seen := bar{label: "Comparing records"}
+	for stored, err := range p.RecordHashes(ctx) {
 		if err != nil {
 			return nil, err
 		}
-		if i, ok := places[have.RecordKey]; ok {
-			known[i], equal[i] = true, p.records[i].Hash().String() == have.Hash
+		if i, ok := indexOf[stored.RecordKey]; ok {
+			known[i] = true
+			equal[i] = p.records[i].Hash().String() == stored.Hash
 		} else {
-			changes = append(changes, change{key: have.RecordKey, known: true})
+			changes = append(changes, change{key: stored.RecordKey, known: true})
 		}
 		seen.done++
-		shown.update(seen)
+		progress.update(seen)
 	}
-	shown.end(seen)
+	progress.end(seen)
 
+	// Add the dump's records that are new or have changed.
 	for i := range p.records {
 		if r := &p.records[i]; !equal[i] {
 			changes = append(changes, change{key: keyOf(r), record: r, known: known[i]})
@@ -137,13 +145,17 @@ func keyOf(r *fsm.Record) client.RecordKey {
 
 // sendBatch sends the first changes, as many as fit into one request, and returns their number.
 func (p *pass) sendBatch(ctx context.Context, changes []change) (n int, err error) {
-	batch, size := client.ImportBatch{Source: p.source, Replace: p.replace}, 0
+	batch := client.ImportBatch{Source: p.source, Replace: p.replace}
 	var put []fsm.Record
+	size := 0
 	for _, c := range changes[:min(len(changes), fsm.MaxImportBatch)] {
-		if size += c.size(); size > batchBytes && n > 0 {
+		size += c.size()
+		if size > batchBytes && n > 0 { // a single record is sent whatever its size
 			break
 		}
-		if n++; c.record == nil {
+
+		n++
+		if c.record == nil {
 			batch.Drop = append(batch.Drop, c.key)
 		} else {
 			put = append(put, *c.record)
@@ -157,7 +169,7 @@ func (p *pass) sendBatch(ctx context.Context, changes []change) (n int, err erro
 		return 0, err
 	}
 
-	p.replace = false // the consent does not cover a dump that somebody sends later
+	p.replace = false // --replace must not override a dump that another user sends later
 	p.summary.note(changes[:n])
 	return n, nil
 }

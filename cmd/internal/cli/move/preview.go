@@ -14,47 +14,55 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// preview adds to the summary what the finish would find in each cluster.
-func (p *pass) preview(ctx context.Context, of *plan.Plan) error {
-	backends := of.Backends
-	p.summary.Blockers = of.LastingBlockers()
-	p.summary.Checks, p.summary.Findings = make([]client.ImportCheck, len(backends)), []client.ImportFinding{}
-	for i, b := range backends {
+// preview adds to the summary what `lockstep import finish` would find in each cluster.
+func (p *pass) preview(ctx context.Context, importPlan *plan.Plan) error {
+	p.summary.Blockers = importPlan.LastingBlockers()
+	p.summary.Findings = []client.ImportFinding{}
+	p.summary.Checks = make([]client.ImportCheck, len(importPlan.Backends))
+	for i, b := range importPlan.Backends {
 		p.summary.Checks[i] = client.ImportCheck{Cluster: b.Cluster, Total: uint64(b.Volumes)} //nolint:gosec // a count
 	}
 
-	shown := newProgress(p.app.Err)
+	// Check each cluster page by page, and show the progress.
+	bars := newProgress(p.app.Err)
 	for i := range p.summary.Checks {
 		sum := &p.summary.Checks[i]
-		for marker, more := "", true; more; {
+		marker := ""
+		for {
 			page, err := p.PreviewImport(ctx, sum.Cluster, marker)
 			if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
-				page.Check.Unchecked, page.Check.Done, err = "all of it, because the nodes are of an earlier release", true, nil
-			}
-			if err != nil {
+				page.Check.Unchecked = "all of it, because the nodes are of an earlier release"
+				page.Check.Done = true
+			} else if err != nil {
 				return err
 			}
+
 			addPage(sum, page.Check)
 			p.summary.Findings = append(p.summary.Findings, page.Findings...)
-			marker, more = page.Next, page.Next != ""
-			shown.update(barsOf(p.summary.Checks)...)
+			bars.update(barsOf(p.summary.Checks)...)
+			if page.Next == "" {
+				break
+			}
+			marker = page.Next
 		}
 	}
+	bars.end(barsOf(p.summary.Checks)...)
 
-	shown.end(barsOf(p.summary.Checks)...)
-	return p.findWithoutPolicy(ctx, of)
+	return p.findWithoutPolicy(ctx, importPlan)
 }
 
+// addPage adds the result of one page to that of its cluster.
 func addPage(sum *client.ImportCheck, page client.ImportCheck) {
 	sum.Checked += page.Checked
 	sum.OutOfReach += page.OutOfReach
 	sum.Findings += page.Findings
-	sum.Problem, sum.Done = page.Problem, page.Done
+	sum.Problem = page.Problem
+	sum.Done = page.Done
 	sum.Unchecked = fsm.JoinUnchecked(sum.Unchecked, page.Unchecked)
 }
 
-// printOutlook ends an early pass by saying what must be fixed before the cut-over.
-func (s *summary) printOutlook(w *term.Screen) {
+// printReadiness ends a pass before the cut-over, and says what must be fixed until then.
+func (s *summary) printReadiness(w *term.Screen) {
 	if len(s.Blockers) > 0 {
 		w.Blank()
 		printFindings(w, s.Blockers)
@@ -62,8 +70,10 @@ func (s *summary) printOutlook(w *term.Screen) {
 	if problem := s.policyProblem(); problem != "" {
 		w.Say(problem)
 	}
-	switch stopped := slices.ContainsFunc(s.Checks, func(c client.ImportCheck) bool { return c.Problem != "" }); {
-	case stopped || len(s.WithoutPolicy) > 0 || len(s.Blockers) > 0:
+
+	checkFailed := slices.ContainsFunc(s.Checks, func(c client.ImportCheck) bool { return c.Problem != "" })
+	switch {
+	case checkFailed || len(s.WithoutPolicy) > 0 || len(s.Blockers) > 0:
 		w.Say("Do not stop Cinder yet: the finish would fail. Fix what is named above, and repeat this command.")
 	case s.blockingFindings() > 0:
 		w.Say(fmt.Sprintf("Do not stop Cinder yet: the finish would stop at %s. Fix them, and repeat this with a new dump. "+

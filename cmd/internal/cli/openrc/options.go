@@ -10,10 +10,10 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 )
 
+// byCredential is the auth_type of an application credential.
 const byCredential = "v3applicationcredential"
 
-// authType returns how the user logs in. If no setting says it, the secret that is there
-// decides, a password first.
+// authType returns how the user logs in. Without auth_type, it goes by the secret that is set, and prefers a password.
 func (s *Settings) authType() string {
 	switch named := s.value("auth_type", "auth_plugin"); {
 	case named != "": //mutant:leftover-password-wins
@@ -30,7 +30,7 @@ func (s *Settings) authType() string {
 
 func (s *Settings) token() string { return s.own("token", "auth_token") }
 
-// options returns the request for a token. It holds only the secrets of the type of login,
+// options returns the request for a token. It holds only the secrets that the auth type needs,
 // because gophercloud prefers a password to all others.
 func (s *Settings) options() (o gophercloud.AuthOptions, err error) {
 	switch kind := s.authType(); kind {
@@ -38,12 +38,17 @@ func (s *Settings) options() (o gophercloud.AuthOptions, err error) {
 		return s.credential() // it has its own scope
 	case "password", "v2password", "v3password", "v3multifactor":
 		o, err = s.user()
-		o.Password, o.Passcode = s.value("password"), s.value("passcode")
-		err = cmp.Or(err, s.need("password", o.Password+o.Passcode))
+		o.Password = s.value("password")
+		o.Passcode = s.value("passcode")
+		if err == nil && o.Password == "" && o.Passcode == "" {
+			err = s.missing("password")
+		}
 	case "v3totp":
 		o, err = s.user()
 		o.Passcode = s.value("passcode")
-		err = cmp.Or(err, s.need("passcode", o.Passcode))
+		if err == nil {
+			err = s.need("passcode", o.Passcode)
+		}
 	case "token", "v2token", "v3token":
 		o.TokenID = s.token()
 		err = s.need("token", o.TokenID)
@@ -56,10 +61,15 @@ func (s *Settings) options() (o gophercloud.AuthOptions, err error) {
 	}
 
 	scope, err := s.scope()
-	o.Scope, o.TenantID, o.TenantName = &scope, scope.ProjectID, scope.ProjectName // version 2 of the API reads the tenant
+	o.Scope = &scope
+
+	// Version 2 of the Identity API reads the tenant instead of the scope.
+	o.TenantID = scope.ProjectID
+	o.TenantName = scope.ProjectName
 	return o, err
 }
 
+// need returns an error that names the setting key if its value is empty.
 func (s *Settings) need(key, value string) error {
 	if value == "" {
 		return s.missing(key)
@@ -67,8 +77,10 @@ func (s *Settings) need(key, value string) error {
 	return nil
 }
 
+// credential returns the request for a login by application credential. A credential's name also needs its user.
 func (s *Settings) credential() (o gophercloud.AuthOptions, err error) {
-	id, name := s.value("application_credential_id"), s.value("application_credential_name")
+	id := s.value("application_credential_id")
+	name := s.value("application_credential_name")
 	switch {
 	case id != "":
 		o.ApplicationCredentialID = id
@@ -78,10 +90,15 @@ func (s *Settings) credential() (o gophercloud.AuthOptions, err error) {
 	default:
 		err = s.missing("application_credential_id")
 	}
+
 	o.ApplicationCredentialSecret = s.value("application_credential_secret")
-	return o, cmp.Or(err, s.need("application_credential_secret", o.ApplicationCredentialSecret))
+	if err != nil {
+		return o, err
+	}
+	return o, s.need("application_credential_secret", o.ApplicationCredentialSecret)
 }
 
+// user returns a request that identifies the user, either by id or by name and domain.
 func (s *Settings) user() (o gophercloud.AuthOptions, err error) {
 	o.UserID = s.value("user_id", "userid")
 	if o.UserID != "" {
@@ -92,12 +109,15 @@ func (s *Settings) user() (o gophercloud.AuthOptions, err error) {
 	return o, s.need("username", o.Username)
 }
 
-// domain returns either the id or the name of the domain of the user or the project.
-func (s *Settings) domain(of string) (id, name string) {
-	id, name = cmp.Or(s.own(of+"_domain_id"), s.own("domain_id")), cmp.Or(s.own(of+"_domain_name"), s.own("domain_name"))
-	if id+name == "" {
-		id, name = s.value("default_domain_id", "default_domain"), s.value("default_domain_name")
+// domain returns either the id or the name of a domain. Owner is "user" or "project".
+func (s *Settings) domain(owner string) (id, name string) {
+	id = cmp.Or(s.own(owner+"_domain_id"), s.own("domain_id"))
+	name = cmp.Or(s.own(owner+"_domain_name"), s.own("domain_name"))
+	if id == "" && name == "" {
+		id = s.value("default_domain_id", "default_domain")
+		name = s.value("default_domain_name")
 	}
+
 	if id == "" && name != "" {
 		return "", name
 	}
@@ -107,10 +127,14 @@ func (s *Settings) domain(of string) (id, name string) {
 // scope returns what the token is for. A project wins over the system, as in keystoneauth.
 // Without any, Keystone takes the user's default project.
 func (s *Settings) scope() (scope gophercloud.AuthScope, err error) {
-	id, name := s.own("project_id", "tenant_id"), s.own("project_name", "tenant_name")
-	trust, system := s.value("trust_id"), s.value("system_scope")
+	id := s.own("project_id", "tenant_id")
+	name := s.own("project_name", "tenant_name")
+	trust := s.value("trust_id")
+	system := s.value("system_scope")
+
+	hasProject := id != "" || name != ""
 	switch {
-	case trust != "" && id+name != "":
+	case trust != "" && hasProject:
 		err = fmt.Errorf("%s and a project are both set: a token is for one of them", s.name("trust_id"))
 	case id != "":
 		scope.ProjectID = id

@@ -63,26 +63,37 @@ func (a *Addition) read(name string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	old.Site, old.Witness = cfg.Site, len(cfg.Backends) == 0
+	old.Site = cfg.Site
+	old.Witness = len(cfg.Backends) == 0
+
 	for _, n := range a.Nodes {
 		if err := old.conflict(n); err != nil {
 			return fmt.Errorf("%w; if %s is gone for good, first remove %s", err, name, filepath.Dir(path))
 		}
 	}
-	a.present, a.seeds = append(a.present, old), append(a.seeds, cfg.Gossip.Endpoint().Address())
+
+	a.present = append(a.present, old)
+	a.seeds = append(a.seeds, cfg.Gossip.Endpoint().Address())
 	return nil
 }
 
-// modelFor chooses the present node that is most like a new one: by its role, then by its site.
+// modelFor chooses the present node whose settings a new node copies. It prefers the same role, and then the same site.
 func (a *Addition) modelFor(n Node) (string, error) {
-	alike := slices.DeleteFunc(slices.Clone(a.present), func(o Node) bool { return o.Witness != n.Witness })
-	if len(alike) == 0 && !n.Witness {
-		return "", fmt.Errorf("no folder in %s has a backend for %s: copy %s from a member to a folder with its name", a.folder.dir, n.Name, ConfigDir)
+	candidates := slices.DeleteFunc(slices.Clone(a.present), func(o Node) bool { return o.Witness != n.Witness })
+	if len(candidates) == 0 && !n.Witness {
+		return "", fmt.Errorf("no folder in %s has a backend for %s: copy %s from a member to a folder with its name",
+			a.folder.dir, n.Name, ConfigDir)
 	}
-	if len(alike) == 0 {
-		alike = a.present
+	if len(candidates) == 0 {
+		candidates = a.present // a witness can also copy a member
 	}
-	return alike[max(0, slices.IndexFunc(alike, func(o Node) bool { return o.Site == n.Site }))].Name, nil
+
+	for _, candidate := range candidates {
+		if candidate.Site == n.Site {
+			return candidate.Name, nil
+		}
+	}
+	return candidates[0].Name, nil
 }
 
 // Write creates the folders, and adds the nodes to the operator's environment. If it fails, it

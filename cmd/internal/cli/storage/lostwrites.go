@@ -22,20 +22,29 @@ func lostWritesCommand(a *term.App) *cobra.Command {
 		a.DefaultToOnlyCluster(&cobra.Command{
 			Use: "list [CLUSTER] [SITE]", Short: "List the copies that may contain unreplicated writes", Args: term.Arguments("[CLUSTER]", "[SITE]"),
 			RunE: a.ReadingLong(func(ctx context.Context, c *client.Client, args []string) error {
-				all, err := lostCopies(ctx, c, args[0], strings.Join(args[1:], ""))
-				cl, _ := c.Cluster(ctx, args[0]) // only for advice
-				err = explainUnreachable(err, cl, strings.Join(args[1:], ""))
-				if err != nil && len(all) == 0 {
-					return err
-				}
-				if cl.Name = args[0]; cl.OutOfReach > 0 {
-					a.Err.Say(advice.StayedWhole(cl))
-				}
-				return errors.Join(a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, cl, all) }), err)
+				site := strings.Join(args[1:], "") // empty without the argument
+				return listLostCopies(ctx, a, c, args[0], site)
 			}),
 		}),
 		rescueCommand(a),
 	)
+}
+
+// listLostCopies prints the copies at the sites that answer, and returns an error for the other sites.
+func listLostCopies(ctx context.Context, a *term.App, c *client.Client, cluster, site string) error {
+	all, errList := lostCopies(ctx, c, cluster, site)
+	cl, _ := c.Cluster(ctx, cluster) // only for advice
+	errList = explainUnreachable(errList, cl, site)
+	if errList != nil && len(all) == 0 {
+		return errList
+	}
+
+	cl.Name = cluster
+	if cl.OutOfReach > 0 {
+		a.Err.Say(advice.StayedWhole(cl))
+	}
+	errShow := a.Show(term.NotNil(all), func(w *term.Screen) { printLost(w, cl, all) })
+	return errors.Join(errShow, errList)
 }
 
 // lostCopies lists one site, or all of them.
@@ -57,7 +66,7 @@ func printLost(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		return
 	}
 	PrintLostCopies(w, cl, all)
-	printWayOn(w, cl, sitesOf(all)...)
+	printStepAfterRescue(w, cl, sitesOf(all)...)
 }
 
 // PrintLostCopies prints a table for each site, with the latest write first, and says how to rescue a copy.
@@ -145,8 +154,8 @@ func explainUnreachable(err error, cl client.Cluster, only string) error {
 	return err
 }
 
-// printWayOn prints the next step after the rescues at the given sites.
-func printWayOn(w *term.Screen, cl client.Cluster, sites ...string) {
+// printStepAfterRescue prints the next step after the rescues at the given sites.
+func printStepAfterRescue(w *term.Screen, cl client.Cluster, sites ...string) {
 	if !advice.MayDiscard(cl) {
 		w.Line("when you have what you need, type: lockstep status")
 		return
@@ -227,7 +236,7 @@ With --all, the exit code is 4 if some copies were not rescued.`,
 			return a.Show(v, func(w *term.Screen) {
 				printVolume(w, v, "")
 				w.Line("", "to see what is rescued, type: lockstep lost-writes list "+args[0])
-				printWayOn(w, cl, lost.BackendID)
+				printStepAfterRescue(w, cl, lost.BackendID)
 			})
 		},
 	}
@@ -257,12 +266,18 @@ func sayRescue(w *term.Screen, lost client.LostCopy, outcome client.RescueOutcom
 func findLost(ctx context.Context, c *client.Client, cluster, site, name string) (client.LostCopy, error) {
 	all, err := lostCopies(ctx, c, cluster, site)
 	all = slices.DeleteFunc(all, func(c client.LostCopy) bool {
-		return name == "" || (c.Reference != name && c.ID != name && shortID(c) != name && c.Name != name)
+		matches := c.Reference == name || c.ID == name || shortID(c) == name || c.Name == name
+		return name == "" || !matches
 	})
+
 	switch len(all) {
 	case 0:
-		return client.LostCopy{}, cmp.Or(err, term.Exit(term.ExitRefused,
-			fmt.Errorf("%q is not among the unreplicated writes of %s; type: lockstep lost-writes list %s", name, cmp.Or(site, "any site"), cluster)))
+		if err != nil {
+			return client.LostCopy{}, err // the copy may be at a site that has not answered
+		}
+		notFound := fmt.Errorf("%q is not among the unreplicated writes of %s; type: lockstep lost-writes list %s",
+			name, cmp.Or(site, "any site"), cluster)
+		return client.LostCopy{}, term.Exit(term.ExitRefused, notFound)
 	case 1:
 		return all[0], nil
 	}

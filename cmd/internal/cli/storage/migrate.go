@@ -45,7 +45,10 @@ func volumeMigrateCommand(a *term.App) *cobra.Command {
 			if _, err := w.Cluster(ctx, name); err != nil {
 				return err
 			}
-			if at := cmp.Or(v.ClusterName, v.Host); at == args[1] || pool == "" && strings.HasPrefix(at, name+"#") {
+
+			location := cmp.Or(v.ClusterName, v.Host) // as in CLUSTER#POOL
+			isInAnyPool := pool == "" && strings.HasPrefix(location, name+"#")
+			if location == args[1] || isInAnyPool {
 				return term.Usage("the volume is there already")
 			}
 			return w.MigrateVolume(ctx, v.ID, args[1])
@@ -56,26 +59,28 @@ func volumeMigrateCommand(a *term.App) *cobra.Command {
 // move begins a retype or a migration, and shows the volume. A failure does not change the volume's status, so
 // after a wait it is detected by the unchanged type and host.
 func (w *jobWatch) move(ctx context.Context, name string, begin func(client.Volume) error) error {
-	was, err := findVolume(ctx, w.Client, name, term.ToChange)
+	before, err := findVolume(ctx, w.Client, name, term.ToChange)
 	if err != nil {
 		return err
 	}
-	if err := begin(was); err != nil {
+	if err := begin(before); err != nil {
 		return err
 	}
 
 	var v client.Volume
-	if err := w.await(ctx, "volume", was.ID, "migrating", func() (_ string, err error) {
-		if v, err = w.Volume(ctx, was.ID); v.Status == "retyping" || v.Status == "maintenance" {
+	readStatus := func() (_ string, err error) {
+		v, err = w.Volume(ctx, before.ID)
+		if v.Status == "retyping" || v.Status == "maintenance" {
 			return "migrating", err
 		}
 		return v.MigrationStatus, err
-	}); err != nil {
+	}
+	if err := w.await(ctx, "volume", before.ID, "migrating", readStatus); err != nil {
 		return err
 	}
 
-	p, _ := problemOf(ctx, w.Client, v.ID) // the volume is shown without it
-	if w.wait && v.VolumeType == was.VolumeType && v.Host == was.Host {
+	p, _ := problemOf(ctx, w.Client, v.ID) // after an error, the volume is shown without a reason
+	if w.wait && v.VolumeType == before.VolumeType && v.Host == before.Host {
 		return fmt.Errorf("volume %s: %s", v.ID, cmp.Or(p.Reason, "it is unchanged: see 'openstack volume message list'"))
 	}
 	return w.app.Show(v, func(screen *term.Screen) { printVolume(screen, v, p.Reason) })

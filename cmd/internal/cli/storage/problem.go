@@ -29,21 +29,23 @@ func checkEnd(ctx context.Context, c *client.Client, volume, snapshot, status st
 	if !inError(status) {
 		return nil
 	}
-	what, reason := "volume "+volume, ""
+
+	subject := "volume " + volume
+	reason := ""
 	p, err := problemOf(ctx, c, volume)
-	if err == nil {
-		reason = p.Reason
-	}
 	if snapshot != "" {
-		what, reason = "snapshot "+snapshot, ""
+		subject = "snapshot " + snapshot
 		if i := slices.IndexFunc(p.Snapshots, func(s client.SnapshotProblem) bool { return s.ID == snapshot }); i >= 0 {
 			reason = p.Snapshots[i].Reason
 		}
+	} else if err == nil {
+		reason = p.Reason
 	}
+
 	if reason == "" {
 		reason = fmt.Sprintf("'lockstep volume show %s' says why", volume)
 	}
-	return fmt.Errorf("%s ended in status %s: %s", what, status, reason)
+	return fmt.Errorf("%s ended in status %s: %s", subject, status, reason)
 }
 
 // warnUnreplicated tells the user that a new volume will not fail over, and how to create one that does. Otherwise
@@ -52,15 +54,16 @@ func checkEnd(ctx context.Context, c *client.Client, volume, snapshot, status st
 func warnUnreplicated(ctx context.Context, a *term.App, c *client.Client, v client.Volume) {
 	var replicated []string // types whose volumes are replicated
 	for t, err := range c.VolumeTypes(ctx) {
-		switch {
-		case err != nil:
+		if err != nil {
 			return
-		case t.ExtraSpecs[client.SpecReplicated] != client.SpecYes:
-		case t.Name == v.VolumeType:
-			return
-		default:
-			replicated = append(replicated, t.Name)
 		}
+		if t.ExtraSpecs[client.SpecReplicated] != client.SpecYes {
+			continue
+		}
+		if t.Name == v.VolumeType {
+			return
+		}
+		replicated = append(replicated, t.Name)
 	}
 
 	clusters, err := c.AllClusters(ctx, client.Stale)
