@@ -18,18 +18,25 @@ func (g *Guard) Reconcile(ctx context.Context) error {
 	s := g.current()
 	obeyed, errGuests := g.handleGuests(ctx, s)
 	errLedger := g.ledger.save()
-	g.askAbout(s.order, g.guestsThat(func(v *guest) bool { return !s.fenced() && (g.ledger.has(v) || g.rehearsal.includes(v)) }))
-	errProof := g.checkHost(ctx)
 
+	// A stopped guest resumes only once the voters approve its volumes, so the next lease requests ask for that.
+	needApproval := g.guestsThat(func(v *guest) bool {
+		return !s.fenced() && (g.ledger.has(v) || g.rehearsal.includes(v))
+	})
+	g.askAbout(s.order, needApproval)
+
+	errProof := g.checkHost(ctx)
 	errChecks := g.checks.problem()
 	if s.fenced() { // the checks do not run, so their other results become outdated
 		errChecks = g.checks.whyNotCounted()
 	}
+
+	// Publish the result. The errors are in the order of their urgency.
 	err := cmp.Or(errStore, errGuests, errLedger, errChecks, errProof)
-	counts := g.checks.whyNotCounted() == nil
+	proved := g.checks.whyNotCounted() == nil
 	g.update(func(next *status) {
 		next.reconcileErr = err
-		next.proved = counts
+		next.proved = proved
 		next.hookKnowsDisks = g.checks.proof.HookKnowsDisks
 		if obeyed {
 			next.obeyed = s.stored.Order.Version
@@ -73,6 +80,7 @@ func (g *Guard) storeOrder() error {
 
 // handleGuests reports whether the guests are as the order demands. Only a fence can take several rounds.
 func (g *Guard) handleGuests(ctx context.Context, s status) (obeyed bool, err error) {
+	// With a lease, guests may run, unless a rehearsal is stopping them.
 	if s.hasLease(g.machine.Clock()) {
 		g.outage = outage{}
 		errRehearsal := g.rehearse(ctx, s)
@@ -87,6 +95,7 @@ func (g *Guard) handleGuests(ctx context.Context, s status) (obeyed bool, err er
 		return true, cmp.Or(errResume, errRehearsal, errStart)
 	}
 
+	// Without a lease, a fenced guard destroys the guests, and an enforcing one stops them.
 	errRehearsal := g.endRehearsal(errNoMajority)
 	switch {
 	case s.fenced(): // also under an override, because the guests may run elsewhere by now
@@ -97,6 +106,8 @@ func (g *Guard) handleGuests(ctx context.Context, s status) (obeyed bool, err er
 		errResume := g.resumeUnguarded(ctx, s)
 		return true, cmp.Or(errStop, g.undescribedError(s.order), errResume, errRehearsal)
 	}
+
+	// A guard that does not enforce only logs the lost lease.
 	g.outage = outage{}
 	g.logLostLease(ctx, s)
 	errResume := g.resumeGuests(ctx)

@@ -45,11 +45,13 @@ func (g *Guard) stopGuests(ctx context.Context, s status) error {
 	recordScan := func() { g.recordScan(s, began, errScan) }
 
 	var errKill, errLate error
-	if now := (outage{active: true, leaseEnd: s.leaseEnd}); g.outage != now {
+	current := outage{active: true, leaseEnd: s.leaseEnd}
+	if g.outage != current {
+		// This is the first round of the outage. Earlier descriptions of the guests' disks may be outdated.
 		if !s.fenced() {
 			g.machine.Logger.Warn("no lease, stopping the guests that have replicated volumes")
 		}
-		g.outage = now
+		g.outage = current
 		g.nextDescribe = 0
 		for _, v := range g.guests {
 			v.verified = false //mutant:guard-trusts-an-old-description
@@ -61,11 +63,12 @@ func (g *Guard) stopGuests(ctx context.Context, s status) error {
 		recordScan()
 	}
 
-	// Learn which guests have guarded volumes. That is settled for a guest that is described and stopped.
-	unsettled := g.guestsThat(func(v *guest) bool { return !v.verified || !v.process.Stopped })
-	if began >= g.nextDescribe || slices.ContainsFunc(unsettled, func(v *guest) bool { return !v.verified && !v.process.Stopped }) {
+	// Ask libvirt which guests have guarded volumes. The answer stays valid for a guest that is stopped.
+	toDescribe := g.guestsThat(func(v *guest) bool { return !v.verified || !v.process.Stopped })
+	runsUndescribed := func(v *guest) bool { return !v.verified && !v.process.Stopped }
+	if began >= g.nextDescribe || slices.ContainsFunc(toDescribe, runsUndescribed) {
 		g.nextDescribe = began + describeInterval
-		_ = g.describe(ctx, describeTimeout, unsettled) // a guest without an answer is stopped
+		_ = g.describe(ctx, describeTimeout, toDescribe) // a guest without an answer is stopped
 	}
 
 	writers := g.guestsThat(func(v *guest) bool { return v.mustStop(s.order) })

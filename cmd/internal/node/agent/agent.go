@@ -81,7 +81,10 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	}
 
 	// Connect the API with Raft and the drivers.
-	node := &apiNode{Process: process, hosts: hosts, peers: endpoints.peers, members: members.New(process, hosts, endpoints.peers, reporting.keys, logger)}
+	node := &apiNode{
+		Process: process, hosts: hosts, peers: endpoints.peers,
+		members: members.New(process, hosts, endpoints.peers, reporting.keys, logger),
+	}
 	reporting.snapshots.isCaughtUp = node.caughtUp.Load
 	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, reporting, accounts))
 	node.guards = newGuardVoter(cfg.Node, process, logger)
@@ -174,19 +177,43 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, serviceLea
 	})
 }
 
-func openNode(ctx context.Context, cfg config.Config, release string, endpoints network, secure *security, limits *connections, alarm *lostEntriesAlarm, logger hclog.Logger) (*raftnode.Process, error) {
-	process, err := raftnode.Open(ctx, raftnode.Place{
-		Dir: cfg.DataDir, LogStore: cfg.Raft.LogStore,
-		Raft: endpoints.own.Raft, RaftAddr: cfg.Raft.Advertise,
-		Gossip: endpoints.own.Gossip, GossipAdv: endpoints.own.GossipAdvertise,
-		API: cfg.API.Endpoint().Address(), Seeds: cfg.Gossip.Join, Names: endpoints.names,
-		Certificates: secure.forRaft(), GossipKeys: secure.gossipKeys, Limits: limits.forRaft(),
+// openNode opens the data directory, and returns the Raft process without starting it.
+func openNode(
+	ctx context.Context, cfg config.Config, release string,
+	endpoints network, secure *security, limits *connections, alarm *lostEntriesAlarm, logger hclog.Logger,
+) (*raftnode.Process, error) {
+	place := raftnode.Place{
+		Dir:           cfg.DataDir,
+		LogStore:      cfg.Raft.LogStore,
+		Raft:          endpoints.own.Raft,
+		RaftAddr:      cfg.Raft.Advertise,
+		Gossip:        endpoints.own.Gossip,
+		GossipAdv:     endpoints.own.GossipAdvertise,
+		API:           cfg.API.Endpoint().Address(),
+		Seeds:         cfg.Gossip.Join,
+		Names:         endpoints.names,
+		Certificates:  secure.forRaft(),
+		GossipKeys:    secure.gossipKeys,
+		Limits:        limits.forRaft(),
 		GossipRefused: limits.refusal(portGossip),
-	}, raftnode.Config{
-		ID: cfg.Node, Deployment: cfg.Deployment, Release: release,
-		Timing: cfg.Raft.Timing, Lease: cfg.Lease.Timing(), Limits: cfg.Failover.Limits(),
-		Site: cfg.Site, VoterLimit: cfg.Voters, ReplaceAfter: cfg.ReplaceVoter, RemoveAfter: cfg.RemoveNode, FinalizeAfter: cfg.FinalizeAfter, Expect: cfg.BootstrapExpect,
-		Asker: endpoints.peers, Logger: logger, ShownKey: secure.shownKey(), OnLostEntries: alarm.raise,
+	}
+	process, err := raftnode.Open(ctx, place, raftnode.Config{
+		ID:            cfg.Node,
+		Deployment:    cfg.Deployment,
+		Release:       release,
+		Timing:        cfg.Raft.Timing,
+		Lease:         cfg.Lease.Timing(),
+		Limits:        cfg.Failover.Limits(),
+		Site:          cfg.Site,
+		VoterLimit:    cfg.Voters,
+		ReplaceAfter:  cfg.ReplaceVoter,
+		RemoveAfter:   cfg.RemoveNode,
+		FinalizeAfter: cfg.FinalizeAfter,
+		Expect:        cfg.BootstrapExpect,
+		Asker:         endpoints.peers,
+		Logger:        logger,
+		ShownKey:      secure.shownKey(),
+		OnLostEntries: alarm.raise,
 	})
 	if err != nil {
 		return nil, err
@@ -203,7 +230,10 @@ func openNode(ctx context.Context, cfg config.Config, release string, endpoints 
 
 // newHosts prepares the drivers of all backends. It opens none of them, because a driver
 // runs only while its service holds a lease.
-func newHosts(cfg config.Config, process *raftnode.Process, serviceLeases leases, drivers Drivers, fromCloud worker.Config, reporting records, logger hclog.Logger) (*worker.Host, error) {
+func newHosts(
+	cfg config.Config, process *raftnode.Process, serviceLeases leases, drivers Drivers,
+	fromCloud worker.Config, reporting records, logger hclog.Logger,
+) (*worker.Host, error) {
 	stores, err := openStores(cfg.Deployment, cfg.VolumeBackups)
 	if err != nil {
 		return nil, err
@@ -215,22 +245,41 @@ func newHosts(cfg config.Config, process *raftnode.Process, serviceLeases leases
 		if err != nil {
 			return nil, fmt.Errorf("backend %s: %w", backend.Name, err)
 		}
-		host := backend.Host(cfg.Node)
 		services = append(services, worker.Service{
-			Host: host, Node: cfg.Node, Cluster: backend.Cluster, Targets: driver.Targets, Zones: zones(backend),
-			Open: driver.Open, Sites: driver.Sites, Preview: driver.Preview, Lease: serviceLeases[backend.Name], ComputeHosts: backend.ComputeHosts,
-			DriverEnded: driverEnded(cfg, backend.Name),
-			Pools:       driverhost.PoolSettings{Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness},
+			Host:         backend.Host(cfg.Node),
+			Node:         cfg.Node,
+			Cluster:      backend.Cluster,
+			Targets:      driver.Targets,
+			Zones:        zones(backend),
+			Open:         driver.Open,
+			Sites:        driver.Sites,
+			Preview:      driver.Preview,
+			Lease:        serviceLeases[backend.Name],
+			ComputeHosts: backend.ComputeHosts,
+			DriverEnded:  driverEnded(cfg, backend.Name),
+			Pools: driverhost.PoolSettings{
+				Reserved: int64(backend.Reserved), Ratio: backend.Ratio, Filter: backend.Filter, Goodness: backend.Goodness,
+			},
 			Functions:   cfg.Placement.Has(scheduler.DriverFilter) || cfg.Placement.Has(scheduler.GoodnessWeigher),
-			ContactFile: driverFile(cfg, backend.Name, ".contact"), ImageCache: fsm.ImageCache{Images: backend.ImageCache.Images, GiB: int64(backend.ImageCache.Size)},
-			Probe: program.ReplicationProbe(backend.ReplicationProbe, backend.Name),
+			ContactFile: driverFile(cfg, backend.Name, ".contact"),
+			ImageCache:  fsm.ImageCache{Images: backend.ImageCache.Images, GiB: int64(backend.ImageCache.Size)},
+			Probe:       program.ReplicationProbe(backend.ReplicationProbe, backend.Name),
 		})
 	}
 
 	return worker.New(worker.Config{
-		State: process, Proposer: process, Services: services, Logger: logger.Named("driverhost"), OnCall: reporting.noteCall, Sealer: reporting.keys,
-		AwaitImport: cfg.AwaitImport, Backups: stores, Images: fromCloud.Images, SourcePeers: fromCloud.SourcePeers,
-		Key: fromCloud.Key, CheckSpareKey: fromCloud.CheckSpareKey,
+		State:         process,
+		Proposer:      process,
+		Services:      services,
+		Logger:        logger.Named("driverhost"),
+		OnCall:        reporting.noteCall,
+		Sealer:        reporting.keys,
+		AwaitImport:   cfg.AwaitImport,
+		Backups:       stores,
+		Images:        fromCloud.Images,
+		SourcePeers:   fromCloud.SourcePeers,
+		Key:           fromCloud.Key,
+		CheckSpareKey: fromCloud.CheckSpareKey,
 	})
 }
 
@@ -259,7 +308,9 @@ func (r records) addTo(parts *lifecycle, secure *security) {
 	parts.add("notifications", r.notices.Run)
 }
 
-func newRecords(cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, cloudClients cloud, logger hclog.Logger) records {
+func newRecords(
+	cfg config.Config, release string, process *raftnode.Process, peers *api.PeerClient, cloudClients cloud, logger hclog.Logger,
+) records {
 	return records{
 		decisions: newAudit(cfg, process, logger),
 		snapshots: newSnapshots(cfg, release, process.Applied, logger),
@@ -273,36 +324,104 @@ func newRecords(cfg config.Config, release string, process *raftnode.Process, pe
 	}
 }
 
-func newServer(cfg config.Config, release string, node *apiNode, secure *security, accounts *users, limits *connections, reporting records, logger hclog.Logger) (*api.Server, error) {
-	hosts := node.hosts
-	ask := node.members
+// newRegistry collects the metrics of the Go runtime and of the node's parts.
+func newRegistry(
+	hosts *worker.Host, secure *security, accounts *users, limits *connections, reporting records,
+) *prometheus.Registry {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		&driverCollector{hosts: hosts}, secure, limits.refused, reporting.decisions.Dropped(), reporting.decisions.Chained(), reporting.snapshots.saved, reporting.snapshots.interval, reporting.calls, reporting.servers,
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		&driverCollector{hosts: hosts},
+		secure,
+		limits.refused,
+		reporting.decisions.Dropped(),
+		reporting.decisions.Chained(),
+		reporting.snapshots.saved,
+		reporting.snapshots.interval,
+		reporting.calls,
+		reporting.servers,
 	)
 	registry.MustRegister(reporting.lostEntries.metric(), inventoryCollector{accounts.cloud.inventory})
 	registry.MustRegister(reporting.webhooks.Metrics()...)
 	registry.MustRegister(reporting.notices.Metrics()...)
+	return registry
+}
+
+// newServer connects the API with the other parts of the node.
+func newServer(
+	cfg config.Config, release string, node *apiNode,
+	secure *security, accounts *users, limits *connections, reporting records, logger hclog.Logger,
+) (*api.Server, error) {
+	hosts := node.hosts
+	ask := node.members
+	registry := newRegistry(hosts, secure, accounts, limits, reporting)
 	glance, barbican, attachment := accounts.cloud.forAPI()
 
 	return api.New(api.Config{
-		Node: node, Logger: logger, Deployment: cfg.Deployment, Version: release, Prepare: ask.Prepare, CheckBackup: ask.CheckBackup,
+		// This node.
+		Node:        node,
+		Logger:      logger,
+		Deployment:  cfg.Deployment,
+		Version:     release,
+		Ready:       node.ready,
+		ServesUsers: node.servesUsers,
+		Metrics:     registry,
+		Peers:       node.peers,
+		AnswerGuard: node.guards.Answer,
+		GuardIsDown: node.guards.IsDown,
+
+		// Its drivers and backup stores.
 		Local: func(cluster string) string {
 			host, _ := hosts.Serves(cluster)
 			return host
 		},
-		Manageable: ask.Manageable, Connect: ask.Connect, Reaches: ask.Reaches, Replication: ask.Replication, Recalled: ask.Recalled, Lags: ask.Lags, Space: ask.Space, LogLevel: ask.LogLevel, Audit: reporting.decisions.Record,
-		Keys: reporting.keys.IDs, Sealer: reporting.keys, Ready: node.ready, Metrics: registry, Certificates: secure.forAPI(), RenewCertificate: secure.renewer(), Peers: node.peers,
-		WritesPerSecond: cfg.Limits.WritesPerSecond, WriteBurst: cfg.Limits.WriteBurst, Connections: limits.api.Total,
-		AnswerGuard:   node.guards.Answer,
-		GuardIsDown:   node.guards.IsDown,
-		Sessions:      node.sessions,
-		Authenticator: accounts.authenticator, Admin: accounts.admin, Policies: accounts.policies.Load, Proxies: cfg.API.Proxies(),
-		Placement: &cfg.Placement, ZoneFallback: cfg.OpenStack.ZoneFallback, BackupCatalogs: hosts, ServesUsers: node.servesUsers,
-		Glance: glance, NovaAttachment: attachment, Compute: accounts.cloud.compute(), DefaultZone: cfg.OpenStack.DefaultZone, ManageableSnapshots: ask.ManageableSnapshots, LostWrites: ask.LostWrites,
-		PeerTimeout: ask.Timeout, Disks: ask.Disks, HourlyLags: ask.HourlyLags, LastServerPlan: reporting.servers.lastPlan,
+		BackupCatalogs: hosts,
+		Placement:      &cfg.Placement,
+
+		// Requests that may need an answer from another member.
+		PeerTimeout:         ask.Timeout,
+		Prepare:             ask.Prepare,
+		CheckBackup:         ask.CheckBackup,
+		Manageable:          ask.Manageable,
+		ManageableSnapshots: ask.ManageableSnapshots,
+		Connect:             ask.Connect,
+		Reaches:             ask.Reaches,
+		Replication:         ask.Replication,
+		Recalled:            ask.Recalled,
+		Lags:                ask.Lags,
+		HourlyLags:          ask.HourlyLags,
+		Space:               ask.Space,
+		LogLevel:            ask.LogLevel,
+		LostWrites:          ask.LostWrites,
+		Disks:               ask.Disks,
+		PreviewImport:       ask.PreviewImport,
+		VolumeKeys:          ask.VolumeKeys,
+
+		// Security and limits.
+		Audit:            reporting.decisions.Record,
+		Keys:             reporting.keys.IDs,
+		Sealer:           reporting.keys,
+		Certificates:     secure.forAPI(),
+		RenewCertificate: secure.renewer(),
+		Sessions:         node.sessions,
+		Authenticator:    accounts.authenticator,
+		Admin:            accounts.admin,
+		Policies:         accounts.policies.Load,
+		Proxies:          cfg.API.Proxies(),
+		WritesPerSecond:  cfg.Limits.WritesPerSecond,
+		WriteBurst:       cfg.Limits.WriteBurst,
+		Connections:      limits.api.Total,
+
+		// The other OpenStack services.
+		Glance:                glance,
+		Barbican:              barbican,
+		NovaAttachment:        attachment,
+		Compute:               accounts.cloud.compute(),
+		DefaultZone:           cfg.OpenStack.DefaultZone,
+		ZoneFallback:          cfg.OpenStack.ZoneFallback,
+		SkipSignatures:        !cfg.OpenStack.VerifySignatures,
+		LastServerPlan:        reporting.servers.lastPlan,
 		LastUnselectedServers: reporting.servers.lastUnselected,
-		PreviewImport:         ask.PreviewImport, Barbican: barbican, SkipSignatures: !cfg.OpenStack.VerifySignatures, VolumeKeys: ask.VolumeKeys,
 	})
 }

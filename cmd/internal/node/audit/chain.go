@@ -77,7 +77,10 @@ func (c *chain) open() error {
 		return err
 	}
 
-	if len(files) == 0 || found.Number < c.last.Number || found.Number == c.last.Number && found.Hash != c.last.Hash {
+	// Start a new file if the directory lacks the last record that this process has written.
+	isShorter := found.Number < c.last.Number
+	isReplaced := found.Number == c.last.Number && found.Hash != c.last.Hash
+	if len(files) == 0 || isShorter || isReplaced {
 		return c.create()
 	}
 
@@ -87,8 +90,9 @@ func (c *chain) open() error {
 		return err
 	}
 
+	// An empty file whose name skips numbers was started by an earlier process after such a loss.
 	if first := firstOf(newest); c.size == 0 && first > found.Number+1 {
-		c.last = Record{Number: first - 1} // an earlier process began this file after such a loss
+		c.last = Record{Number: first - 1}
 	}
 	return nil
 }
@@ -123,6 +127,7 @@ func (c *chain) displaced() bool {
 	return err != nil || !os.SameFile(now, c.opened) || now.Size() < c.size
 }
 
+// use opens a file for appending, and makes it the current one.
 func (c *chain) use(path string) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
@@ -132,7 +137,10 @@ func (c *chain) use(path string) error {
 	if err != nil {
 		return errors.Join(err, file.Close())
 	}
-	c.file, c.opened, c.size = file, info, info.Size()
+
+	c.file = file
+	c.opened = info
+	c.size = info.Size()
 	return nil
 }
 
@@ -173,14 +181,19 @@ func (c *chain) add(records []Record) (added int, err error) {
 
 	// Link each record to the one before it, and stop after the record that fills the file.
 	c.lines.Reset()
-	last, size := &c.last, c.size
+	last := &c.last
+	size := c.size
 	for i := range records {
 		r := &records[i]
-		r.Number, r.Previous = last.Number+1, last.Hash
+		r.Number = last.Number + 1
+		r.Previous = last.Hash
 		if err := r.appendTo(&c.lines); err != nil {
 			return 0, err
 		}
-		added, last, size = i+1, r, c.size+int64(c.lines.Len())
+
+		added++
+		last = r
+		size = c.size + int64(c.lines.Len())
 		if size >= c.limit {
 			break
 		}
@@ -190,7 +203,9 @@ func (c *chain) add(records []Record) (added int, err error) {
 	if _, err := c.file.Write(c.lines.Bytes()); err != nil {
 		return 0, errors.Join(err, c.file.Truncate(c.size)) // a full disk may have taken a part
 	}
-	c.size, c.last, c.dirty = size, *last, true
+	c.size = size
+	c.last = *last
+	c.dirty = true
 	return added, nil
 }
 
@@ -202,43 +217,54 @@ func (c *chain) beginSync() (err error) {
 		case err = <-c.syncing:
 			c.syncing = nil
 		default:
-			return nil
+			return nil // the previous sync is still running
 		}
 	}
+
 	if c.file != nil && (c.dirty || c.newNames) {
-		done, sync := make(chan error, 1), c.nextSync()
+		done := make(chan error, 1)
+		sync := c.nextSync()
 		c.syncing = done
 		go func() { done <- sync() }()
 	}
 	return err
 }
 
-// nextSync returns a function that puts all that was written so far on disk.
+// nextSync returns a function that puts all that was written so far on disk. That function may run in another
+// goroutine.
 func (c *chain) nextSync() func() error {
-	file, records, names := c.file, c.dirty, c.newNames
-	c.dirty, c.newNames = false, false
+	file := c.file
+	syncFile := c.dirty
+	syncDir := c.newNames
+	c.dirty = false
+	c.newNames = false
+
 	return func() (err error) {
-		if names {
+		if syncDir {
 			err = atomicfile.SyncDir(c.dir)
 			if errors.Is(err, os.ErrNotExist) {
 				err = nil // the next record creates it again
 			}
 		}
-		if records {
+		if syncFile {
 			err = errors.Join(err, file.Sync())
 		}
 		return err
 	}
 }
 
+// close waits for a running sync, syncs the rest, and closes the file.
 func (c *chain) close() (err error) {
 	if c.file == nil {
 		return nil
 	}
 	if c.syncing != nil {
-		err, c.syncing = <-c.syncing, nil
+		err = <-c.syncing
+		c.syncing = nil
 	}
-	err = errors.Join(err, c.nextSync()(), c.file.Close())
+
+	sync := c.nextSync()
+	err = errors.Join(err, sync(), c.file.Close())
 	c.file = nil
 	return err
 }

@@ -72,14 +72,19 @@ func (r *round) readInstance(ctx context.Context, id string) (in *instance, err 
 	return in, err
 }
 
-// site returns that of the instance's host, or "". A host that an operator has taken out of its aggregate after
+// site returns the site of the instance's host, or "". A host that an operator has taken out of its aggregate after
 // a failover counts as one of the former primary.
 func (in *instance) site() string {
 	site, isKnown := in.siteOf[in.server.Host]
-	if !isKnown && in.server.Host != "" && slices.ContainsFunc(in.records, func(v fsm.Volume) bool { return in.state.AwaitsCheck(&v) }) {
+	if isKnown || in.server.Host == "" {
+		return site
+	}
+
+	awaitsCheck := func(v fsm.Volume) bool { return in.state.AwaitsCheck(&v) }
+	if slices.ContainsFunc(in.records, awaitsCheck) {
 		return instances.FormerPrimary(in.state, in.Cluster)
 	}
-	return site
+	return ""
 }
 
 // lacksMissedDisk reports whether only the other site has a disk with data, although the instance is at the active
@@ -99,13 +104,19 @@ func (in *instance) request() driverhost.DisksRequest {
 // owner describes the instance for its records.
 func (in *instance) owner(stage fsm.DiskStage, problem string) fsm.DiskOwner {
 	s := &in.server
-	return fsm.DiskOwner{ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, Stage: stage, Problem: truncated(problem), Recovery: in.recoveryOf(s)}
+	return fsm.DiskOwner{
+		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host,
+		Stage: stage, Problem: truncated(problem), Recovery: in.recoveryOf(s),
+	}
 }
 
 // recoveryOf returns the valid choice of an instance's owner, if the log format can hold one.
 func (r *round) recoveryOf(s *instances.Server) fsm.RecoveryChoice {
 	choice := fsm.RecoveryChoice(s.Metadata[fsm.RecoveryKey])
-	if !slices.Contains(fsm.RecoveryChoices(), choice) || r.state.Supports(fsm.RecordDisks{Owner: fsm.DiskOwner{Recovery: choice}}) != nil {
+	if !slices.Contains(fsm.RecoveryChoices(), choice) {
+		return ""
+	}
+	if r.state.Supports(fsm.RecordDisks{Owner: fsm.DiskOwner{Recovery: choice}}) != nil {
 		return ""
 	}
 	return choice
@@ -202,7 +213,8 @@ func (in *instance) replicate(ctx context.Context) (finished bool, err error) {
 	req.Label = labelOf(in.generation.ID, in.disks)
 	req.Rollback = in.generation.Rollback
 	req.TargetFollows = in.state.IsReprotected(in.Cluster)
-	isLabelled := !slices.ContainsFunc(in.disks, func(d driverhost.InstanceDisk) bool { return !d.Replicated || d.Label != req.Label })
+	needsLabel := func(d driverhost.InstanceDisk) bool { return !d.Replicated || d.Label != req.Label }
+	isLabelled := !slices.ContainsFunc(in.disks, needsLabel)
 	for i := range in.disks {
 		in.disks[i].Replicated = true
 	}
@@ -213,11 +225,14 @@ func (in *instance) replicate(ctx context.Context) (finished bool, err error) {
 	}
 
 	result, err := in.storage.ReplicateDisks(ctx, req)
-	if err != nil && isLabelled {
-		return false, err
-	}
 	if err != nil {
-		return false, cmp.Or(in.record(ctx, in.owner(fsm.DisksCopying, err.Error())), err)
+		// Show the error in the records, unless the disks were already replicating.
+		if !isLabelled {
+			if errRecord := in.record(ctx, in.owner(fsm.DisksCopying, err.Error())); errRecord != nil {
+				return false, errRecord
+			}
+		}
+		return false, err
 	}
 
 	// A target that cannot be checked now does not undo an earlier check. The driver's measurements cover that.
@@ -229,7 +244,8 @@ func (in *instance) replicate(ctx context.Context) (finished bool, err error) {
 	if result.Arrived || (wasReplicated && result.Problem == "") { //mutant:disks-protected-before-their-copy
 		owner.Stage = fsm.DisksReplicated
 	}
-	return result.Arrived || !req.TargetFollows, in.record(ctx, owner)
+	finished = result.Arrived || !req.TargetFollows
+	return finished, in.record(ctx, owner)
 }
 
 // isRecordedAsUnlabelled reports whether an earlier round has recorded these disks, and has then failed.
@@ -238,6 +254,7 @@ func (in *instance) isRecordedAsUnlabelled() bool {
 	return owner.Generation == "" && owner.Stage == fsm.DisksCopying && in.isRecorded(in.report(owner))
 }
 
+// report returns the command that records in.disks. Sizes are rounded up to whole GiB.
 func (in *instance) report(owner fsm.DiskOwner) fsm.RecordDisks {
 	const gib = 1 << 30
 	cmd := fsm.RecordDisks{Host: in.Service, Epoch: in.cluster.Epoch, Owner: owner}
@@ -268,10 +285,14 @@ func (in *instance) isRecorded(cmd fsm.RecordDisks) bool {
 	records := in.Log.Applied().DisksOf(cmd.Owner.ID)
 	differs := func(v fsm.Volume) bool {
 		found := fsm.FoundDisk{ID: v.ID, Name: v.Name, Size: v.Size, Replicated: v.Replicated, SharedBytes: v.Disk.SharedBytes}
-		isAtActiveSite := v.Status == fsm.StatusInUse && v.Disk.SiteEpoch == in.cluster.SiteEpoch && v.Disk.HostSite == in.cluster.ActiveBackendID
-		return !slices.Contains(cmd.Disks, found) || v.Disk.Owner != cmd.Owner || !isAtActiveSite
+		return !slices.Contains(cmd.Disks, found) || v.Disk.Owner != cmd.Owner || !in.isRecordedAtActiveSite(&v)
 	}
 	return len(records) == len(cmd.Disks) && !slices.ContainsFunc(records, differs)
+}
+
+// isRecordedAtActiveSite reports whether a disk's record shows it in use at the active site, since the last failover.
+func (r *round) isRecordedAtActiveSite(v *fsm.Volume) bool {
+	return v.Status == fsm.StatusInUse && v.Disk.SiteEpoch == r.cluster.SiteEpoch && v.Disk.HostSite == r.cluster.ActiveBackendID
 }
 
 // locate completes and commits a command, unless it would change nothing.

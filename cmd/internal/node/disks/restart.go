@@ -7,13 +7,14 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// A new tracker has visited no instance, and a visit costs Nova two requests. So it takes the records' word for
-// the instances that look finished, and visits a few of those in each round.
+// A tracker that has just started has visited no instance, and each visit costs two requests to Nova. To spread
+// that load, it trusts the records of the instances that look fully replicated, and visits only a few of those in
+// each round.
 
-// postponedPerRound is how many of them a round visits.
+// postponedPerRound is how many of the postponed instances a round visits.
 const postponedPerRound = 8
 
-// postponeFinished records a postponed visit for each instance that looks finished, and has had none.
+// postponeFinished postpones the first visit of each instance that looks fully replicated.
 func (r *round) postponeFinished(ids []string) {
 	for _, id := range ids {
 		if _, isVisited := r.visits[id]; !isVisited && r.looksFinished(id) {
@@ -22,22 +23,36 @@ func (r *round) postponeFinished(ids []string) {
 	}
 }
 
-// looksFinished reports whether the lists of a round agree with records that call an instance replicated.
+// looksFinished reports whether an instance's records call it replicated, and the lists that the round has read
+// from Nova and the storage agree with them.
 func (r *round) looksFinished(id string) bool {
 	s, isListed := r.instances[id]
 	records := r.state.DisksOf(id)
-	isInPlace := isListed && s.IsIdle() && r.siteOf[s.Host] == r.cluster.ActiveBackendID
-	if !isInPlace || !r.cluster.Disks.Selects(s.Project, s.Metadata) || len(records) == 0 || len(records) != len(r.listed[id]) {
+	isIdleAtActiveSite := isListed && s.IsIdle() && r.siteOf[s.Host] == r.cluster.ActiveBackendID
+	if !isIdleAtActiveSite || !r.cluster.Disks.Selects(s.Project, s.Metadata) {
+		return false
+	}
+	if len(records) == 0 || len(records) != len(r.listed[id]) {
 		return false
 	}
 
+	// This is the owner that a visit would record, if the disks' generation has not changed.
 	in := instance{round: r, server: s}
 	owner := in.owner(fsm.DisksReplicated, "")
 	owner.Generation = records[0].Disk.Owner.Generation
 	owner.LaunchedAt = s.LaunchedAt
-	return !slices.ContainsFunc(records, func(v fsm.Volume) bool {
-		isReplicated := slices.ContainsFunc(r.listed[id], func(d driverhost.InstanceDisk) bool { return d.Name == v.Name && d.Replicated })
-		isAtActiveSite := v.Status == fsm.StatusInUse && v.Disk.SiteEpoch == r.cluster.SiteEpoch && v.Disk.HostSite == r.cluster.ActiveBackendID
-		return !isReplicated || !isAtActiveSite || v.Disk.Owner != owner || v.PendingAt != "" || r.state.AwaitsCheck(&v)
-	})
+
+	for _, v := range records {
+		isReplicated := slices.ContainsFunc(r.listed[id], func(d driverhost.InstanceDisk) bool {
+			return d.Name == v.Name && d.Replicated
+		})
+		isCurrent := r.isRecordedAtActiveSite(&v) && v.Disk.Owner == owner
+		if !isReplicated || !isCurrent {
+			return false
+		}
+		if v.PendingAt != "" || r.state.AwaitsCheck(&v) {
+			return false
+		}
+	}
+	return true
 }

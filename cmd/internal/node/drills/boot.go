@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// lookEvery is the pause between two questions about a twin, and so the precision of its times.
-	lookEvery = time.Second
-	// orderEvery is the pause before an order with an unknown outcome is repeated.
-	orderEvery = 10 * time.Second
+	// pollInterval is the pause between two polls of a test instance, and so the precision of its recorded times.
+	pollInterval = time.Second
+	// bootRetryInterval is the pause before a boot request with an unknown outcome is repeated.
+	bootRetryInterval = 10 * time.Second
 )
 
 var errNoNova = errors.New("this node cannot ask Nova: set openstack.nova on all nodes")
@@ -54,30 +54,32 @@ func (a *attempt) bootAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var all sync.WaitGroup
 	errs := make([]error, len(orders))
 	for i, order := range orders {
-		all.Go(func() { errs[i] = (&booting{attempt: a, index: i, order: order, expect: expect}).watch(ctx) })
+		b := &booting{attempt: a, index: i, order: order, expect: expect}
+		all.Go(func() { errs[i] = b.watch(ctx) })
 	}
 	all.Wait()
-	return cmp.Or(errs...)
+	return cmp.Or(errs...) // the first error
 }
 
 // booting is one test instance that is being booted.
 type booting struct {
 	*attempt
 
-	index     int
-	order     Order
-	expect    *regexp.Regexp
-	orderedAt time.Time
-	answer    error // to the last order
+	index       int // among the drill's test instances
+	order       Order
+	expect      *regexp.Regexp // the console output of an instance that has booted
+	requestedAt time.Time      // of the last boot request
+	requestErr  error          // Nova's answer to that request
 }
 
 // watch returns once the test instance has passed or failed.
 func (b *booting) watch(ctx context.Context) error {
 	boot := b.run.Drill.Boot
-	until := time.Now().Add(left(b.run.Steps[b.task.Step].StartedAt, boot.Within))
+	deadline := time.Now().Add(timeLeft(b.run.Steps[b.task.Step].StartedAt, boot.Within))
 	for {
 		run, _ := b.Log.Applied().Run(b.run.ID)
 		if run.Drill == nil {
@@ -87,27 +89,31 @@ func (b *booting) watch(ctx context.Context) error {
 		if boot.Passes(twin) || twin.Problem != "" {
 			return nil
 		}
-		news, waiting := b.look(ctx, twin)
-		if waiting != nil && time.Now().After(until) {
+
+		news, waiting := b.poll(ctx, twin)
+		if waiting != nil && time.Now().After(deadline) {
 			news.Problem = fmt.Sprintf("after %s, %v", explain.Span(boot.Within), waiting)
 		}
-		if err := b.tell(ctx, twin, news); err != nil {
+		if err := b.reportOrPause(ctx, twin, news); err != nil {
 			return err
 		}
 	}
 }
 
-// tell reports news, or else pauses.
-func (b *booting) tell(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) error {
-	if news == (fsm.TwinNews{}) || ctx.Err() != nil { // an interruption is no fault of the twin
-		return ticks.Sleep(ctx, lookEvery)
+// reportOrPause commits a change of the test instance. Without one, it waits for the next poll.
+func (b *booting) reportOrPause(ctx context.Context, twin fsm.Twin, news fsm.TwinNews) error {
+	if news == (fsm.TwinNews{}) || ctx.Err() != nil { // an interruption is not a failure of the test instance
+		return ticks.Sleep(ctx, pollInterval)
 	}
-	news.Server, news.Host, news.Problem = twin.Server, short(news.Host), short(news.Problem)
+
+	news.Server = twin.Server
+	news.Host = short(news.Host)
+	news.Problem = short(news.Problem)
 	return b.report(ctx, fsm.ReportDrill{Twin: news})
 }
 
-// look returns news of the test instance, or else an error that says what it is waiting for.
-func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
+// poll returns what has changed for the test instance, or else an error that says what it is waiting for.
+func (b *booting) poll(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
 	// A test instance without an ID is treated like one that Nova does not know.
 	s := instances.Server{State: instances.Deleted}
 	if twin.ID != "" {
@@ -119,7 +125,7 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 
 	switch {
 	case s.State == instances.Deleted && twin.StartedAt == 0:
-		return b.ask(ctx, twin)
+		return b.requestBoot(ctx, twin)
 	case s.State == instances.Broken:
 		return fsm.TwinNews{Host: s.Host, Problem: "Nova could not start it: " + cmp.Or(s.Fault, "see the log of Nova")}, nil
 	case s.State == instances.Deleted, s.State == instances.Stopped:
@@ -141,16 +147,21 @@ func (b *booting) look(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, w
 	return fsm.TwinNews{Ready: true}, nil
 }
 
-// ask requests a test instance that Nova does not show. A repeated request is safe, see [fsm.ReserveTwin]. A
+// requestBoot requests a test instance that Nova does not show. A repeated request is safe, see [fsm.ReserveTwin]. A
 // refusal counts only after a pause, because its cause may be an earlier request that has just succeeded.
-func (b *booting) ask(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
-	switch {
-	case time.Since(b.orderedAt) < orderEvery:
-	case errors.Is(b.answer, instances.ErrRefused):
-		return fsm.TwinNews{Problem: b.answer.Error()}, nil
-	case twin.ID == "":
-		b.answer = b.Nova.Boot(ctx, b.order)
-		b.orderedAt = time.Now()
+func (b *booting) requestBoot(ctx context.Context, twin fsm.Twin) (news fsm.TwinNews, waiting error) {
+	if time.Since(b.requestedAt) >= bootRetryInterval {
+		if errors.Is(b.requestErr, instances.ErrRefused) {
+			return fsm.TwinNews{Problem: b.requestErr.Error()}, nil
+		}
+		if twin.ID == "" {
+			b.requestErr = b.Nova.Boot(ctx, b.order)
+			b.requestedAt = time.Now()
+		}
 	}
-	return news, cmp.Or(b.answer, errors.New("it does not exist: see the log of Nova"))
+
+	if b.requestErr != nil {
+		return news, b.requestErr
+	}
+	return news, errors.New("it does not exist: see the log of Nova")
 }

@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	// creationLasts is how long after its reservation Nova may still create a twin.
-	creationLasts = time.Minute
-	// deletePatience is how long one attempt to clean up waits for Nova.
-	deletePatience = 3 * time.Minute
+	// creationTimeout is how long after its reservation Nova may still create a test instance.
+	creationTimeout = time.Minute
+	// deletionTimeout is how long one attempt to clean up waits for Nova.
+	deletionTimeout = 3 * time.Minute
 )
 
-// clean deletes the twins of all drills of the cluster, and then the copies. A drill without twins
-// does not depend on Nova: it only looks for those that a restored log has forgotten.
+// clean deletes the test instances of all drills of the cluster, and then the volume copies. A drill without test
+// instances does not fail if Nova does: it only looks for test instances that a restored log has forgotten.
 func (a *attempt) clean(ctx context.Context) (message string, err error) {
 	boots := a.run.Drill.Boot != nil
 	if boots || a.Nova != nil {
-		err = a.deleteTwins(ctx)
+		err = a.deleteTestInstances(ctx)
 	}
 	if err != nil && boots { //mutant:drill-ends-before-its-twins
 		return "", fmt.Errorf("delete the test instances: %w", err)
@@ -30,33 +30,42 @@ func (a *attempt) clean(ctx context.Context) (message string, err error) {
 	if err != nil {
 		message = "any test instances of earlier drills stay: " + err.Error()
 	}
-	return message, a.Storage.EndDrill(ctx, a.call(nil, cleanPatience))
+	return message, a.Storage.EndDrill(ctx, a.call(nil, cleanTimeout))
 }
 
-func (a *attempt) deleteTwins(ctx context.Context) error {
+// deleteTestInstances returns once Nova has no test instance of the cluster, and is not about to create one.
+func (a *attempt) deleteTestInstances(ctx context.Context) error {
 	if a.Nova == nil {
 		return errNoNova
 	}
-	deleted, began := map[string]bool{}, time.Now()
+
+	deleted := map[string]bool{}
+	began := time.Now()
 	for {
-		found, err := a.findTwins(ctx)
-		if err != nil || len(found) == 0 && (!a.awaitsTwin(deleted) || time.Since(began) > creationLasts) {
+		found, err := a.findTestInstances(ctx)
+		if err != nil {
 			return err
 		}
-		if len(found) > 0 && time.Since(began) > deletePatience {
-			return fmt.Errorf("server %s still exists after %v: see the log of Nova on its host", found[0].ID, deletePatience)
+		if len(found) == 0 {
+			mayStillAppear := a.awaitsCreation(deleted) && time.Since(began) <= creationTimeout
+			if !mayStillAppear {
+				return nil
+			}
+		} else if time.Since(began) > deletionTimeout {
+			return fmt.Errorf("server %s still exists after %v: see the log of Nova on its host", found[0].ID, deletionTimeout)
 		}
+
 		if err := a.deleteEach(ctx, found, deleted); err != nil {
 			return err
 		}
-		if err := ticks.Sleep(ctx, lookEvery); err != nil {
+		if err := ticks.Sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// findTwins also asks for each twin that the log knows, because Nova's list omits a cell that is down.
-func (a *attempt) findTwins(ctx context.Context) ([]instances.Server, error) {
+// findTestInstances also asks for each test instance that the log knows, because Nova's list omits a cell that is down.
+func (a *attempt) findTestInstances(ctx context.Context) ([]instances.Server, error) {
 	found, err := a.Nova.Twins(ctx, a.run.Cluster)
 	if err != nil {
 		return nil, err
@@ -76,22 +85,28 @@ func (a *attempt) findTwins(ctx context.Context) ([]instances.Server, error) {
 	return found, nil
 }
 
-// awaitsTwin reports whether Nova has just reserved the disks for a twin that it has never shown.
-func (a *attempt) awaitsTwin(deleted map[string]bool) bool {
+// awaitsCreation reports whether Nova has just reserved the disks for a test instance that it has never shown.
+func (a *attempt) awaitsCreation(deleted map[string]bool) bool {
 	for _, t := range a.run.Drill.Twins() {
-		if t.ID != "" && t.StartedAt == 0 && !deleted[t.ID] && left(t.ReservedAt, creationLasts) > 0 { //mutant:slow-twin-is-left
+		if t.ID != "" && t.StartedAt == 0 && !deleted[t.ID] && timeLeft(t.ReservedAt, creationTimeout) > 0 { //mutant:slow-twin-is-left
 			return true
 		}
 	}
 	return false
 }
 
-// deleteEach deletes only servers that have the mark of this cluster's twins, and no real volume.
+// deleteEach deletes the servers that are marked as this cluster's test instances, and have no real volume. It
+// returns an error for any other server, after it has handled the rest.
 func (a *attempt) deleteEach(ctx context.Context, found []instances.Server, deleted map[string]bool) (spared error) {
 	state := a.Log.Applied()
+	isRealVolume := func(id string) bool {
+		_, ok := state.Volume(id)
+		return ok
+	}
+
 	for _, s := range found {
 		marked := s.Metadata[keyCluster] == a.run.Cluster //mutant:unmarked-server-is-deleted
-		hasVolume := slices.ContainsFunc(s.Volumes, func(id string) bool { _, ok := state.Volume(id); return ok })
+		hasVolume := slices.ContainsFunc(s.Volumes, isRealVolume)
 		switch {
 		case deleted[s.ID]:
 		case !marked || hasVolume: //mutant:server-with-a-volume-is-deleted

@@ -20,24 +20,27 @@ import (
 func (a *attempt) copyAll(ctx context.Context) error {
 	d := a.run.Drill
 	due := a.due()
-	tested, chosen := len(d.Volumes), len(d.Volumes)+len(due)
+	tested := len(d.Volumes)
+	chosen := len(d.Volumes) + len(due)
 	if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Drillable: a.drillable()}); err != nil {
 		return err
 	}
 
 	points := a.pointsToCopy()
-	for some := range slices.Chunk(due, fsm.MaxDrillBatch) {
+	timeout := min(max(d.MaxLoss, minCopyTimeout), maxCopyTimeout)
+	for batch := range slices.Chunk(due, fsm.MaxDrillBatch) {
 		before := a.Log.Applied()
-		call := a.call(some, min(max(d.MaxLoss, leastPatience), mostPatience))
-		call.Points = pointIDs(points, some)
+		call := a.call(batch, timeout)
+		call.Points = pointIDs(points, batch)
 		copies, err := a.Storage.BeginDrill(ctx, call)
 		if err != nil {
 			return fmt.Errorf("copy volumes: %w", err)
 		}
 
 		// A volume that findings leaves out no longer counts as chosen.
-		found := a.findings(ctx, before, some, copies, points)
-		tested, chosen = tested+len(found), chosen-len(some)+len(found)
+		found := a.findings(ctx, before, batch, copies, points)
+		tested += len(found)
+		chosen -= len(batch) - len(found)
 		if err := a.report(ctx, fsm.ReportDrill{Chosen: chosen, Volumes: found}); err != nil {
 			return err
 		}
@@ -72,48 +75,63 @@ func (a *attempt) due() (ids []string) {
 	return append(ids, a.sample(ids)...)
 }
 
-// sample returns the volumes to copy in addition to those in beside. Each drill has a different sample, which is
-// the same in all its attempts. It begins with the volumes that have failed before.
-func (a *attempt) sample(beside []string) []string {
-	d, state := a.run.Drill, a.Log.Applied()
+// sample returns the volumes to copy in addition to those that are already chosen. Each drill has a different
+// sample, which is the same in all its attempts. It begins with the volumes that have failed before.
+func (a *attempt) sample(chosen []string) []string {
+	d := a.run.Drill
+	state := a.Log.Applied()
 	ids, _ := state.DrillScope(a.run.Cluster, a.run.Target, d.Asked)
-	ids = slices.DeleteFunc(ids, func(id string) bool { _, done := d.Finding(id); return done || slices.Contains(beside, id) })
-	room := max(cmp.Or(d.Asked.Sample, fsm.MaxDrilled)-len(d.Volumes)-len(beside), 0)
-	if len(ids) <= room {
+	ids = slices.DeleteFunc(ids, func(id string) bool {
+		_, done := d.Finding(id)
+		return done || slices.Contains(chosen, id)
+	})
+
+	sampleSize := cmp.Or(d.Asked.Sample, fsm.MaxDrilled)
+	wanted := max(sampleSize-len(d.Volumes)-len(chosen), 0)
+	if len(ids) <= wanted {
 		return ids
 	}
-	lots := make(map[string][]byte, len(ids))
+
+	// Shuffle by a hash of the drill and the volume. A volume that has failed before has no hash, and sorts first.
+	sortKeys := make(map[string][]byte, len(ids))
 	for _, id := range ids {
-		lot := sha256.Sum256([]byte(a.run.ID + id))
-		lots[id] = lot[:8]
+		hash := sha256.Sum256([]byte(a.run.ID + id))
+		sortKeys[id] = hash[:8]
 	}
 	cl, _ := state.Cluster(a.run.Cluster)
 	for _, id := range state.Standing(&cl, a.run.Target).Suspects {
-		lots[id] = nil
+		sortKeys[id] = nil
 	}
-	slices.SortFunc(ids, func(x, y string) int { return bytes.Compare(lots[x], lots[y]) })
-	return ids[:room]
+	slices.SortFunc(ids, func(x, y string) int { return bytes.Compare(sortKeys[x], sortKeys[y]) })
+	return ids[:wanted]
 }
 
-// findings leaves out a volume that has failed only because its user has deleted, retyped or migrated it,
-// and a disk that Nova has changed since the state before the copy.
-func (a *attempt) findings(ctx context.Context, before *fsm.State, ids []string, copies []driverhost.DrillCopy, points map[string]*fsm.Point) (found []fsm.DrilledVolume) {
+// findings returns the result of each copy. It leaves out a volume that has failed only because its user has deleted,
+// retyped or migrated it, and a disk that Nova has changed since the state before the copy.
+func (a *attempt) findings(
+	ctx context.Context, before *fsm.State, ids []string, copies []driverhost.DrillCopy, points map[string]*fsm.Point,
+) (found []fsm.DrilledVolume) {
 	state := a.Log.Applied()
 	for i, c := range copies {
-		v, _ := state.Volume(ids[i])
+		id := ids[i]
+		v, _ := state.Volume(id)
 		var pointAt fsm.Time
-		if p := points[ids[i]]; p != nil {
+		if p := points[id]; p != nil {
 			pointAt = p.At
-			c.Age = -1 // the copy says nothing about the lag
+			c.Age = -1 // the copy of a recovery point says nothing about the lag
 		}
+
 		problem := problemOf(c, a.run.Drill.MaxLoss)
-		mustPass := state.Drillable(ids[i]) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster
-		if problem == "" || (mustPass && !a.diskHasChanged(ctx, before, &v)) {
-			found = append(found, fsm.DrilledVolume{
-				ID: ids[i], Name: short(explain.VolumeName(&v)), Location: short(c.Location), Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable,
-				Equal: c.Equal, Compared: c.Compared, Age: c.Age, Problem: short(problem), PointAt: pointAt,
-			})
+		mustPass := state.Drillable(id) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster
+		if problem != "" && (!mustPass || a.diskHasChanged(ctx, before, &v)) {
+			continue
 		}
+
+		found = append(found, fsm.DrilledVolume{
+			ID: id, Name: short(explain.VolumeName(&v)), Location: short(c.Location),
+			Follows: c.Follows, Copied: c.Location != "", Writable: c.Writable, Equal: c.Equal, Compared: c.Compared,
+			Age: c.Age, Problem: short(problem), PointAt: pointAt,
+		})
 	}
 	return found
 }

@@ -9,8 +9,12 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// The metadata of a twin.
-const keyCluster, keyDrill, keyOriginal = "lockstep:twin_cluster", "lockstep:twin_drill", "lockstep:twin_of"
+// The metadata keys of a test instance.
+const (
+	keyCluster  = "lockstep:twin_cluster"
+	keyDrill    = "lockstep:twin_drill"
+	keyOriginal = "lockstep:twin_of"
+)
 
 // Order describes a test instance to Nova.
 type Order struct {
@@ -38,18 +42,21 @@ func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 
 	zone := state.Zone(a.run.Cluster, a.run.Target)
 	if !slices.ContainsFunc(hosts, func(h instances.Host) bool { return h.Zone == zone }) {
-		zone = "" // only volumes have it
+		zone = "" // the zone exists only for volumes, and not in Nova
 	}
 
 	for _, t := range a.run.Drill.Twins() {
 		o := Order{
-			Cluster: a.run.Cluster, Name: fmt.Sprintf("drill-%.8s-%.200s", a.run.ID, t.Name), Flavor: t.Flavor, Zone: zone, Network: a.run.Drill.Boot.Network,
+			Cluster: a.run.Cluster, Name: fmt.Sprintf("drill-%.8s-%.200s", a.run.ID, t.Name),
+			Flavor: t.Flavor, Zone: zone, Network: a.run.Drill.Boot.Network,
 			Metadata: map[string]string{keyCluster: a.run.Cluster, keyDrill: a.run.ID, keyOriginal: t.Server},
 		}
 		for _, d := range t.Disks {
 			o.Disks = append(o.Disks, d.ID) //mutant:twin-boots-from-the-volume
 		}
-		if err := o.direct(plan, t); err != nil && t.ID == "" { // one that exists may have taken the last room
+
+		// A test instance that already exists needs no host, and may itself have taken the last capacity.
+		if err := o.chooseHost(plan, t); err != nil && t.ID == "" {
 			return nil, err
 		}
 		all = append(all, o)
@@ -57,8 +64,8 @@ func (a *attempt) orders(ctx context.Context) (all []Order, err error) {
 	return all, nil
 }
 
-// direct gives a test instance the host that its original would get, if the sites have hosts of their own.
-func (o *Order) direct(plan instances.Plan, t fsm.Twin) error {
+// chooseHost gives a test instance the host that its original would get, if the sites have hosts of their own.
+func (o *Order) chooseHost(plan instances.Plan, t fsm.Twin) error {
 	if len(plan.AssumedLost) == 0 {
 		return nil
 	}
@@ -66,6 +73,7 @@ func (o *Order) direct(plan instances.Plan, t fsm.Twin) error {
 	if i < 0 {
 		return fmt.Errorf("a failover would give server %.64q no host at the target, so its test instance gets no host either: see lockstep instances list", t.Name)
 	}
-	o.Host, o.Zone = plan.Servers[i].NewHost, plan.Servers[i].NewZone
+	o.Host = plan.Servers[i].NewHost
+	o.Zone = plan.Servers[i].NewZone
 	return nil
 }

@@ -1,7 +1,6 @@
 package drills
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/google/uuid"
@@ -18,20 +17,28 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 		return nil
 	}
 
-	var next *preflight.Compliance
-	pledges := preflight.CheckCompliance(state, cl, e)
-	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) { // a failover to a site ends its breaches
-		pledges = append(pledges, preflight.Compliance{Target: cl.ActiveBackendID})
+	targets := preflight.CheckCompliance(state, cl, e)
+	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) {
+		// A failover to a site ends its breaches, so the active site gets a result without any.
+		targets = append(targets, preflight.Compliance{Target: cl.ActiveBackendID})
 	}
 
+	var next *preflight.Compliance // the target whose drill has been due for longest
 	sourceDown := slices.ContainsFunc(e.Measured, func(m preflight.Measurement) bool { return m.Contact.Down })
-	for _, p := range pledges {
-		cmds = append(cmds, changes(host, cl, p)...)
-		if p.RecheckAt != 0 && !sourceDown { // without its source, no replica can pass
-			p.DueAt = min(cmp.Or(p.DueAt, p.RecheckAt), p.RecheckAt)
+	for _, target := range targets {
+		cmds = append(cmds, breachChanges(host, cl, target)...)
+
+		// A recheck may make the drill due earlier. But no replica can pass while its source is down.
+		if target.RecheckAt != 0 && !sourceDown {
+			if target.DueAt == 0 || target.RecheckAt < target.DueAt {
+				target.DueAt = target.RecheckAt
+			}
 		}
-		if p.DueAt != 0 && p.DueAt <= fsm.TimeOf(e.Now) && (next == nil || p.DueAt < next.DueAt) && !p.Awaited && preflight.Drillable(state, cl.Name, p.Target) {
-			next = &p
+
+		isDue := target.DueAt != 0 && target.DueAt <= fsm.TimeOf(e.Now)
+		isEarliest := next == nil || target.DueAt < next.DueAt
+		if isDue && isEarliest && !target.Awaited && preflight.Drillable(state, cl.Name, target.Target) {
+			next = &target
 		}
 	}
 
@@ -41,14 +48,17 @@ func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (
 	return cmds
 }
 
-func changes(host string, cl *fsm.Cluster, p preflight.Compliance) (cmds []fsm.Command) {
-	for _, b := range fsm.Breaches() {
-		c := fsm.ReportPromise{Host: host, BackendID: p.Target, Breach: b, Broken: slices.Contains(p.Breaches, b)}
-		if c.Broken {
-			c.Reason = short(explain.Breach(p, b))
+// breachChanges returns a report for each breach at a target that has begun or ended since the last report.
+func breachChanges(host string, cl *fsm.Cluster, result preflight.Compliance) (cmds []fsm.Command) {
+	for _, breach := range fsm.Breaches() {
+		report := fsm.ReportPromise{
+			Host: host, BackendID: result.Target, Breach: breach, Broken: slices.Contains(result.Breaches, breach),
 		}
-		if c.Broken != cl.Breached(p.Target, b) {
-			cmds = append(cmds, c)
+		if report.Broken {
+			report.Reason = short(explain.Breach(result, breach))
+		}
+		if report.Broken != cl.Breached(result.Target, breach) {
+			cmds = append(cmds, report)
 		}
 	}
 	return cmds

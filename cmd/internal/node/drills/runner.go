@@ -1,5 +1,5 @@
-// Package drills is a member's part in drills. It runs their steps, starts those that a promise
-// asks for, and reports broken promises. It has no memory: after a restart it looks at the state.
+// Package drills is a member's part in drills. It runs their steps, starts scheduled drills, and reports breaches
+// of the RPO target and the drill schedule. It keeps nothing in memory that a restart could lose.
 package drills
 
 import (
@@ -23,10 +23,11 @@ import (
 )
 
 const (
-	// A replica may take as long to follow as the promise allows, within these bounds.
-	leastPatience, mostPatience = 2 * time.Minute, time.Hour
-	// cleanPatience is how long one attempt to clean up waits for replication.
-	cleanPatience = 45 * time.Second
+	// A replica may take as long to catch up as the RPO target allows, within these bounds.
+	minCopyTimeout = 2 * time.Minute
+	maxCopyTimeout = time.Hour
+	// cleanTimeout is how long one attempt to clean up waits for replication.
+	cleanTimeout = 45 * time.Second
 	// commitTimeout bounds the wait for one report.
 	commitTimeout = time.Minute
 )
@@ -75,7 +76,7 @@ func (r *Runner) Do(ctx context.Context, task fsm.StepTask) (steps.Result, error
 		return steps.Result{Message: message}, err
 	}
 	if task.Kind == fsm.StepKeep {
-		return steps.Result{}, ticks.Sleep(ctx, left(run.Steps[task.Step].StartedAt, run.Drill.Asked.Keep))
+		return steps.Result{}, ticks.Sleep(ctx, timeLeft(run.Steps[task.Step].StartedAt, run.Drill.Asked.Keep))
 	}
 	ctx, cancel := driverhost.WithProgressTimeout(ctx, fsm.DrillLasts)
 	defer cancel()
@@ -86,8 +87,8 @@ func (r *Runner) Do(ctx context.Context, task fsm.StepTask) (steps.Result, error
 	return result, err
 }
 
-// left returns what remains of a span. A clock that is behind the leader's cannot stretch it.
-func left(from fsm.Time, span time.Duration) time.Duration {
+// timeLeft returns what remains of a span. A clock that is behind the leader's cannot stretch it.
+func timeLeft(from fsm.Time, span time.Duration) time.Duration {
 	return min(time.Until(from.Time().Add(span)), span)
 }
 

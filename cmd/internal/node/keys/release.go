@@ -12,23 +12,25 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/openstack"
 )
 
-// Only a user of its project can delete a key, and no token may enter the log. So the node that has taken the
-// request keeps the token in memory until the work has ended. If it stops before, a needless key stays.
+// Only a user of a key's project can delete the key, and no token may enter the Raft log. So the node that has taken
+// a request, such as the deletion of a volume, keeps the user's token in memory until the operation has ended. If the
+// node stops before that, an unused key stays in Barbican.
 
 const (
-	// maxReleased bounds the requests that wait, and again those that have just arrived.
+	// maxReleased bounds the releases that wait for their operation, and separately those that have just arrived.
 	maxReleased = 4096
 	// keepReleased is how long Keystone accepts an expired token from a service, by default.
 	keepReleased = 48 * time.Hour
 	sweepEvery   = time.Second
 )
 
-// release is a request after which some keys may be needless.
+// release is a request after which some keys may be unused.
 type release struct {
-	token, record string
-	keys          []string
-	incarnation   uint64 // a restore forgets records whose data still need their keys
-	at            time.Time
+	token       string // of the user
+	record      string // the id of the record that the request works on
+	keys        []string
+	incarnation uint64 // of the state; a restore forgets records whose data still need their keys
+	at          time.Time
 }
 
 // Release implements [api.Barbican].
@@ -47,26 +49,29 @@ func (k *Keeper) Run(ctx context.Context) error {
 	for {
 		arrived := k.released
 		if len(waiting) >= maxReleased {
-			arrived = nil
+			arrived = nil // take no more until a sweep has made space
 		}
 		if due == nil && len(waiting) > 0 {
 			due = time.After(sweepEvery)
 		}
+
 		select {
 		case r := <-arrived:
 			waiting = append(waiting, r)
 		case <-due:
-			waiting, due = k.sweep(ctx, waiting), nil
+			waiting = k.sweep(ctx, waiting)
+			due = nil
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// sweep returns the releases that must wait further.
+// sweep deletes the released keys that are unused, and returns the releases that must wait further.
 func (k *Keeper) sweep(ctx context.Context, all []release) (waiting []release) {
-	// A key can be judged only after the work on its record has ended.
-	state, owners := k.state(), map[string]release{}
+	// Whether a key is unused is known only after the operation on its record has ended.
+	state := k.state()
+	owners := map[string]release{} // by key
 	for _, r := range all {
 		switch {
 		case r.incarnation != state.Incarnation() || time.Since(r.at) > keepReleased: //mutant:key-of-a-forgotten-volume-deleted
@@ -84,22 +89,27 @@ func (k *Keeper) sweep(ctx context.Context, all []release) (waiting []release) {
 	}
 
 	// Once Barbican fails to answer, the remaining keys wait for the next sweep.
-	away := false
+	reachable := true
 	for _, id := range state.UnusedKeys(slices.Collect(maps.Keys(owners))) { //mutant:used-key-deleted
 		r := owners[id]
-		if r.keys, away = []string{id}, away || !k.delete(ctx, r.token, id); away {
+		if reachable {
+			reachable = k.delete(ctx, r.token, id)
+		}
+		if !reachable {
+			r.keys = []string{id}
 			waiting = append(waiting, r)
 		}
 	}
 	return waiting
 }
 
-// delete reports whether Barbican has answered.
+// delete deletes a key, and reports whether Barbican has answered. A refusal is an answer, and is not retried.
 func (k *Keeper) delete(ctx context.Context, token, id string) bool {
 	err := k.Delete(ctx, token, id)
-	refusal, refused := errors.AsType[*api.BarbicanRefusal](err)
-	refused = refused || openstack.Status(err) == http.StatusUnauthorized
-	if refused && (refusal == nil || refusal.Status != http.StatusNotFound) {
+	refusal, isRefusal := errors.AsType[*api.BarbicanRefusal](err)
+	refused := isRefusal || openstack.Status(err) == http.StatusUnauthorized
+	isAlreadyGone := refusal != nil && refusal.Status == http.StatusNotFound
+	if refused && !isAlreadyGone {
 		k.logger.Warn("needless key not deleted, its owner can delete it", "key", id, "error", err)
 	}
 	return err == nil || refused

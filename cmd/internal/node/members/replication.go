@@ -48,13 +48,30 @@ func (m *Members) Measured(cluster string) []api.Replication {
 		if observed.IsZero() {
 			observed = r.At
 		}
+
+		// The driver has reached the target, and cannot tell how far its replicas are.
+		lagIsUnknown := r.Unknown && r.Reachable && (r.Error == "" || r.Probed)
 		all = append(all, api.Replication{
-			BackendID: r.BackendID, Host: r.Host, At: r.At, Reachable: r.Reachable, Healthy: r.Healthy, Lag: r.Lag, Error: r.Error, ObservedAt: observed,
-			Counted: r.Volumes, Unhealthy: r.Unhealthy,
-			Contact: r.Contact, SourceAnswers: r.SourceAnswers, Untold: r.Unknown && r.Reachable && (r.Error == "" || r.Probed),
-			Replicas: r.Replicas, SetupFaults: r.SetupFaults, Journals: r.Journals,
-			Unreadable: r.Unreadable[:min(len(r.Unreadable), preflight.MaxUnreadable)],
-			Groups:     groupsOf(r), Strays: straysOf(r.Switched), MoreStrays: max(len(r.Switched)-fsm.MaxSettled, 0),
+			BackendID:     r.BackendID,
+			Host:          r.Host,
+			At:            r.At,
+			Reachable:     r.Reachable,
+			Healthy:       r.Healthy,
+			Lag:           r.Lag,
+			Error:         r.Error,
+			ObservedAt:    observed,
+			Counted:       r.Volumes,
+			Unhealthy:     r.Unhealthy,
+			Contact:       r.Contact,
+			SourceAnswers: r.SourceAnswers,
+			Untold:        lagIsUnknown,
+			Replicas:      r.Replicas,
+			SetupFaults:   r.SetupFaults,
+			Journals:      r.Journals,
+			Unreadable:    r.Unreadable[:min(len(r.Unreadable), preflight.MaxUnreadable)],
+			Groups:        groupsOf(r),
+			Strays:        straysOf(r.Switched),
+			MoreStrays:    max(len(r.Switched)-fsm.MaxSettled, 0),
 		})
 	}
 	return all
@@ -113,8 +130,12 @@ const maxSentReplicas = 2000
 
 // shortenReports gives each report an equal share of [maxSentReplicas].
 func (m measurements) shortenReports() {
+	allTargets := slices.Collect(maps.Values(m.ByCluster))
+	allTargets = slices.AppendSeq(allTargets, maps.Values(m.Recalled))
+
+	// Collect the fields that hold a report, so that each can be replaced once their number is known.
 	var reports []**preflight.ReplicaReport
-	for _, targets := range slices.AppendSeq(slices.Collect(maps.Values(m.ByCluster)), maps.Values(m.Recalled)) {
+	for _, targets := range allTargets {
 		for i := range targets {
 			reports = append(reports, &targets[i].Replicas)
 			for j := range targets[i].Groups {
@@ -135,10 +156,11 @@ func (m *Members) Borrow(ctx context.Context) {
 }
 
 // borrow asks each other member at most once. If no member of a cluster answers, its last
-// measurements stay, and grow old.
+// measurements stay, and show their age.
 func (m *Members) borrow(ctx context.Context, state *fsm.State) {
-	answers := map[string]measurements{}
-	next, recalled := map[string][]api.Replication{}, map[string][]api.Replication{}
+	answers := map[string]measurements{} // by node
+	next := map[string][]api.Replication{}
+	recalled := map[string][]api.Replication{}
 	for cl := range state.Clusters() {
 		if m.Measured(cl.Name) != nil || len(state.Targets(cl.Name)) == 0 {
 			continue
@@ -163,7 +185,8 @@ func (m *Members) borrow(ctx context.Context, state *fsm.State) {
 
 	m.borrowed.mu.Lock()
 	defer m.borrowed.mu.Unlock()
-	m.borrowed.byCluster, m.borrowed.recalled = next, recalled
+	m.borrowed.byCluster = next
+	m.borrowed.recalled = recalled
 }
 
 // borrowWithin bounds one question. A new connection takes three round trips.
@@ -180,8 +203,10 @@ func (m *Members) measurementsOf(ctx context.Context, p raftnode.PeerStatus) mea
 // of returns a node's measurements of a cluster, dated by this node's clock.
 func (m measurements) of(cluster, node string) []api.Replication {
 	found := madeBy(node, m.ByCluster[cluster])
-	for i, skew := 0, time.Since(m.Now); i < len(found); i++ {
-		found[i].At, found[i].ObservedAt = found[i].At.Add(skew), found[i].ObservedAt.Add(skew)
+	skew := time.Since(m.Now)
+	for i := range found {
+		found[i].At = found[i].At.Add(skew)
+		found[i].ObservedAt = found[i].ObservedAt.Add(skew)
 	}
 	return found
 }

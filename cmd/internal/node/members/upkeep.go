@@ -13,44 +13,52 @@ import (
 )
 
 const (
-	upkeepEvery  = 5 * time.Second // between two questions to one node, and for an answer
-	upkeepAtOnce = 4               // nodes asked in a second, however many there are
+	upkeepEvery  = 5 * time.Second // the interval between two polls of one node, and the timeout of a poll
+	upkeepAtOnce = 4               // the most nodes that are polled in one second
 )
 
-// Upkeep keeps what each node last said of its backups, certificates and policies. It asks ahead
-// of time, so that a silent node delays no status.
+// Upkeep caches each node's last report on its backups, certificates and policies. It polls in the
+// background, so that an unreachable node does not delay a status request.
 type Upkeep struct {
 	question question[struct{}, client.Upkeep]
 	own      func() client.Upkeep
 	asked    map[string]time.Time // by node; only Run uses it
 
-	mu   sync.Mutex
-	told map[string]client.Upkeep // by node
+	mu      sync.Mutex
+	reports map[string]client.Upkeep // by node
 }
 
-// NewUpkeep makes m answer with what own returns. Call it before m gets a question.
+// NewUpkeep makes m answer the polls of other nodes with what own returns. Call it before m gets a question.
 func NewUpkeep(m *Members, own func() client.Upkeep) *Upkeep {
-	here := func(context.Context, struct{}) (client.Upkeep, error) { return own(), nil }
-	return &Upkeep{question: declare(m, "upkeep", anyNode, here), own: own, asked: map[string]time.Time{}, told: map[string]client.Upkeep{}}
+	answer := func(context.Context, struct{}) (client.Upkeep, error) { return own(), nil }
+	return &Upkeep{
+		question: declare(m, "upkeep", anyNode, answer),
+		own:      own,
+		asked:    map[string]time.Time{},
+		reports:  map[string]client.Upkeep{},
+	}
 }
 
-// Of returns what a node last said, or nil. Its certificates age while it is silent.
+// Of returns a node's last report, or nil.
 func (u *Upkeep) Of(node string) *client.Upkeep {
 	if node == u.question.members.node {
 		return new(u.own())
 	}
+
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	told, ok := u.told[node]
+	cached, ok := u.reports[node]
 	if !ok {
 		return nil
 	}
-	now := new(told)
-	now.Certificates = nil
-	for _, c := range told.Certificates {
-		now.Certificates = append(now.Certificates, tlsfiles.Expiry{Use: c.Use, Until: c.Until}.Reported())
+
+	// Evaluate the certificates again, because they may expire while the node is unreachable.
+	report := cached
+	report.Certificates = nil
+	for _, c := range cached.Certificates {
+		report.Certificates = append(report.Certificates, tlsfiles.Expiry{Use: c.Use, Until: c.Until}.Reported())
 	}
-	return now
+	return &report
 }
 
 // Run asks the live nodes in turn, until ctx ends.
@@ -59,6 +67,8 @@ func (u *Upkeep) Run(ctx context.Context) error {
 	for now := range ticks.Every(ctx, time.Second) {
 		peers, _ := m.process.Peers() // without them, there is no node to ask
 		u.keepOnly(peers)
+
+		// Poll the nodes that are due, beginning with those that have waited longest.
 		due := slices.DeleteFunc(peers, func(p raftnode.PeerStatus) bool {
 			return p.ID == m.node || !p.Alive || now.Sub(u.asked[p.ID]) < upkeepEvery
 		})
@@ -82,7 +92,7 @@ func (u *Upkeep) ask(ctx context.Context, p raftnode.PeerStatus) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.told[p.ID] = answer
+	u.reports[p.ID] = answer
 }
 
 // keepOnly forgets the nodes that were removed.
@@ -92,7 +102,7 @@ func (u *Upkeep) keepOnly(peers []raftnode.PeerStatus) {
 	for node := range u.asked {
 		if !slices.ContainsFunc(peers, func(p raftnode.PeerStatus) bool { return p.ID == node }) {
 			delete(u.asked, node)
-			delete(u.told, node)
+			delete(u.reports, node)
 		}
 	}
 }

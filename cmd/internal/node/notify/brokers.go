@@ -12,25 +12,25 @@ import (
 )
 
 const (
-	// patience bounds the wait for the confirms of a batch.
-	patience = 20 * time.Second
-	// blockedPatience replaces it while a broker is short of memory or disk. That broker takes the
-	// batch once it has room, so each further connection would add a repeat.
-	blockedPatience = time.Hour
+	// confirmTimeout bounds the wait for the publisher confirms of a batch.
+	confirmTimeout = 20 * time.Second
+	// blockedTimeout replaces it while a broker blocks publishers, because it is short of memory or disk. That broker
+	// still takes the batch when it recovers, so sending it over another connection would only add a duplicate.
+	blockedTimeout = time.Hour
 )
 
 // brokers publishes through one broker at a time, and turns to the next after a failure.
 type brokers struct {
 	cfg     config.Notifications
 	name    string      // of the connection, for the broker's operators
-	wanted  func() bool // false ends a wait
-	stalled func(error) // hears why a wait lasts
+	wanted  func() bool // a wait for confirms ends once this returns false
+	stalled func(error) // is called with the reason while a broker blocks publishers
 
 	next int // index of the broker in use
 	link *link
 
-	// confirmed has the unique ids of the last batch that a broker has taken. If one queue refuses the
-	// batch, or its entry does not commit, the retry passes over them.
+	// confirmed has the unique ids of the messages of the last batch that a broker has confirmed. If one queue
+	// refuses the batch, or its Raft log entry does not commit, the retry skips those messages.
 	confirmed map[string]bool
 }
 
@@ -40,7 +40,7 @@ func (b *brokers) publish(ctx context.Context, messages []message) error {
 	}
 
 	// Leave out what a broker has already confirmed in an earlier attempt at this batch.
-	var owed []parcel
+	var unconfirmed []parcel
 	confirmed := map[string]bool{}
 	for _, topic := range b.cfg.Topics {
 		for i := range messages {
@@ -53,13 +53,14 @@ func (b *brokers) publish(ctx context.Context, messages []message) error {
 			if err != nil {
 				return err
 			}
-			owed = append(owed, parcel{id: id, queue: queueOf(topic), body: body})
+			unconfirmed = append(unconfirmed, parcel{id: id, queue: queueOf(topic), body: body})
 		}
 	}
 	b.confirmed = confirmed
 
 	// After a failure, the next attempt uses the next broker.
-	if err := b.await(ctx, func(l *link) error { return l.send(b.cfg.Exchange, owed, confirmed) }); err != nil {
+	send := func(l *link) error { return l.send(b.cfg.Exchange, unconfirmed, confirmed) }
+	if err := b.await(ctx, send); err != nil {
 		err = fmt.Errorf("%s: %w", b.cfg.Brokers[b.next], err)
 		b.close()
 		b.next = (b.next + 1) % len(b.cfg.Brokers)
@@ -75,14 +76,16 @@ func (b *brokers) connect(ctx context.Context) error {
 		return nil
 	}
 	b.close()
-	with, err := readCredentials(b.cfg)
+
+	login, err := readCredentials(b.cfg)
 	if err != nil {
 		return err
 	}
+
 	failures := make([]error, len(b.cfg.Brokers))
 	for range b.cfg.Brokers {
 		address := b.cfg.Brokers[b.next]
-		b.link, err = dial(ctx, address, b.name, b.cfg, with)
+		b.link, err = dial(ctx, address, b.name, b.cfg, login)
 		if err == nil {
 			return nil
 		}
@@ -92,24 +95,32 @@ func (b *brokers) connect(ctx context.Context) error {
 	return errors.Join(failures...)
 }
 
-// await runs a call of the library, which heeds no context. Closing the socket ends the call.
+// await runs a call of the AMQP library with a timeout. The library ignores contexts, so await ends an overdue call
+// by closing the socket.
 func (b *brokers) await(ctx context.Context, call func(*link) error) error {
-	l, done := b.link, make(chan error, 1)
+	l := b.link
+	done := make(chan error, 1)
 	go func() { done <- call(l) }()
-	began, tick := time.Now(), time.NewTicker(time.Second)
+
+	began := time.Now()
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for deadline := began.Add(patience); ctx.Err() == nil && b.wanted() && time.Now().Before(deadline); {
+
+	deadline := began.Add(confirmTimeout)
+	for ctx.Err() == nil && b.wanted() && time.Now().Before(deadline) {
 		select {
 		case err := <-done:
 			return err
 		case <-ctx.Done():
 		case now := <-tick.C:
-			if reason := l.blocked.Load(); reason != nil && now.Sub(began) < blockedPatience {
-				deadline = now.Add(patience)
+			// Extend the deadline while the broker blocks publishers.
+			if reason := l.blocked.Load(); reason != nil && now.Sub(began) < blockedTimeout {
+				deadline = now.Add(confirmTimeout)
 				b.stalled(fmt.Errorf("%s blocks publishers: %s", b.cfg.Brokers[b.next], *reason))
 			}
 		}
 	}
+
 	l.abort()
 	return errors.Join(errors.New("no confirm in time"), <-done)
 }
@@ -152,9 +163,11 @@ func (l *link) send(exchange string, parcels []parcel, confirmed map[string]bool
 		}
 	}
 
-	for len(l.returned) > 0 { // a return precedes its confirm
+	// The broker also confirms a message that it cannot route, but returns it first.
+	for len(l.returned) > 0 {
 		returned := <-l.returned
-		confirmed[returned.MessageId], err = false, fmt.Errorf("the queue %s is gone", returned.RoutingKey)
+		confirmed[returned.MessageId] = false
+		err = fmt.Errorf("the queue %s is gone", returned.RoutingKey)
 	}
 	return err
 }

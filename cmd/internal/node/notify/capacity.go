@@ -10,13 +10,13 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// capacityEvery is how often the leader looks at the figures of the pools, as Cinder's services do.
+// capacityEvery is how often the leader checks the capacity of the pools, as Cinder's services do.
 const capacityEvery = time.Minute
 
 // capacity is what this node last sent about the pools.
 type capacity struct {
 	at   time.Time
-	told map[string]string // by cluster
+	sent map[string]string // the figures as text, by cluster
 }
 
 // sendCapacity sends the figures of each cluster in which they have changed. The next figures
@@ -27,15 +27,16 @@ func (s *Sender) sendCapacity(ctx context.Context) error {
 	}
 	s.capacity.at = time.Now()
 
-	state, next := s.log.Applied(), capacity{at: s.capacity.at, told: map[string]string{}}
-	if state.Moving() != nil { // Cinder may be sending its own
+	state := s.log.Applied()
+	if state.Moving() != nil { // during a migration, Cinder may be sending its own
 		return nil
 	}
 
+	next := capacity{at: s.capacity.at, sent: map[string]string{}}
 	for cl := range state.Clusters() {
 		all := figuresOf(state, cl.Name)
-		next.told[cl.Name] = fmt.Sprint(all)
-		if next.told[cl.Name] == s.capacity.told[cl.Name] {
+		next.sent[cl.Name] = fmt.Sprint(all)
+		if next.sent[cl.Name] == s.capacity.sent[cl.Name] {
 			continue
 		}
 
@@ -55,15 +56,23 @@ func (s *Sender) sendCapacity(ctx context.Context) error {
 	return nil
 }
 
-// figures are those of a pool or a backend, in GiB.
+// figures are the capacity of a pool or a backend, in GiB.
 type figures struct {
 	kind, name                                       string
 	total, free, allocated, provisioned, virtualFree float64
 }
 
-// figuresOf returns those of each pool whose size is known, and then their sum.
+func (f *figures) add(other figures) {
+	f.total += other.total
+	f.free += other.free
+	f.allocated += other.allocated
+	f.provisioned += other.provisioned
+	f.virtualFree += other.virtualFree
+}
+
+// figuresOf returns the figures of each pool whose size is known, followed by their sum for the backend.
 func figuresOf(state *fsm.State, cluster string) (all []figures) {
-	able, _ := state.Abilities(cluster)
+	abilities, _ := state.Abilities(cluster)
 	gib := func(a fsm.Amount) float64 { return float64(a) / float64(fsm.OneGiB) }
 	sum := figures{kind: "backend", name: cluster}
 
@@ -72,15 +81,23 @@ func figuresOf(state *fsm.State, cluster string) (all []figures) {
 			continue
 		}
 
-		p := scheduler.Pool{Space: space, GiB: state.Allocation(cluster, space.Pool).GiB}
-		if i := slices.IndexFunc(able.Pools, func(one fsm.Pool) bool { return one.Name == space.Pool }); i >= 0 { // an only pool may have no settings
-			p.Pool = able.Pools[i]
+		// A backend with a single pool may have no settings for it.
+		pool := scheduler.Pool{Space: space, GiB: state.Allocation(cluster, space.Pool).GiB}
+		if i := slices.IndexFunc(abilities.Pools, func(p fsm.Pool) bool { return p.Name == space.Pool }); i >= 0 {
+			pool.Pool = abilities.Pools[i]
 		}
 
-		now := p.Space.With(p.GiB)
-		f := figures{"pool", inPool(cluster, space.Pool), gib(now.Total), gib(now.Free), float64(p.GiB), gib(now.Provisioned), p.VirtualFree()}
-		sum.total, sum.free, sum.allocated = sum.total+f.total, sum.free+f.free, sum.allocated+f.allocated
-		sum.provisioned, sum.virtualFree = sum.provisioned+f.provisioned, sum.virtualFree+f.virtualFree
+		current := pool.Space.With(pool.GiB)
+		f := figures{
+			kind:        "pool",
+			name:        inPool(cluster, space.Pool),
+			total:       gib(current.Total),
+			free:        gib(current.Free),
+			allocated:   float64(pool.GiB),
+			provisioned: gib(current.Provisioned),
+			virtualFree: pool.VirtualFree(),
+		}
+		sum.add(f)
 		all = append(all, f)
 	}
 

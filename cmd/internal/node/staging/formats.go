@@ -108,24 +108,43 @@ func looksLike(head []byte) string {
 	return raw
 }
 
-// selfContained reports whether the head of a file names no other file. In the formats that it does
-// not read, qemu-img follows no names.
+// selfContained reports whether the head of a file names no other file. The formats without a case
+// here cannot make qemu-img open another file.
 func selfContained(head []byte, format string) bool {
 	switch format {
 	case qcow2:
-		const harmless = 0b11011 // the incompatible features that are known, except for the data file
-		version, backing, features := binary.BigEndian.Uint32(head[4:]), binary.BigEndian.Uint64(head[8:]), binary.BigEndian.Uint64(head[72:])
-		return backing == 0 && (version < 3 || features&^harmless == 0)
+		return qcow2IsSelfContained(head)
 	case vmdk:
-		// Without a capacity, the header only wraps a list of other files.
-		capacity, descriptorAt := binary.LittleEndian.Uint64(head[12:]), binary.LittleEndian.Uint64(head[28:])
-		descriptor, _, _ := bytes.Cut(head[sector:], []byte{0})
-		extents := vmdkExtent.FindAllSubmatch(descriptor, 2)
-		return bytes.HasPrefix(head, []byte("KDMV")) && capacity != 0 && descriptorAt == 1 && vmdkWhole.Match(descriptor) &&
-			len(extents) == 1 && string(extents[0][1]) == "SPARSE" && !bytes.Contains(head, []byte("parentFileNameHint"))
+		return vmdkIsSelfContained(head)
 	case vpc:
-		const differencing = 4
-		return binary.BigEndian.Uint32(head[60:]) != differencing
+		const differencing = 4 // a disk type that has a parent
+		diskType := binary.BigEndian.Uint32(head[60:])
+		return diskType != differencing
 	}
 	return true
+}
+
+// qcow2IsSelfContained refuses a backing file, an external data file, and unknown features.
+func qcow2IsSelfContained(head []byte) bool {
+	const harmless = 0b11011 // the known incompatible features, except for the external data file
+	version := binary.BigEndian.Uint32(head[4:])
+	backingFileOffset := binary.BigEndian.Uint64(head[8:])
+	incompatibleFeatures := binary.BigEndian.Uint64(head[72:]) // since version 3
+	return backingFileOffset == 0 && (version < 3 || incompatibleFeatures&^harmless == 0)
+}
+
+// vmdkIsSelfContained accepts only a sparse file with an embedded descriptor, a single extent and no parent.
+func vmdkIsSelfContained(head []byte) bool {
+	// Without a capacity, the header only wraps a list of other files.
+	capacity := binary.LittleEndian.Uint64(head[12:])
+	descriptorSector := binary.LittleEndian.Uint64(head[28:])
+	if !bytes.HasPrefix(head, []byte("KDMV")) || capacity == 0 || descriptorSector != 1 {
+		return false
+	}
+
+	descriptor, _, _ := bytes.Cut(head[sector:], []byte{0})
+	extents := vmdkExtent.FindAllSubmatch(descriptor, 2)
+	hasOneSparseExtent := len(extents) == 1 && string(extents[0][1]) == "SPARSE"
+	hasParent := bytes.Contains(head, []byte("parentFileNameHint"))
+	return vmdkWhole.Match(descriptor) && hasOneSparseExtent && !hasParent
 }

@@ -21,28 +21,35 @@ func (*Images) Streams(image driverhost.Image) bool {
 
 // Fetch implements [worker.ImageStreamer].
 func (s *Images) Fetch(ctx context.Context, image driverhost.Image, size int64, to backupstore.Disk, progress backupstore.Progress) error {
-	var end int64
+	var imageEnd int64
 	store := func(part driverhost.Extent, buffer *blocks.Buffer) error {
-		end = part.End()
+		imageEnd = part.End()
 		if part.Offset == 0 {
 			if err := inspectHead(buffer.At(part), raw); err != nil {
 				return err
 			}
 		}
-		progress.Reached(part.Offset, max(image.Size, end))
+		progress.Reached(part.Offset, max(image.Size, imageEnd))
 		return buffer.Store(ctx, to)
 	}
 	if err := s.eachPart(ctx, image, size, store); err != nil {
 		return err
 	}
-	old, err := to.Extents(ctx, driverhost.Extent{Offset: end, Length: size - end})
-	for i := 0; i < len(old) && err == nil; i++ {
-		err = to.Zero(ctx, old[i])
+
+	// Erase the volume's old data beyond the end of the image.
+	oldData, err := to.Extents(ctx, driverhost.Extent{Offset: imageEnd, Length: size - imageEnd})
+	if err != nil {
+		return err
 	}
-	return err
+	for _, extent := range oldData {
+		if err := to.Zero(ctx, extent); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// eachPart passes the disk in an image to use. One that is not raw is staged first.
+// eachPart calls use for each part of the disk in an image. An image that is not raw is staged and converted first.
 func (s *Images) eachPart(ctx context.Context, image driverhost.Image, size int64, use func(driverhost.Extent, *blocks.Buffer) error) error {
 	switch {
 	case !s.Streams(image):
@@ -87,11 +94,15 @@ func (s *Images) Send(ctx context.Context, image driverhost.Image, size int64, f
 		return into.Load(ctx, from, part, blocks.NewSet(part, part.Length, used...))
 	}}
 
-	err = s.glance.Upload(ctx, image.ID, store, io.NewSectionReader(r, 0, size))
-	if failure := r.close(); failure != nil || err == nil { // Glance is not to blame
-		return failure
+	// A failed read of the disk also fails the upload, and is the real cause.
+	errUpload := s.glance.Upload(ctx, image.ID, store, io.NewSectionReader(r, 0, size))
+	if errRead := r.close(); errRead != nil {
+		return errRead
 	}
-	return judged(err)
+	if errUpload != nil {
+		return judged(errUpload)
+	}
+	return nil
 }
 
 // readAhead serves the small reads of an upload from large ones of a disk.
@@ -99,32 +110,37 @@ type readAhead struct {
 	size int64
 	load func(part driverhost.Extent, into *blocks.Buffer) error
 
-	mu      sync.Mutex // a transport may read on after its request has ended
-	buffer  blocks.Buffer
-	has     driverhost.Extent
-	failure error
+	mu       sync.Mutex // the HTTP transport may keep reading after its request has ended
+	buffer   blocks.Buffer
+	buffered driverhost.Extent
+	failure  error
 }
 
 // ReadAt implements [io.ReaderAt] for ranges within the size.
 func (r *readAhead) ReadAt(into []byte, offset int64) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	part := driverhost.Extent{Offset: offset, Length: int64(len(into))}
-	if r.failure == nil && (offset < r.has.Offset || part.End() > r.has.End()) {
-		r.has = driverhost.Extent{Offset: offset, Length: max(part.Length, min(driverhost.MaxBlocks, r.size-offset))}
-		r.buffer.Move(r.has)
-		r.failure = r.load(r.has, &r.buffer)
+	isBuffered := offset >= r.buffered.Offset && part.End() <= r.buffered.End()
+	if r.failure == nil && !isBuffered {
+		length := max(part.Length, min(driverhost.MaxBlocks, r.size-offset))
+		r.buffered = driverhost.Extent{Offset: offset, Length: length}
+		r.buffer.Move(r.buffered)
+		r.failure = r.load(r.buffered, &r.buffer)
 	}
+
 	if r.failure != nil {
 		return 0, r.failure
 	}
 	return copy(into, r.buffer.At(part)), nil
 }
 
-// close ends the use of the disk, and returns how that has failed.
-func (r *readAhead) close() (failure error) {
+// close makes all further reads fail, and returns the error of an earlier read, if any.
+func (r *readAhead) close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	failure, r.failure = r.failure, io.ErrClosedPipe
+	failure := r.failure
+	r.failure = io.ErrClosedPipe
 	return failure
 }
