@@ -244,12 +244,14 @@ func failoversSince(s *fsm.State, cluster string, index uint64) (n int) {
 // empty if each is in both.
 func volumesOnlyIn(one, other *fsm.State) string {
 	const shown = 10
-	n, names := 0, []string{}
+	n := 0
+	var names []string
 	for v := range one.Volumes(0) {
 		if _, ok := other.Volume(v.ID); ok {
 			continue
 		}
-		if n++; n <= shown {
+		n++
+		if n <= shown {
 			names = append(names, cmp.Or(v.Name, v.ID))
 		}
 	}

@@ -94,7 +94,9 @@ func keepingTerms(cmd *cobra.Command, t, was client.AutoTerms) client.AutoTerms 
 	if !cmd.Flags().Changed("clusters") {
 		t.Clusters = was.Clusters
 	}
-	t.Target, t.Mode, t.After = cmp.Or(t.Target, was.Target), cmp.Or(t.Mode, was.Mode), cmp.Or(t.After, was.After)
+	t.Target = cmp.Or(t.Target, was.Target)
+	t.Mode = cmp.Or(t.Mode, was.Mode)
+	t.After = cmp.Or(t.After, was.After)
 	t.Servers = t.Servers || (was.Servers && !cmd.Flags().Changed("instances"))
 	t.Enable = t.Enable || (was.Enable && !cmd.Flags().Changed("enable"))
 	return t

@@ -129,12 +129,18 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) error {
 	j := newJournal(a.Err, time.Now())
 	var err error
-	watchingLeader(ctx, c, func(reason []string) { j.warn(reason, time.Since(j.begin)) }, func() { err = j.awaitDrill(ctx, c, id) })
+	warn := func(reason []string) { j.warn(reason, time.Since(j.begin)) }
+	watchingLeader(ctx, c, warn, func() { err = j.awaitDrill(ctx, c, id) })
 	if err != nil {
 		return stillRunningError(ctx, "drill", "history drills watch", id, err)
 	}
+
 	r := j.run
-	if err := a.Show(r, func(w *term.Screen) { w.Blank(); printDrill(w, r, fewVolumes) }); err != nil {
+	printReport := func(w *term.Screen) {
+		w.Blank()
+		printDrill(w, r, fewVolumes)
+	}
+	if err := a.Show(r, printReport); err != nil {
 		return err
 	}
 	switch {
@@ -161,7 +167,10 @@ func (j *journal) awaitDrill(ctx context.Context, c *client.Client, id string) e
 				j.say(r, "test instance "+t.Server, "test instance of "+t.Name, advice.Twin(t))
 			}
 		}
-		if j.note(r); !r.Drill.KeptUntil.IsZero() || r.Drill.CleanUpError != "" {
+		j.note(r)
+
+		keepsCopies := !r.Drill.KeptUntil.IsZero()
+		if keepsCopies || r.Drill.CleanUpError != "" {
 			break
 		}
 	}

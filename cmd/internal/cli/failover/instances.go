@@ -204,7 +204,8 @@ type note struct {
 func (all *notes) add(server, text string) {
 	i := slices.IndexFunc(*all, func(n note) bool { return n.text == text })
 	if i < 0 {
-		i, *all = len(*all), append(*all, note{text: text})
+		i = len(*all)
+		*all = append(*all, note{text: text})
 	}
 	(*all)[i].servers = append((*all)[i].servers, server)
 }

@@ -172,7 +172,8 @@ func discardAside(a *term.App, cmd *cobra.Command, of client.Cluster, r client.D
 	var aside client.Aside
 	err = term.AwaitStatus(ctx, of.SitePhrase(site)+" of "+cluster, discarding, "lockstep cluster show "+cluster, func() (string, error) {
 		cl, err := c.Cluster(ctx, cluster)
-		if aside = advice.AsideAt(cl, site); aside.Discarding {
+		aside = advice.AsideAt(cl, site)
+		if aside.Discarding {
 			return discarding, err
 		}
 		return "", err
@@ -231,7 +232,8 @@ func awaitResync(ctx context.Context, a *term.App, c *client.Client, of client.N
 		}
 
 		last := old
-		old, active = client.OldSite{}, cl.ActiveBackendID
+		old = client.OldSite{}
+		active = cl.ActiveBackendID
 		if i := slices.IndexFunc(cl.OldSites, func(o client.OldSite) bool { return o.BackendID == site }); i >= 0 {
 			old = cl.OldSites[i]
 		}

@@ -57,18 +57,23 @@ func auditTail(a *term.App, path string, lines int) error {
 	return a.Show(append([]audit.Record{}, records...), func(w *term.Screen) {
 		t := term.Table{Header: []string{"AT", "USER", "ROLES", "FROM", "REQUEST", "REASON", "ANSWER"}}
 		for _, r := range records {
-			asked, answer := strings.TrimSpace(r.Method+" "+r.Path+" "+r.Asked.String()), strings.TrimSpace(fmt.Sprint(r.Status, " ", r.Code))
+			request := strings.TrimSpace(r.Method + " " + r.Path + " " + r.Asked.String())
+			answer := strings.TrimSpace(fmt.Sprint(r.Status, " ", r.Code))
+
+			// Some records describe an event instead of a request.
 			if r.Ended != nil {
-				asked, answer = "end of failover "+r.Ended.Failover, string(r.Ended.Phase)
+				request = "end of failover " + r.Ended.Failover
+				answer = string(r.Ended.Phase)
 			}
 			if r.Unclean() {
 				answer = "records may be missing"
 			}
 			if r.Outcome != nil {
-				asked, answer = r.Outcome.Subject(), r.Outcome.State
+				request = r.Outcome.Subject()
+				answer = r.Outcome.State
 			}
 
-			t.Add(term.Clock(r.At), r.User, strings.Join(r.Roles, ","), r.From, asked, r.Reason, answer)
+			t.Add(term.Clock(r.At), r.User, strings.Join(r.Roles, ","), r.From, request, r.Reason, answer)
 		}
 		w.Table(t)
 	})

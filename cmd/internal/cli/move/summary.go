@@ -87,10 +87,12 @@ func (s *summary) blockingFindings() int {
 	return n
 }
 
+// of returns the counts of a kind of record, and adds them if needed.
 func (s *summary) of(kind string) *counts {
 	i := slices.IndexFunc(s.Kinds, func(k kindCounts) bool { return k.Kind == kind })
 	if i < 0 {
-		i, s.Kinds = len(s.Kinds), append(s.Kinds, kindCounts{Kind: kind})
+		i = len(s.Kinds)
+		s.Kinds = append(s.Kinds, kindCounts{Kind: kind})
 	}
 	return &s.Kinds[i].counts
 }
@@ -98,7 +100,8 @@ func (s *summary) of(kind string) *counts {
 // note counts a batch that the deployment has taken.
 func (s *summary) note(batch []change) {
 	for _, c := range batch {
-		s.Changed, s.Phase = true, client.MoveImporting
+		s.Changed = true
+		s.Phase = client.MoveImporting
 		s.add(c)
 		s.of(c.key.Kind).add(c)
 	}

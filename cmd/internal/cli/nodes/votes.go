@@ -94,7 +94,9 @@ func awaitVotes(ctx context.Context, c *client.Client, id string, moved func(p c
 		peers, peersErr := c.Peers(ctx)
 		i := slices.IndexFunc(peers, func(p client.Peer) bool { return p.ID == id })
 		if err == nil && peersErr == nil && i >= 0 {
-			if p, tolerance = peers[i], s.FailureTolerance; moved(p, tolerance) {
+			p = peers[i]
+			tolerance = s.FailureTolerance
+			if moved(p, tolerance) {
 				return p, tolerance
 			}
 		}

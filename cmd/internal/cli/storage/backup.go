@@ -87,7 +87,8 @@ func backupCreateCommand(a *term.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if r.VolumeID = v.ID; r.SnapshotID != "" {
+		r.VolumeID = v.ID
+		if r.SnapshotID != "" {
 			sn, err := find(ctx, "volume snapshot", r.SnapshotID, term.ToChange, w.Snapshot, w.Snapshots(ctx), func(s client.Snapshot) (string, string) { return s.ID, s.Name })
 			if err != nil {
 				return err

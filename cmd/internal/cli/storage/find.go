@@ -55,8 +55,10 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 			return none, err
 		}
 		id, name := names(record)
-		if ids = append(ids, id); name == typed {
-			found, named = record, append(named, id)
+		ids = append(ids, id)
+		if name == typed {
+			found = record
+			named = append(named, id)
 		}
 	}
 

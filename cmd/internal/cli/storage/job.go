@@ -116,7 +116,8 @@ func (w *jobWatch) commandRunner(run func(context.Context, *jobWatch, []string) 
 			return err
 		}
 		defer cancel()
-		w.Client, w.askedAt = c, time.Now()
+		w.Client = c
+		w.askedAt = time.Now()
 		return run(ctx, w, args)
 	}
 }
@@ -163,7 +164,8 @@ func (w *jobWatch) sayProgress(ctx context.Context, id string) {
 		return
 	}
 	jobs, err := w.Jobs(ctx)
-	if w.askedAt = time.Now(); hidesClusters(err) { // only operators see jobs
+	w.askedAt = time.Now()
+	if hidesClusters(err) { // only operators see jobs, so do not ask again
 		w.askedAt = w.askedAt.Add(jobTimeout)
 	}
 	for _, line := range jobLines(jobs, id) {

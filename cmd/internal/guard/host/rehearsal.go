@@ -106,8 +106,11 @@ func (g *Guard) rehearse(ctx context.Context, s status) error {
 func (g *Guard) beginRehearsal(ctx context.Context, s status) error {
 	var requestedAt time.Duration
 	now := g.machine.Clock()
-	if err := g.machine.Volatile.Load(rehearsalRequestFile, &requestedAt); err != nil || requestedAt == 0 || now > requestedAt+requestLifetime {
+	if err := g.machine.Volatile.Load(rehearsalRequestFile, &requestedAt); err != nil {
 		return err
+	}
+	if requestedAt == 0 || now > requestedAt+requestLifetime {
+		return nil // no request, or an expired one
 	}
 
 	// The operator may have just fixed a problem. This round repeats the checks, and the next one begins.
@@ -198,7 +201,10 @@ func (g *Guard) endRehearsal(failure error) error {
 		return nil
 	}
 	g.rehearsal = rehearsal{}
-	if failure = cmp.Or(failure, r.failure); failure != nil {
+	if failure == nil {
+		failure = r.failure
+	}
+	if failure != nil {
 		r.result.Error = failure.Error()
 	}
 	return g.machine.Volatile.Save(rehearsalFile, r.result)

@@ -60,7 +60,8 @@ func Verify(dir string) (Report, error) {
 		v.begin(path)
 		err = errors.Join(err, read(path, v.line))
 	}
-	report.Files, report.Unclosed = len(files), abandoned(dir)
+	report.Files = len(files)
+	report.Unclosed = abandoned(dir)
 	return report, err
 }
 
@@ -85,7 +86,8 @@ type verifier struct {
 
 // begin prepares for the lines of a file.
 func (v *verifier) begin(path string) {
-	v.file, v.at = filepath.Base(path), 0
+	v.file = filepath.Base(path)
+	v.at = 0
 	if v.after != nil {
 		return
 	}
@@ -119,7 +121,9 @@ func (v *verifier) line(text []byte) {
 	if r.Unclean() {
 		v.Unclean = append(v.Unclean, r.Number)
 	}
-	v.Last, v.LastHash, v.Dropped = r.Number, r.Hash, v.Dropped+r.Dropped
+	v.Last = r.Number
+	v.LastHash = r.Hash
+	v.Dropped += r.Dropped
 	v.after = []link{{number: r.Number, hash: r.Hash}}
 }
 

@@ -78,7 +78,8 @@ func New(process *raftnode.Process, hosts *worker.Host, peers raftnode.Asker, ke
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
 	m.lags = declare(m, "lags", anyNode, m.lagsHere)
 	m.logLevel = declare(m, "log_level", forUsers, m.logLevelHere)
-	m.volumeKeys, m.CheckKeys = declare(m, "volume_keys", anyNode, m.volumeKeysHere), withoutBarbican
+	m.volumeKeys = declare(m, "volume_keys", anyNode, m.volumeKeysHere)
+	m.CheckKeys = withoutBarbican
 	m.handlers[methodKeys] = handler{anyNode, func(_ context.Context, body []byte) ([]byte, error) { return keys.Answer(body) }}
 	return m
 }
@@ -87,9 +88,12 @@ func New(process *raftnode.Process, hosts *worker.Host, peers raftnode.Asker, ke
 func (m *Members) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
 	h, ok := m.handlers[method]
 	if method == methodExtents || method == methodRead || method == methodSum {
-		h, ok = handler{anyNode, func(ctx context.Context, body []byte) ([]byte, error) {
+		// These methods need to know who asks, which a declared handler is not told.
+		answer := func(ctx context.Context, body []byte) ([]byte, error) {
 			return m.answerSourceRequest(ctx, from, method, body)
-		}}, true
+		}
+		h = handler{anyNode, answer}
+		ok = true
 	}
 	if !ok {
 		return m.process.Answer(ctx, from, method, body)

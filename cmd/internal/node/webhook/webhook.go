@@ -21,11 +21,11 @@ import (
 )
 
 const (
-	// look is how often the leader looks for events. Watching the state instead would
+	// pollInterval is how often the leader looks for events. Watching the state instead would
 	// cost more in a busy deployment, where it changes thousands of times a second.
-	look = 250 * time.Millisecond
-	// batchSize is after how many events at the latest a position is recorded. So many
-	// may arrive again after a crash.
+	pollInterval = 250 * time.Millisecond
+	// batchSize is the most events that are sent before the webhook's position is recorded. A receiver
+	// may get that many again after a crash.
 	batchSize = 16
 	// maxSkipped is how many unwanted events a webhook passes before its position is
 	// recorded. The state keeps many more.
@@ -130,7 +130,8 @@ func (w *Webhooks) Run(ctx context.Context) {
 }
 
 func (w *webhook) run(ctx context.Context) {
-	wait, pause := time.Duration(0), firstPause
+	var wait time.Duration
+	pause := firstPause
 	for {
 		if ticks.Sleep(ctx, wait) != nil {
 			return
@@ -141,12 +142,13 @@ func (w *webhook) run(ctx context.Context) {
 			err = w.deliver(ctx)
 		}
 		if ctx.Err() != nil || !w.log.Leads() { // the next leader continues
-			w.failure, err = "", nil
+			w.failure = ""
+			err = nil
 			w.failing.WithLabelValues(w.name).Set(0)
 		}
 
 		w.note(err)
-		wait = look
+		wait = pollInterval
 		if err == nil {
 			pause = firstPause
 			continue
@@ -179,7 +181,10 @@ func (w *webhook) note(err error) {
 func (w *webhook) deliver(ctx context.Context) error {
 	var next batch
 	var format uint8
-	w.log.View(func(s *fsm.State) { next, format = w.next(s), s.Format() })
+	w.log.View(func(s *fsm.State) {
+		next = w.next(s)
+		format = s.Format()
+	})
 	if format < 2 { // there are no events before the upgrade is finalized
 		return nil
 	}
@@ -191,7 +196,8 @@ func (w *webhook) deliver(ctx context.Context) error {
 
 	// Send in order, and stop at the first failure. Expired events are skipped.
 	var err error
-	at, expired := next.begin, next.dropped
+	at := next.begin
+	expired := next.dropped
 	for _, e := range next.events {
 		if w.expires(&e) {
 			expired++
@@ -215,16 +221,17 @@ func (w *webhook) deliver(ctx context.Context) error {
 	return err
 }
 
-// batch is what a webhook has to send next.
+// batch is what a webhook has to send next. A position is the number of the last event that is done.
 type batch struct {
 	known   bool        // whether the state has a position of the webhook
-	after   uint64      // that position: the number of an event
-	dropped uint64      // number of events after it that the state no longer keeps
-	begin   uint64      // the last of them, or after
+	after   uint64      // that position
+	dropped uint64      // how many events after it the state no longer keeps
+	begin   uint64      // the position after skipping the dropped events
 	events  []fsm.Event // the next events that the webhook wants
-	end     uint64      // its position once the receiver has them
+	end     uint64      // the position once the receiver has them
 }
 
+// next returns the webhook's next batch.
 func (w *webhook) next(s *fsm.State) (b batch) {
 	b.after, b.known = s.Delivered(w.name)
 	if !b.known {
@@ -232,13 +239,17 @@ func (w *webhook) next(s *fsm.State) (b batch) {
 		return b
 	}
 
-	b.begin, b.end = b.after, b.after
+	b.begin = b.after
+	b.end = b.after
 	for e := range s.Events(b.after) {
-		if b.end == b.after {
+		isFirst := b.end == b.after
+		if isFirst { // a gap before it means that the state has dropped events
 			b.begin = e.Number - 1
 			b.dropped = b.begin - b.after //mutant:events-lost-in-silence
 		}
-		if b.end = e.Number; w.wants(&e) {
+
+		b.end = e.Number
+		if w.wants(&e) {
 			b.events = append(b.events, e)
 		}
 		if len(b.events) == batchSize {

@@ -86,7 +86,8 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 
 	// If the dump no longer converts to what was imported, Cinder has changed it since.
 	e := &editor{db: db, sql: dialectOf(db.Dialect), now: fsm.TimeOf(d.Now), losses: losses{}, tables: map[string]*Table{}}
-	imported, after := spareBackups(cloud.Records, d), currentSide(db, d.Records)
+	imported := spareBackups(cloud.Records, d)
+	after := currentSide(db, d.Records)
 	if fsm.TallyOf(imported).Digest.String() != d.Digest {
 		imported = e.spareNewer(imported, d)
 		e.losses.inspectDeleted(after, fsm.TimeOf(d.ImportedAt))
@@ -100,27 +101,36 @@ func Compare(file io.ReadSeeker, d Deployment, drop []string) (*Changes, error) 
 	e.removeFailedAttachments(before, after)
 	e.changeUsage(before, after)
 
-	c := &Changes{Losses: append(stillUp(cloud.Plan), e.losses.list(drop)...), transaction: transaction{e.sql, db.At, e.sql.conditions(db), e.statements}}
-	c.Retained = retained
+	c := &Changes{
+		Losses:      append(stillUp(cloud.Plan), e.losses.list(drop)...),
+		Retained:    retained,
+		transaction: transaction{e.sql, db.At, e.sql.conditions(db), e.statements},
+	}
 	for _, name := range slices.Sorted(maps.Keys(e.tables)) {
 		c.Tables = append(c.Tables, *e.tables[name])
 	}
 	return c, nil
 }
 
-// convertAsImported tries the rules of each release, until the records have the digest of the import.
-// If Cinder has worked since, none fits. The last rules then take the fewest rows for deleted.
+// convertAsImported converts the dump by the rules of each release, until the records have the digest of the import.
+// If Cinder has changed its database since, no rules match. The result of the last ones is then used, because it
+// makes the fewest rows look deleted.
 func convertAsImported(file io.ReadSeeker, d Deployment) (cloud *convert.Cloud, err error) {
 	for _, rules := range []convert.Rules{{}, {Before050: true}, {Before050: true, OnlyHeld: true}, {OnlyHeld: true}} {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return nil, fmt.Errorf("read the dump again: %w", err)
 		}
 		cloud, err = convert.Reread(file, d.Records, rules)
-		if err != nil || fsm.TallyOf(spareBackups(slices.Clone(cloud.Records), d)).Digest.String() == d.Digest {
+		if err != nil {
+			return cloud, err
+		}
+
+		imported := spareBackups(slices.Clone(cloud.Records), d)
+		if fsm.TallyOf(imported).Digest.String() == d.Digest {
 			break
 		}
 	}
-	return cloud, err
+	return cloud, nil
 }
 
 func read(file io.ReadSeeker, d Deployment) (*convert.Cloud, *database, error) {
@@ -138,7 +148,8 @@ func read(file io.ReadSeeker, d Deployment) (*convert.Cloud, *database, error) {
 // spareNewer notes that Cinder has changed its database since the import, and leaves out the records that it has
 // created. Lockstep lacks those records, but no user has deleted them.
 func (e *editor) spareNewer(records []fsm.Record, d Deployment) []fsm.Record {
-	since, known := d.ImportedAt.Truncate(time.Second), map[fsm.RecordKey]bool{}
+	since := d.ImportedAt.Truncate(time.Second)
+	known := map[fsm.RecordKey]bool{}
 	for _, r := range d.Records {
 		known[r.Key()] = true
 	}
@@ -162,14 +173,19 @@ func (e *editor) spareNewer(records []fsm.Record, d Deployment) []fsm.Record {
 	return older
 }
 
-// changeRecords writes parents first, as foreign keys demand. Deleted rows stay, so their order is free.
+// changeRecords writes parents first, as foreign keys demand. Deleted rows are only marked, so their order is free.
 func (e *editor) changeRecords(before, after *side) {
+	// QoS specs come first, because in Cinder a volume type refers to its QoS spec.
 	kinds := slices.DeleteFunc(fsm.RecordKinds(), func(k fsm.RecordKind) bool { return k == fsm.RecordQoS })
-	for _, kind := range slices.Insert(kinds, 0, fsm.RecordQoS) { // in Cinder, a type names its QoS
+	kinds = slices.Insert(kinds, 0, fsm.RecordQoS)
+
+	for _, kind := range kinds {
 		if kind == fsm.RecordInitiator {
 			e.change("an initiator", before.initiatorRows(losses{}), after.initiatorRows(e.losses))
 			continue
 		}
+
+		// Compare each record that either side has.
 		ids := slices.AppendSeq(slices.Collect(maps.Keys(before.records[kind])), maps.Keys(after.records[kind]))
 		slices.Sort(ids)
 		for _, id := range slices.Compact(ids) {

@@ -18,13 +18,16 @@ type editor struct {
 	tables     map[string]*Table
 }
 
-// change turns the rows of a record as it was imported into its rows of today. It writes only the
+// change turns the rows of a record as it was imported into its current rows. It writes only the
 // columns in which they differ, so Cinder keeps whatever a record cannot express.
 func (e *editor) change(owner string, before, after []row) {
-	old, kept := map[rowKey]columns{}, map[rowKey]bool{}
+	kept := map[rowKey]bool{}
 	for _, r := range after {
 		kept[r.key()] = true
 	}
+
+	// Remove each row that is gone, once.
+	old := map[rowKey]columns{}
 	for _, r := range before {
 		key := r.key()
 		if !kept[key] && old[key] == nil {
@@ -32,8 +35,11 @@ func (e *editor) change(owner string, before, after []row) {
 		}
 		old[key] = r.values
 	}
+
+	// Write the new rows, and the changed columns of the others.
 	for _, r := range after {
-		was, changed := old[r.key()], maps.Clone(r.values)
+		was := old[r.key()]
+		changed := maps.Clone(r.values)
 		maps.DeleteFunc(changed, func(column string, value any) bool { return was != nil && was[column] == value })
 		if len(changed) > 0 {
 			e.put(owner, r, changed)
@@ -84,7 +90,8 @@ func (e *editor) remove(key rowKey) {
 		case "volumes", "snapshots", "groups", "group_snapshots", "backups":
 			values["status"] = "deleted"
 		case "volume_attachment":
-			values["attach_status"], values["detach_time"] = "detached", e.now
+			values["attach_status"] = "detached"
+			values["detach_time"] = e.now
 		case "volume_type_projects": // these two have a unique key that includes deleted rows
 			values["deleted"] = stored.Int("id")
 		case "quota_usages":
