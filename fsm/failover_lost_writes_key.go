@@ -6,9 +6,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
-// KeyOfLostWrites returns the key of a copy at a former primary, if its volume has lost that key since. That is
-// the key which the volume had when it left the site, however long a guest has written to the copy afterwards.
-// WrittenAt is the copy's last write, or zero if that is unknown; see [State.departureOfCopy].
+// KeyOfLostWrites returns the encryption key of a volume's copy at a former primary, if the volume has had its key
+// replaced since. The copy has the key that the volume had when it failed over, which is the first one retired
+// afterwards. WrittenAt is the time of the copy's last write, or zero if that is unknown; see [State.departureOfCopy].
 func (s *State) KeyOfLostWrites(cluster, site, storageID string, writtenAt Time) (first RetiredKey, found bool) {
 	v, _ := s.VolumeStoredAs(storageID)
 	for k := range tree.Values(s.retiredKeys) {
@@ -16,7 +16,7 @@ func (s *State) KeyOfLostWrites(cluster, site, storageID string, writtenAt Time)
 			continue
 		}
 		left := s.departureOfCopy(cluster, cmp.Or(k.Group, v.ReplicaGroup), site, writtenAt)
-		if k.follows(left) && (!found || compareRetirements(k, first) < 0) {
+		if k.retiredAfter(left) && (!found || compareRetirements(k, first) < 0) {
 			first = k
 			found = true
 		}
@@ -24,9 +24,9 @@ func (s *State) KeyOfLostWrites(cluster, site, storageID string, writtenAt Time)
 	return first, found
 }
 
-// follows reports whether the key was retired after a switch. Only for a key of an older format do the times of
-// the two log entries decide.
-func (k *RetiredKey) follows(left departure) bool {
+// retiredAfter reports whether the key was retired after a switch. A key from an older log format has no epoch,
+// so the timestamps of the two log entries decide.
+func (k *RetiredKey) retiredAfter(left departure) bool {
 	if k.Epoch == 0 {
 		return k.At >= left.at
 	}
@@ -48,16 +48,25 @@ type departure struct {
 func (s *State) departureOfCopy(cluster, group, site string, writtenAt Time) departure {
 	cl, _ := s.Cluster(cluster)
 	left := departure{cl.SiteEpoch, cl.SwitchedAt} // an adoption has no record of a failover
+
+	// Go back through the volume's failovers, newest first.
 	for f := range s.Failovers(0) {
-		movedVolume := f.Cluster == cluster && (f.Group == "" || f.Group == group)
+		coversVolume := f.Cluster == cluster && (f.Group == "" || f.Group == group)
+		changedSite := f.SwitchedAt != 0 && !f.Completes && f.From != f.Target
+		if !coversVolume || !changedSite {
+			continue
+		}
+
 		switch {
-		case !movedVolume, f.SwitchedAt == 0, f.Completes, f.From == f.Target:
 		case f.From == site:
 			left = departure{f.Epoch, f.SwitchedAt}
 		case f.Target != site:
-		case left.epoch <= f.Epoch: // the volume has stayed since this return, so it had left before
+			// The volume moved between two other sites.
+		case left.epoch <= f.Epoch:
+			// The volume returned to the site and is still there, so the copy is from an earlier epoch.
 			left.epoch = f.Epoch - 1
 		case writtenAt == 0 || writtenAt >= f.SwitchedAt:
+			// The volume returned to the site, and the copy is from the stay that began here.
 			return left
 		}
 	}

@@ -59,24 +59,42 @@ func (c BeginRollbacks) apply(s *State, m Meta) error {
 		if !s.admitsRollback(&h, asked, f) {
 			continue
 		}
-		volumes := sortedSet(slices.Clone(asked.Volumes))
-		s.beginRollback(&h, &Rollback{Point: asked.Point, KeepAs: asked.KeepAs, Volumes: volumes, Failover: f.ID, Site: f.Target, Needed: true}, m)
+		s.beginRollback(&h, &Rollback{
+			Point:    asked.Point,
+			KeepAs:   asked.KeepAs,
+			Volumes:  sortedSet(slices.Clone(asked.Volumes)),
+			Failover: f.ID,
+			Site:     f.Target,
+			Needed:   true,
+		}, m)
 	}
 	return nil
 }
 
+// admitsRollback reports whether a failover may begin a rollback that its executor asks for.
 func (s *State) admitsRollback(h *PointHistory, asked SetRollback, f *Failover) bool {
 	p, _ := h.Point(asked.Point)
-	if f.Mode != Forced || !p.UsableAt(f.Target) || checkKeepAs(asked.KeepAs) != nil || h.indexOf(asked.KeepAs) >= 0 {
+	if f.Mode != Forced || !p.UsableAt(f.Target) {
 		return false
 	}
-	if slices.ContainsFunc(asked.Volumes, func(id string) bool { return s.ContinuesRollback(h, id, f.Target) }) { //mutant:second-attempt-chooses-another-point
+	if checkKeepAs(asked.KeepAs) != nil || h.indexOf(asked.KeepAs) >= 0 {
+		return false // the kept writes need a point ID of their own
+	}
+
+	// A rollback that has begun must end on its own point.
+	hasBegun := func(id string) bool { return s.ContinuesRollback(h, id, f.Target) }
+	if slices.ContainsFunc(asked.Volumes, hasBegun) { //mutant:second-attempt-chooses-another-point
 		return false
 	}
-	return len(asked.Volumes) > 0 && !slices.ContainsFunc(asked.Volumes, func(id string) bool {
+
+	// The point must have usable data for every volume.
+	for _, id := range asked.Volumes {
 		d, covered := p.Disk(id)
-		return !covered || !s.canReturn(d)
-	})
+		if !covered || !s.canReturn(d) {
+			return false
+		}
+	}
+	return len(asked.Volumes) > 0
 }
 
 // ContinuesRollback reports whether a failover to a site must continue the rollback of a volume. It must not if the
@@ -133,7 +151,7 @@ func (s *State) switchPoints(f *Failover) {
 		for i := range next.Points {
 			p := &next.Points[i]
 
-			// After a forced failover, all other sites get their data anew.
+			// After a forced failover, all other sites are resynchronized, and lose the point.
 			if f.Mode == Forced && slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return moves(d.VolumeID) }) {
 				p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(site string) bool { return site != f.Target })
 			}
@@ -149,11 +167,19 @@ func (s *State) switchPoints(f *Failover) {
 // switchRollback ends the part of an open rollback that a switch has finished, or has made obsolete.
 func (s *State) switchRollback(h *PointHistory, f *Failover, moves func(volume string) bool) *PointHistory {
 	r := h.Rollback
-	obsolete := slices.DeleteFunc(slices.Clone(r.Volumes), func(id string) bool { return !moves(id) || s.ContinuesRollback(h, id, f.Target) })
+	var obsolete []string
+	for _, id := range r.Volumes {
+		if moves(id) && !s.ContinuesRollback(h, id, f.Target) {
+			obsolete = append(obsolete, id)
+		}
+	}
 	s.releaseFromRollback(h, obsolete)
+
+	// What the executor has rolled back counts only if it did so at the site that becomes active.
 	if r.StagedAt == f.Target { //mutant:rollback-at-another-site-counts
 		h = s.finishRollback(h, r.Staged, f.Target)
 	}
+
 	h.Rollback.Needed = true // the replicas are not from one moment
 	h.Rollback.Staged = nil
 	h.Rollback.StagedAt = ""

@@ -5,38 +5,43 @@ import (
 	"slices"
 )
 
-// additions lists the fields of a struct that a format after the first one has added, or that
-// contain such a field. Reading the tags for each result of a failover would take longer than to
-// apply it.
+// additions lists the fields of a struct that were added after log format 1, or that contain such a field.
+// It caches the struct tags, because reading them for each result of a failover would take longer than
+// applying the result.
 type additions []addition
 
+// addition is one field in [additions].
 type addition struct {
 	name   string
-	index  int
-	since  uint8
-	inside *additions // nil for a type of the first format
+	index  int        // in its struct
+	since  uint8      // the log format that added it
+	inside *additions // those of its own type; nil if that is unchanged since format 1
 }
 
-// additionsOf returns those of a struct, or of what a pointer or a slice leads to. It returns nil
-// for a type of the first format. Known has the types that were seen, because a type can contain itself.
+// additionsOf returns the additions of a struct type, or of the element type of a pointer or a slice. It returns
+// nil for a type that is unchanged since format 1. Known has the types seen so far, because a type can contain itself.
 func additionsOf(t reflect.Type, known map[reflect.Type]*additions) *additions {
-	if t = behind(t); !isExtended(t) {
+	t = behind(t)
+	if !isExtended(t) {
 		return nil
 	}
 	if all, ok := known[t]; ok {
 		return all
 	}
+
 	all := new(additions)
 	known[t] = all
 	for field := range t.Fields() {
-		if since, inside := sinceOf(field), additionsOf(field.Type, known); since > 1 || inside != nil {
-			*all = append(*all, addition{field.Name, field.Index[0], since, inside})
+		since := sinceOf(field)
+		inside := additionsOf(field.Type, known)
+		if since > 1 || inside != nil {
+			*all = append(*all, addition{name: field.Name, index: field.Index[0], since: since, inside: inside})
 		}
 	}
 	return all
 }
 
-// behind returns the type that pointers and slices lead to.
+// behind returns the innermost element type of pointers and slices, such as T for []*T.
 func behind(t reflect.Type) reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()
@@ -47,14 +52,15 @@ func behind(t reflect.Type) reflect.Type {
 // sinceOf returns the format that added a field.
 func sinceOf(field reflect.StructField) uint8 { return uint8(tagged(field.Tag, "since", 1)) }
 
-// isExtended reports whether a format after the first one has added a field to t. In
-// lists the types that contain t.
-func isExtended(t reflect.Type, in ...reflect.Type) bool {
-	if t = behind(t); t.Kind() != reflect.Struct || slices.Contains(in, t) {
+// isExtended reports whether t has a field, at any depth, that was added after format 1. Enclosing lists
+// the types that contain t, so that a recursive type ends the search.
+func isExtended(t reflect.Type, enclosing ...reflect.Type) bool {
+	t = behind(t)
+	if t.Kind() != reflect.Struct || slices.Contains(enclosing, t) {
 		return false
 	}
 	for field := range t.Fields() {
-		if sinceOf(field) > 1 || isExtended(field.Type, append(in, t)...) {
+		if sinceOf(field) > 1 || isExtended(field.Type, append(enclosing, t)...) {
 			return true
 		}
 	}

@@ -20,7 +20,7 @@ type Abilities struct {
 	Images          bool `cbor:"3,keyasint,omitempty"`
 	Revert          bool `cbor:"4,keyasint,omitempty"`
 	ManageSnapshots bool `cbor:"5,keyasint,omitempty"`
-	GroupSnapshots  bool `cbor:"6,keyasint,omitempty"` // of one instant
+	GroupSnapshots  bool `cbor:"6,keyasint,omitempty"` // crash-consistent across the volumes
 	Drill           bool `cbor:"7,keyasint,omitempty"`
 
 	Ancestry bool `cbor:"8,keyasint,omitempty" json:",omitempty" since:"4"` // it can tell whether a replica equals or precedes its source
@@ -38,7 +38,8 @@ type Abilities struct {
 	NameID     bool       `cbor:"14,keyasint,omitempty" json:",omitempty" since:"4"` // its driver finds a volume that has migrated
 	ImageCache ImageCache `cbor:"15,keyasint,omitzero" json:",omitzero" since:"4"`
 
-	Testify bool `cbor:"16,keyasint,omitempty" json:",omitempty" since:"4"` // its driver tells a silent site, and signs of replication
+	// Testify means that its driver reports unreachable sites and replication heartbeats.
+	Testify bool `cbor:"16,keyasint,omitempty" json:",omitempty" since:"4"`
 
 	ReportsReplicas bool `cbor:"17,keyasint,omitempty" json:",omitempty" since:"5"` // its driver says whether a new volume has a replica
 
@@ -50,9 +51,10 @@ type Abilities struct {
 	FirstCopyAtRisk bool `cbor:"31,keyasint,omitempty" json:",omitempty" since:"7"` // replication can damage the first copy of a volume with snapshots
 
 	Points   bool   `cbor:"40,keyasint,omitempty" json:",omitempty" since:"7"`              // its driver has recovery points
-	NoPoints string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"7" chars:"1024"` // why it can take none nevertheless
+	NoPoints string `cbor:"41,keyasint,omitempty" json:",omitempty" since:"7" chars:"1024"` // why it cannot take any at present
 
-	Transfers bool `cbor:"35,keyasint,omitempty" json:",omitempty" since:"7"` // its driver must hear of a volume's new owner, see [StorageTransfer]
+	// Transfers means that its driver must be told a volume's new owner, see [StorageTransfer].
+	Transfers bool `cbor:"35,keyasint,omitempty" json:",omitempty" since:"7"`
 }
 
 // ImageCache bounds the volumes in which a cluster keeps images at each site. A new volume is then a
@@ -68,7 +70,7 @@ type ImageCache struct {
 type BackupStore struct {
 	Name    string   `cbor:"1,keyasint"`
 	Service string   `cbor:"2,keyasint"`           // the class of Cinder's driver whose format it has
-	Site    string   `cbor:"3,keyasint,omitempty"` // with which it is lost; need not be a site of a cluster
+	Site    string   `cbor:"3,keyasint,omitempty"` // where the store is located; need not be a site of a cluster
 	For     []string `cbor:"4,keyasint,omitempty"` // the sites whose volumes it takes
 
 	// Location is its path or URL, which only operators may see.
@@ -91,12 +93,30 @@ func (a *Abilities) Equal(b *Abilities) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return slices.Equal(a.Capabilities, b.Capabilities) && slices.Equal(a.Zones, b.Zones) &&
-		a.Images == b.Images && a.Revert == b.Revert && a.ManageSnapshots == b.ManageSnapshots && a.GroupSnapshots == b.GroupSnapshots &&
-		a.Drill == b.Drill && a.Ancestry == b.Ancestry && a.Owners == b.Owners && slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
-		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) && a.Blocks == b.Blocks && slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
-		a.NameID == b.NameID && a.Testify == b.Testify && a.ReportsReplicas == b.ReportsReplicas && a.ImageCache == b.ImageCache && a.Verify == b.Verify &&
-		a.Disks == b.Disks && a.AtRisk == b.AtRisk && a.FirstCopyAtRisk == b.FirstCopyAtRisk && a.Points == b.Points && a.NoPoints == b.NoPoints &&
+
+	return slices.Equal(a.Capabilities, b.Capabilities) &&
+		slices.Equal(a.Zones, b.Zones) &&
+		a.Images == b.Images &&
+		a.Revert == b.Revert &&
+		a.ManageSnapshots == b.ManageSnapshots &&
+		a.GroupSnapshots == b.GroupSnapshots &&
+		a.Drill == b.Drill &&
+		a.Ancestry == b.Ancestry &&
+		a.Owners == b.Owners &&
+		slices.Equal(a.ComputeHosts, b.ComputeHosts) &&
+		slices.EqualFunc(a.Pools, b.Pools, Pool.equal) &&
+		a.Blocks == b.Blocks &&
+		slices.EqualFunc(a.Stores, b.Stores, BackupStore.equal) &&
+		a.NameID == b.NameID &&
+		a.Testify == b.Testify &&
+		a.ReportsReplicas == b.ReportsReplicas &&
+		a.ImageCache == b.ImageCache &&
+		a.Verify == b.Verify &&
+		a.Disks == b.Disks &&
+		a.AtRisk == b.AtRisk &&
+		a.FirstCopyAtRisk == b.FirstCopyAtRisk &&
+		a.Points == b.Points &&
+		a.NoPoints == b.NoPoints &&
 		a.Transfers == b.Transfers
 }
 
@@ -114,9 +134,11 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 		return serviceNotFound(c.Host)
 	}
 	if !svc.Abilities.Equal(&c.Abilities) {
-		svc.Abilities, svc.AbilitiesIndex = &c.Abilities, m.Index
+		svc.Abilities = &c.Abilities
+		svc.AbilitiesIndex = m.Index
 		s.putService(&svc, m)
 	}
+
 	if c.Abilities.Verify {
 		s.beginVerification(svc.ClusterName(), m)
 	}
@@ -131,7 +153,7 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 
 // Abilities returns what a cluster offers, if a member has reported it. The newest report gives the
 // capabilities, pools, stores and zones, so a lost member cannot keep old ones. An optional call must be in every
-// report, because any member may come to owe it.
+// report, because any member may have to make that call.
 func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 	var newest uint64
 	for svc := range s.Members(cluster) {
@@ -140,30 +162,47 @@ func (s *State) Abilities(cluster string) (all Abilities, reported bool) {
 			continue
 		}
 		if !reported {
-			all, reported = *a, true
+			all = *a
+			reported = true
 		}
+
 		if svc.AbilitiesIndex > newest {
-			all.Capabilities, all.Zones, all.ComputeHosts, all.Pools, newest = a.Capabilities, a.Zones, a.ComputeHosts, a.Pools, svc.AbilitiesIndex
-			all.Stores, all.ImageCache = a.Stores, a.ImageCache
+			newest = svc.AbilitiesIndex
+			all.Capabilities = a.Capabilities
+			all.Zones = a.Zones
+			all.ComputeHosts = a.ComputeHosts
+			all.Pools = a.Pools
+			all.Stores = a.Stores
+			all.ImageCache = a.ImageCache
 		}
-		all.narrow(a)
+		all.mergeOptionalCalls(a)
 	}
 	return all, reported
 }
 
-// narrow keeps the optional calls that another member has too.
-func (a *Abilities) narrow(other *Abilities) {
-	a.Transfers = a.Transfers || other.Transfers // a duty, not an offer
+// mergeOptionalCalls combines the optional driver calls of a with those of another member.
+func (a *Abilities) mergeOptionalCalls(other *Abilities) {
+	// The cluster offers these only if every member does.
 	a.Testify = a.Testify && other.Testify
 	a.Disks = a.Disks && other.Disks
 	a.Points = a.Points && other.Points
 	a.NoPoints = cmp.Or(a.NoPoints, other.NoPoints)
 	a.ReportsReplicas = a.ReportsReplicas && other.ReportsReplicas
-	a.Images, a.Revert, a.NameID = a.Images && other.Images, a.Revert && other.Revert, a.NameID && other.NameID
-	a.ManageSnapshots, a.GroupSnapshots = a.ManageSnapshots && other.ManageSnapshots, a.GroupSnapshots && other.GroupSnapshots
-	a.Ancestry, a.Owners, a.Blocks = a.Ancestry && other.Ancestry, a.Owners && other.Owners, a.Blocks && other.Blocks
-	a.Drill = a.Drill || other.Drill    // the steps of a drill go only to members that can
-	a.Verify = a.Verify || other.Verify // likewise
+	a.Images = a.Images && other.Images
+	a.Revert = a.Revert && other.Revert
+	a.NameID = a.NameID && other.NameID
+	a.ManageSnapshots = a.ManageSnapshots && other.ManageSnapshots
+	a.GroupSnapshots = a.GroupSnapshots && other.GroupSnapshots
+	a.Ancestry = a.Ancestry && other.Ancestry
+	a.Owners = a.Owners && other.Owners
+	a.Blocks = a.Blocks && other.Blocks
+
+	// One member is enough for these, because such work goes only to members that support it.
+	a.Drill = a.Drill || other.Drill
+	a.Verify = a.Verify || other.Verify
+
+	// This is a requirement: if one driver must be told about transfers, the cluster must make the call.
+	a.Transfers = a.Transfers || other.Transfers
 }
 
 // Zone returns the availability zone of a cluster's site, or of its active site if site is empty.

@@ -304,12 +304,12 @@ func (s *State) clusterOfService(host string) (string, bool) {
 	return "", false
 }
 
-// allReport reports whether the drivers of all members lack what a failover needs. Members
+// allReport reports whether a condition holds for the report of every member, and there is a report. Members
 // whose driver has not been told a site yet do not count.
-func (s *State) allReport(cluster string, lacks func(*Report) bool) bool {
+func (s *State) allReport(cluster string, holds func(*Report) bool) bool {
 	reported := false
 	for svc := range s.Members(cluster) {
-		if svc.Reported.Epoch > 0 && !lacks(&svc.Reported) {
+		if svc.Reported.Epoch > 0 && !holds(&svc.Reported) {
 			return false
 		}
 		reported = reported || svc.Reported.Epoch > 0

@@ -57,12 +57,12 @@ func (r *restoration) forgetsMigration(mg *Migration) bool {
 // The backup's snapshots were deleted before that.
 func (r *restoration) keepHome(v, present *Volume) {
 	_, migrates := r.now.Migration(v.ID)
-	unaffected := v.home() == present.home() && !migrates && v.MigrationStatus != migrating
+	unaffected := v.dataLocation() == present.dataLocation() && !migrates && v.MigrationStatus != migrating
 	if !r.has(migratesVolumes) || unaffected {
 		return
 	}
 
-	v.setHome(present.home()) //mutant:restore-undoes-a-migration
+	v.setDataLocation(present.dataLocation()) //mutant:restore-undoes-a-migration
 	v.CreatedZone = present.CreatedZone
 	v.MigrationStatus = present.MigrationStatus
 	v.Reference = present.Reference

@@ -6,21 +6,22 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
-// An owner can let a server wait for others of the project, see [RunServer.AwaitsTier]. That keeps the move
-// step open, but it must not keep the other projects from their cluster, or from a retry.
+// A project can group its instances into tiers, so that one instance waits for the recovery of others; see
+// [RunServer.AwaitsTier]. Such a wait keeps the run's move step open. It must not delay other projects, so the
+// cluster can be enabled, and failed instances can be retried, while only tier waits are left.
 
-// mayEnableDuringMove reports whether the run has done all that it can for its servers, except for such waits.
+// mayEnableDuringMove reports whether the run has finished all its servers, except those that wait for a tier.
 func (s *State) mayEnableDuringMove(r *Run) bool {
 	isDue := func(v RunServer) bool { return !v.State.Terminal() && !v.AwaitsTier }
 	return s.onlyTiersDelayMove(r) && !slices.ContainsFunc(r.Servers, isDue)
 }
 
-// mayRetryDuringMove reports whether the run has servers to retry, and only such waits keep it from stopping.
+// mayRetryDuringMove reports whether the run has servers to retry, and only tier waits keep it from stopping.
 func (s *State) mayRetryDuringMove(r *Run) bool {
 	return r.State == RunRunning && r.Outcome == "" && r.Count(ServerBlocked, ServerFailed) > 0 && s.onlyTiersDelayMove(r)
 }
 
-// onlyTiersDelayMove reports whether only such waits delay the end of a run's move. The move of another
+// onlyTiersDelayMove reports whether only tier waits delay the end of a run's move. The move of another
 // run counts if that run moves the servers of this one.
 func (s *State) onlyTiersDelayMove(r *Run) bool {
 	if r.firstStep(StepMove) == nil || !r.Reached(StepMove) {

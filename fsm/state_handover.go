@@ -20,11 +20,16 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 		return overtaken()
 	}
 	cl, ok := s.clusters.Get(to.ClusterName())
-	if !ok || to.CannotWork(cl) != nil && s.has(prefersAbleMembers) {
+	if !ok || (to.CannotWork(cl) != nil && s.has(prefersAbleMembers)) {
 		return overtaken()
 	}
-	if from, ok := s.services.Get(c.From); ok && (from.Stuck || c.Unable && !from.givesUp(cl)) { //mutant:moved-although-healed
-		return overtaken() // From may still be at work
+
+	// Refuse the move if From may still be making driver calls.
+	if from, ok := s.services.Get(c.From); ok {
+		hasRecovered := c.Unable && !from.givesUp(cl) //mutant:moved-although-healed
+		if from.Stuck || hasRecovered {
+			return overtaken()
+		}
 	}
 
 	for _, op := range s.Owed(c.From, maxMoved) {
@@ -34,7 +39,8 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 
 		s.dropOperation(&op)
 		moved := op
-		moved.Host, moved.Moved = to.Host, s.has(recordsSites)
+		moved.Host = to.Host
+		moved.Moved = s.has(recordsSites)
 		s.putOperation(&moved)
 	}
 
@@ -53,6 +59,8 @@ func (c MoveOperations) apply(s *State, m Meta) error {
 // operations, a freeze, or the work at old sites.
 func (s *State) planMove(cl *Cluster, o Observation) Command {
 	move := MoveOperations{Term: o.Term}
+
+	// Find the members that can work, and the first one whose work must move.
 	var able []Service
 	for svc := range s.Members(cl.Name) {
 		lost := o.LeaseExpired[svc.Host] && !svc.Stuck
@@ -60,15 +68,19 @@ func (s *State) planMove(cl *Cluster, o Observation) Command {
 		case o.Live[svc.Host] && svc.CannotWork(cl) == nil: //mutant:operations-move-to-the-broken
 			able = append(able, svc)
 		case move.From == "" && (lost || svc.givesUp(cl)) && s.owesWork(cl, svc.Host): //mutant:what-the-broken-owe-stays
-			move.From, move.Unable = svc.Host, !lost
+			move.From = svc.Host
+			move.Unable = !lost
 		}
 	}
 	if move.From == "" || len(able) == 0 {
 		return nil
 	}
+
+	// Prefer a member whose driver has switched to the current epoch.
 	move.To = able[0].Host
-	if told := slices.IndexFunc(able, func(v Service) bool { return v.Reported.Epoch == cl.Epoch }); told >= 0 {
-		move.To = able[told].Host
+	hasSwitched := func(v Service) bool { return v.Reported.Epoch == cl.Epoch }
+	if i := slices.IndexFunc(able, hasSwitched); i >= 0 {
+		move.To = able[i].Host
 	}
 	return move
 }

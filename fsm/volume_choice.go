@@ -15,7 +15,8 @@ type Room struct {
 	Limit int64  `cbor:"2,keyasint,omitempty"` // GiB that may be allocated; 0: any number
 }
 
-func (r Room) takes(s *State, cluster string, gib int64) bool {
+// hasCapacity reports whether the pool stays within its limit if gib more are allocated.
+func (r Room) hasCapacity(s *State, cluster string, gib int64) bool {
 	return r.Limit == 0 || gib <= r.Limit-s.Allocation(cluster, r.Pool).GiB //mutant:pool-overfilled
 }
 
@@ -28,27 +29,32 @@ type Choice struct {
 	Cost   int64  `cbor:"5,keyasint,omitempty"` // weight that it loses with each further GiB
 }
 
-// choose gives a volume the host and pool of the best choice that still has room. Of equal ones,
-// the emptier wins, and then the first.
+// choose gives a volume the host and pool of the best choice that still has capacity. Among equal weights,
+// the emptier pool wins, and then the first.
 func (s *State) choose(v *Volume, choices []Choice) *Refusal {
-	var full []string
-	var best float64
-	var least int64
+	var full []string // the cluster of each choice without capacity
+	var bestWeight float64
+	var bestAllocated int64
 	for i, c := range choices {
 		svc, _ := s.Service(c.Host)
 		cluster := svc.ClusterName()
-		if !c.Room.takes(s, cluster, v.Size) {
+		if !c.Room.hasCapacity(s, cluster, v.Size) {
 			full = append(full, cluster)
 			continue
 		}
 
-		now := s.Allocation(cluster, c.Room.Pool).GiB
+		// Correct the weight for what was allocated after the request's node had weighed the pool.
+		allocated := s.Allocation(cluster, c.Room.Pool).GiB
 		// The outer conversion forbids a fused operation, which would round differently on some processors.
-		weight := float64(c.Weight) - float64(float64(c.Cost)*float64(now-c.Seen))
+		weight := float64(c.Weight) - float64(float64(c.Cost)*float64(allocated-c.Seen))
 
-		// If all earlier choices were full, this is the first candidate.
-		if len(full) == i || weight > best || weight == best && now < least {
-			v.Host, v.Pool, best, least = c.Host, c.Room.Pool, weight, now
+		isFirstCandidate := len(full) == i
+		winsTie := weight == bestWeight && allocated < bestAllocated
+		if isFirstCandidate || weight > bestWeight || winsTie {
+			v.Host = c.Host
+			v.Pool = c.Room.Pool
+			bestWeight = weight
+			bestAllocated = allocated
 		}
 	}
 

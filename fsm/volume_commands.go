@@ -42,7 +42,7 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 	copiesData := v.SnapshotID != "" || v.SourceVolumeID != "" || c.BackupID != ""
 	if !copiesData {
 		op.Untyped = c.Untyped
-		op.Formats, err = s.formats(&v, &c.Image)
+		op.Formats, err = s.needsLUKSFormat(&v, &c.Image)
 		if err != nil {
 			return err
 		}
@@ -368,7 +368,7 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 			return err
 		}
 	}
-	if !c.Room.takes(s, record.clusterName(), growth) {
+	if !c.Room.hasCapacity(s, record.clusterName(), growth) {
 		return poolsFilled(record.clusterName())
 	}
 

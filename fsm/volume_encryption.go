@@ -30,10 +30,11 @@ func (e *Encryption) Native() bool {
 	return (e.Provider == "luks" || strings.HasSuffix(e.Provider, "LuksEncryptor")) && e.Cipher == LUKSCipher
 }
 
-// Like reports whether the bytes of a volume mean the same under both.
+// Like reports whether both encryptions store data in the same format, so that a retype need not copy the volume.
 func (e *Encryption) Like(other *Encryption) bool {
-	sameFormat := e.Provider == other.Provider || e.Native() && other.Native()
-	return (e.ID == "") == (other.ID == "") && sameFormat && e.Cipher == other.Cipher && e.KeySize == other.KeySize
+	bothOrNeither := (e.ID == "") == (other.ID == "")
+	sameProvider := e.Provider == other.Provider || (e.Native() && other.Native())
+	return bothOrNeither && sameProvider && e.Cipher == other.Cipher && e.KeySize == other.KeySize
 }
 
 // Encrypted reports whether volumes of the type are encrypted.
@@ -60,13 +61,16 @@ func (c SetEncryption) apply(s *State, m Meta) error {
 		return refuseField(ErrConflict, VolumeTypeInUse, "volume_type_id", c.TypeID)
 	}
 	s.retainVolumeType(t, m)
+
 	switch e := &c.Encryption; e.ID {
-	case "":
+	case "": // removed
 		*e = Encryption{}
-	case t.Encryption.ID:
-		e.CreatedAt, e.UpdatedAt = t.Encryption.CreatedAt, m.At
-	default:
-		e.CreatedAt, e.UpdatedAt = m.At, 0
+	case t.Encryption.ID: // updated
+		e.CreatedAt = t.Encryption.CreatedAt
+		e.UpdatedAt = m.At
+	default: // created
+		e.CreatedAt = m.At
+		e.UpdatedAt = 0
 	}
 	t.Encryption = c.Encryption
 	s.volumeTypes.Set(t.ID, &t)
@@ -86,10 +90,11 @@ func sameEncryption(field, value, oneKey, otherKey string) error {
 	return refuseField(ErrConflict, EncryptionDiffers, field, value)
 }
 
-// formats reports whether a member must encrypt a volume anew when it gives it an image, or no bytes.
-func (s *State) formats(v *Volume, image *Image) (bool, error) {
+// needsLUKSFormat reports whether a member must write a new LUKS header when it fills a volume from an image.
+// The image is zero for an empty volume.
+func (s *State) needsLUKSFormat(v *Volume, image *Image) (bool, error) {
 	switch {
-	case image.Encrypted:
+	case image.Encrypted: // it brings its own header, and the volume needs a key
 		return false, sameEncryption("image_id", image.ID, image.ID, v.KeyID)
 	case v.KeyID == "":
 		return false, nil
@@ -131,7 +136,8 @@ func (s *State) KeysOf(volume string) (keys []string) {
 	keys = []string{v.KeyID}
 	ids, _ := s.snapshotsIn(volume)
 	for _, id := range ids {
-		if sn, _ := deref(s.snapshots.Get(id)); !slices.Contains(keys, cmp.Or(sn.KeyID, v.KeyID)) {
+		sn, _ := deref(s.snapshots.Get(id))
+		if sn.KeyID != "" && !slices.Contains(keys, sn.KeyID) {
 			keys = append(keys, sn.KeyID)
 		}
 	}
@@ -160,13 +166,24 @@ func (s *State) UnusedKeys(keys []string) []string {
 	for _, key := range keys {
 		unused[key] = key != ""
 	}
+
 	s.volumes.Scan(func(_ string, r *record) bool {
 		delete(unused, r.rare().keyID)
 		return true
 	})
-	s.snapshots.Scan(func(_ string, sn *Snapshot) bool { delete(unused, sn.KeyID); return true }) //mutant:key-of-a-snapshot-deleted
-	s.backups.Scan(func(_ string, b *VolumeBackup) bool { delete(unused, b.KeyID); return true })
-	s.operations.Scan(func(_ uint64, op *Operation) bool { delete(unused, op.KeyID); return true })
+	s.snapshots.Scan(func(_ string, sn *Snapshot) bool {
+		delete(unused, sn.KeyID) //mutant:key-of-a-snapshot-deleted
+		return true
+	})
+	s.backups.Scan(func(_ string, b *VolumeBackup) bool {
+		delete(unused, b.KeyID)
+		return true
+	})
+	s.operations.Scan(func(_ uint64, op *Operation) bool {
+		delete(unused, op.KeyID)
+		return true
+	})
+
 	for k := range tree.Values(s.retiredKeys) {
 		if unused[k.KeyID] && s.needsRetiredKey(&k) {
 			delete(unused, k.KeyID)
@@ -182,8 +199,8 @@ func (s *State) AtWork(id string) bool {
 	return migrates || g.Status == GroupDeleting || len(s.JobsOf(id)) > 0 || s.workedOn(id)
 }
 
-// checkRoomForHeader rejects the encryption of a plain volume that may not grow by 1 GiB.
-func (s *State) checkRoomForHeader(v *Volume, volumeType string) error {
+// checkQuotaForHeader rejects the encryption of a plain volume that may not grow by 1 GiB.
+func (s *State) checkQuotaForHeader(v *Volume, volumeType string) error {
 	return cmp.Or(s.checkSize(volumeType, v.Size+1), s.checkLimits(v.ProjectID, []limited{
 		{ResourceGigabytes, s.Usage(v.ProjectID).Gigabytes, 1},
 		{ResourceGigabytes + "_" + volumeType, s.UsageOfType(v.ProjectID, volumeType).Gigabytes, v.Size + 1},

@@ -52,7 +52,9 @@ func (c CopyGroup) apply(s *State, m Meta) error {
 	}
 
 	g := c.Group
-	g.GroupType, g.VolumeTypes, g.Cluster = source.GroupType, source.VolumeTypes, source.Cluster
+	g.GroupType = source.GroupType
+	g.VolumeTypes = source.VolumeTypes
+	g.Cluster = source.Cluster
 	if err := s.admitGroup(&g, m); err != nil {
 		return err
 	}
@@ -70,7 +72,8 @@ func (c CopyGroup) apply(s *State, m Meta) error {
 	}
 
 	// If the storage keeps groups, the volumes wait until it has created the group.
-	if s.storeGroup(&g); !g.Stored {
+	s.storeGroup(&g)
+	if !g.Stored {
 		s.fillGroup(&g, m)
 	}
 	return nil
@@ -97,15 +100,23 @@ func (c CopyGroup) source(s *State) (*Group, error) {
 // volume returns the volume that a copy asks for.
 func (c CopyGroup) volume(s *State, each Copy) Volume {
 	v := Volume{ID: each.ID, ProjectID: c.Group.ProjectID, UserID: c.Group.UserID, GroupID: c.Group.ID, KeyID: each.KeyID}
+
+	// The source is a volume, or a snapshot of one.
 	var sn Snapshot
 	if c.Group.GroupSnapshotID == "" {
 		v.SourceVolumeID = each.Source
 	} else {
 		sn, _ = s.Snapshot(each.Source)
+		v.SnapshotID = sn.ID
 	}
+
 	from, _ := s.stored(cmp.Or(sn.VolumeID, v.SourceVolumeID))
-	v.SnapshotID, v.Size, v.Host = sn.ID, cmp.Or(sn.Size, from.Size), s.ownerFor(&from, c.Host)
-	v.VolumeType, v.Replicated, v.Multiattach, v.Bootable = from.VolumeType, from.Replicated, from.Multiattach, from.Bootable
+	v.Size = cmp.Or(sn.Size, from.Size)
+	v.Host = s.ownerFor(&from, c.Host)
+	v.VolumeType = from.VolumeType
+	v.Replicated = from.Replicated
+	v.Multiattach = from.Multiattach
+	v.Bootable = from.Bootable
 	return v
 }
 
@@ -142,7 +153,7 @@ func (c EndOperation) failCopies(s *State, op *Operation, cl *Cluster, m Meta) {
 	}
 }
 
-// settleCopy ends the creation of a group once none of its volumes waits for its own.
+// settleCopy ends the creation of a group once the creation of each of its volumes has ended.
 func (s *State) settleCopy(group string, m Meta) {
 	if g, ok := s.groups.Get(group); !ok || !g.filling() {
 		return

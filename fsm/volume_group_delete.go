@@ -41,9 +41,13 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 		if err != nil || v.busy() { // its deletion is under way
 			continue
 		}
-		v.PreviousStatus, v.Status, v.Nominal = v.Status, StatusDeleting, false
+		v.PreviousStatus = v.Status
+		v.Status = StatusDeleting
+		v.Nominal = false
 		s.putVolume(v, m)
-		s.oweNth(&Operation{Kind: v.deletion(), VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m) //mutant:group-deletes-what-is-not-ours
+
+		kind := v.deletion() //mutant:group-deletes-what-is-not-ours
+		s.oweNth(&Operation{Kind: kind, VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m)
 	}
 
 	g.Status = GroupDeleting
@@ -53,7 +57,7 @@ func (c DeleteGroup) apply(s *State, m Meta) error {
 
 func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 	cl, ok := s.clusters.Get(g.Cluster)
-	if !ok || len(volumes) > 0 && s.memberOr(g.Cluster, "") == "" {
+	if !ok || (len(volumes) > 0 && s.memberOr(g.Cluster, "") == "") {
 		return refuseField(ErrConflict, NoServiceLeft, "group_id", g.ID, g.Cluster)
 	}
 	if err := s.serves(cl); err != nil {

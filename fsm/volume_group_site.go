@@ -91,7 +91,7 @@ func (s *State) Moves(cluster, group string) iter.Seq[GroupMove] {
 			return
 		}
 		for g := range tree.Values(s.groups) {
-			if g.Cluster != cluster || !g.Replicated || group != "" && g.ID != group {
+			if g.Cluster != cluster || !g.Replicated || (group != "" && g.ID != group) {
 				continue
 			}
 			if !yield(GroupMove{ID: g.ID, From: cl.siteOf(&g).backend}) {
@@ -115,20 +115,22 @@ func (c SetGroupReplication) apply(s *State, m Meta) error {
 		return err
 	}
 
-	verb, next := "enable", ReplicationEnabled
-	statuses, replication := []string{"available"}, []string{"disabled", "enabled"}
-	if !c.Enabled {
-		verb, next = "disable", ReplicationDisabled
-		statuses, replication = []string{"available", "error"}, []string{"enabled", "error"}
+	next := ReplicationEnabled
+	if c.Enabled {
+		err = s.checkReplicated(g, "enable", []string{"available"}, []string{"disabled", "enabled"})
+	} else {
+		next = ReplicationDisabled
+		err = s.checkReplicated(g, "disable", []string{"available", "error"}, []string{"enabled", "error"})
 	}
-	if err := s.checkReplicated(g, verb, statuses, replication); err != nil {
+	if err != nil {
 		return err
 	}
 
 	// If the storage keeps the group, it must enable the replication first. The status then changes at the end of
 	// that operation.
 	if !g.Stored || !c.Enabled {
-		g.ReplicationStatus, g.Switch.FailedEpoch = next, 0
+		g.ReplicationStatus = next
+		g.Switch.FailedEpoch = 0
 	} else if err := s.changeStored(g, &Operation{Kind: OpReplicateGroup}); err != nil {
 		return err
 	}

@@ -66,7 +66,10 @@ func (s *State) dropGroupSnapshot(gs *GroupSnapshot) {
 // failover that left a volume behind.
 func (s *State) GroupSnapshot(id string) (GroupSnapshot, bool) {
 	gs, ok := deref(s.groupSnapshots.Get(id))
-	failed := func(id string) bool { sn, _ := s.Snapshot(id); return sn.Status.failed() }
+	failed := func(id string) bool {
+		sn, _ := s.Snapshot(id)
+		return sn.Status.failed()
+	}
 	if gs.Status == StatusAvailable && slices.ContainsFunc(gs.Snapshots, failed) {
 		gs.Status = StatusError
 	}
@@ -96,7 +99,8 @@ func (sn *Snapshot) refuseGrouped() error {
 func (s *State) leaveGroupSnapshot(sn *Snapshot) {
 	if gs, ok := deref(s.groupSnapshots.Get(sn.GroupSnapshotID)); ok {
 		gs.Snapshots = slices.DeleteFunc(slices.Clone(gs.Snapshots), func(id string) bool { return id == sn.ID })
-		gs.Status, gs.Nominal = StatusError, false
+		gs.Status = StatusError
+		gs.Nominal = false
 		s.groupSnapshots.Set(gs.ID, &gs)
 	}
 }
@@ -118,21 +122,37 @@ func (c CreateGroupSnapshot) apply(s *State, m Meta) error {
 		return err
 	}
 
-	gs.GroupType, gs.Status, gs.Nominal, gs.Snapshots = g.GroupType, StatusCreating, false, nil
-	gs.CreatedAt, gs.UpdatedAt, gs.Index = m.At, 0, s.place(m)
+	// Set the fields that a request may not choose.
+	gs.GroupType = g.GroupType
+	gs.Status = StatusCreating
+	gs.Nominal = false
+	gs.Snapshots = nil
+	gs.CreatedAt = m.At
+	gs.UpdatedAt = 0
+	gs.Index = s.place(m)
 
 	// Add the snapshots one by one, so that the quota check of each counts the earlier ones. A refusal removes
 	// them again.
 	host := c.Host
 	for _, each := range c.Copies {
-		asked := Snapshot{ID: each.ID, VolumeID: each.Source, ProjectID: gs.ProjectID, UserID: gs.UserID, Name: gs.Name, Description: gs.Description}
+		asked := Snapshot{
+			ID:          each.ID,
+			VolumeID:    each.Source,
+			ProjectID:   gs.ProjectID,
+			UserID:      gs.UserID,
+			Name:        gs.Name,
+			Description: gs.Description,
+		}
 		sn, op, err := CreateSnapshot{Snapshot: asked, Force: true, Host: host}.admit(s, m)
 		if err != nil {
 			s.dropSnapshots(gs.Snapshots)
 			return err
 		}
-		sn.GroupSnapshotID, gs.Snapshots, host = gs.ID, append(gs.Snapshots, sn.ID), op.Host
+
+		sn.GroupSnapshotID = gs.ID
 		s.addSnapshot(sn)
+		gs.Snapshots = append(gs.Snapshots, sn.ID)
+		host = op.Host // one member takes all snapshots
 	}
 
 	s.addGroupSnapshot(&gs)
@@ -179,7 +199,8 @@ func (c DeleteGroupSnapshot) apply(s *State, m Meta) (err error) {
 	for _, id := range gs.Snapshots {
 		s.announce(id, StatusDeleting, m)
 	}
-	gs.Status, gs.Nominal = StatusDeleting, false
+	gs.Status = StatusDeleting
+	gs.Nominal = false
 	s.putGroupSnapshot(&gs, m)
 	s.owe(&Operation{Kind: OpDeleteGroupSnapshot, GroupSnapshotID: gs.ID, Snapshots: gs.Snapshots, Host: op.Host, Cluster: op.Cluster}, m)
 	return nil
@@ -200,7 +221,8 @@ func (c ResetGroupSnapshot) apply(s *State, m Meta) error {
 	if gs.busy() {
 		return busyRefusal(gs.Status)
 	}
-	gs.Status, gs.Nominal = c.Status, s.nominal(c.Status)
+	gs.Status = c.Status
+	gs.Nominal = s.nominal(c.Status)
 	s.putGroupSnapshot(&gs, m)
 	return nil
 }

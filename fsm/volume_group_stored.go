@@ -11,17 +11,24 @@ func (g *Group) busy() bool { return g.Status.changing() && !g.Nominal }
 
 // storeGroup has the storage create a new group, if it keeps groups. The caller stores the group.
 func (s *State) storeGroup(g *Group) {
-	g.Stored = s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) && s.oweGroup(g, GroupCreating, &Operation{Kind: OpCreateGroup})
+	g.Stored = false
+	if s.allReport(g.Cluster, func(r *Report) bool { return r.KeepsGroups }) {
+		g.Stored = s.oweGroup(g, GroupCreating, &Operation{Kind: OpCreateGroup})
+	}
 }
 
 // oweGroup records an operation on a group. The caller stores the group. It reports false if the
 // cluster has no member left.
 func (s *State) oweGroup(g *Group, status GroupStatus, op *Operation) bool {
-	op.GroupID, op.Cluster, op.Host = g.ID, g.Cluster, s.memberOr(g.Cluster, "")
+	op.GroupID = g.ID
+	op.Cluster = g.Cluster
+	op.Host = s.memberOr(g.Cluster, "")
 	if op.Host == "" {
 		return false
 	}
-	g.Status, g.Nominal = status, false
+
+	g.Status = status
+	g.Nominal = false
 	s.owe(op, Meta{Index: s.index})
 	return true
 }
@@ -64,7 +71,8 @@ func (c EndOperation) endGroup(s *State, op *Operation, cl *Cluster, m Meta) {
 		}
 		c.Update.set(&g.ProviderData, c.Update.ProviderData, FieldProviderData)
 		if g.Replicated && (op.Kind == OpReplicateGroup || c.Replicating) {
-			g.ReplicationStatus, g.Switch.FailedEpoch = ReplicationEnabled, 0
+			g.ReplicationStatus = ReplicationEnabled
+			g.Switch.FailedEpoch = 0
 		}
 	}
 

@@ -65,7 +65,7 @@ func (c ReimageVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	op := &Operation{Kind: OpReimageVolume, Host: s.ownerFor(v, c.Host), Image: c.Image, ImageMetadata: metadata, KeyID: c.KeyID}
-	if op.Formats, err = s.formats(v, &c.Image); err != nil {
+	if op.Formats, err = s.needsLUKSFormat(v, &c.Image); err != nil {
 		return err
 	}
 

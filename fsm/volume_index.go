@@ -22,7 +22,7 @@ const (
 	indexedFields = iota
 )
 
-// listed is a record in an index. It does not point to the record, so that most changes need not touch the indexes.
+// listed is the key of a record in an index. It does not point to the record, so that most changes need not touch the indexes.
 type listed struct {
 	text  string
 	index uint64 // see [Volume.Index]
@@ -66,44 +66,45 @@ func (all *volumeIndexes) copy() (copies volumeIndexes) {
 	return copies
 }
 
-// replace lists a record in place of an old one. Either may be nil.
+// replace updates the indexes when record r replaces old. Either may be nil.
 func (all *volumeIndexes) replace(old, r *record) {
-	var was, is [indexedFields]listed
+	var oldKeys, newKeys [indexedFields]listed
 	if old != nil {
-		was = old.listed()
+		oldKeys = old.listed()
 	}
 	if r != nil {
-		is = r.listed()
+		newKeys = r.listed()
 	}
-	for field, l := range all {
-		if old != nil && r != nil && was[field] == is[field] {
+
+	for field, index := range all {
+		if old != nil && r != nil && oldKeys[field] == newKeys[field] {
 			continue
 		}
 		if old != nil {
-			l.Delete(was[field])
+			index.Delete(oldKeys[field])
 		}
 		if r != nil {
-			l.Set(is[field])
+			index.Set(newKeys[field])
 		}
 	}
 }
 
-// load fills empty indexes. In order, that is several times quicker than by replace.
+// load fills empty indexes. Loading sorted keys is several times faster than calling replace for each record.
 func (all *volumeIndexes) load(records []*record) {
 	type keyed struct {
 		listed
 
-		start uint64
+		prefix uint64 // see sortPrefix
 	}
 	sorted := make([]keyed, len(records))
 	for field, l := range all {
 		for i, r := range records {
 			v := r.listed()[field]
-			sorted[i] = keyed{v, startOf(v.text)}
+			sorted[i] = keyed{v, sortPrefix(v.text)}
 		}
 		slices.SortFunc(sorted, func(a, b keyed) int {
-			if a.start != b.start {
-				return cmp.Compare(a.start, b.start)
+			if a.prefix != b.prefix {
+				return cmp.Compare(a.prefix, b.prefix)
 			}
 			return a.compare(b.listed)
 		})
@@ -113,12 +114,13 @@ func (all *volumeIndexes) load(records []*record) {
 	}
 }
 
-// startOf returns a number that orders texts like [CompareText], unless they begin alike. A sort then
-// need not fetch most of them from memory.
-func startOf(text string) uint64 {
+// sortPrefix returns the first 8 bytes of a text in upper case, as a number. Different prefixes have the order of
+// [CompareText], so a sort rarely needs to fetch the texts from memory.
+func sortPrefix(text string) uint64 {
 	upper := make([]byte, 0, 8+utf8.UTFMax)
 	for _, r := range text {
-		if upper = utf8.AppendRune(upper, unicode.ToUpper(r)); len(upper) >= 8 {
+		upper = utf8.AppendRune(upper, unicode.ToUpper(r))
+		if len(upper) >= 8 {
 			break
 		}
 	}
@@ -128,12 +130,23 @@ func startOf(text string) uint64 {
 // VolumesWith is like [State.Volumes], but may leave out those whose field differs from a text by
 // [CompareText]. The caller must still compare, and so learns how many volumes were looked at.
 func (s *State) VolumesWith(field VolumeField, text string, before uint64) iter.Seq[Volume] {
-	if s.VolumeCount() == 0 || field == ByStatus && CompareText(text, string(StatusError)) == 0 && !s.allInReach() { //mutant:volumes-out-of-reach-not-listed
+	if s.VolumeCount() == 0 {
 		return s.Volumes(before)
 	}
+
+	// The index has the stored status, so it misses the volumes that only appear to be in error.
+	wantsErrors := field == ByStatus && CompareText(text, string(StatusError)) == 0
+	if wantsErrors && !s.allInReach() { //mutant:volumes-out-of-reach-not-listed
+		return s.Volumes(before)
+	}
+
+	newest := listed{text, cmp.Or(before, math.MaxUint64) - 1}
 	return func(yield func(Volume) bool) {
-		s.indexes[field].Descend(listed{text, cmp.Or(before, math.MaxUint64) - 1}, func(l listed) bool {
-			return CompareText(l.text, text) == 0 && s.yieldListed(l, yield)
+		s.indexes[field].Descend(newest, func(l listed) bool {
+			if CompareText(l.text, text) != 0 {
+				return false // past the last match
+			}
+			return s.yieldListed(l, yield)
 		})
 	}
 }
@@ -161,9 +174,18 @@ func (s *State) allInReach() bool {
 // reverse. It begins after a volume, unless that is nil.
 func (s *State) VolumesByName(after *Volume, reverse bool) iter.Seq[Volume] {
 	return func(yield func(Volume) bool) {
-		each := func(l listed) bool { return after != nil && l.index == after.Index || s.yieldListed(l, yield) }
-		switch names := s.indexes[ByName]; {
-		case s.VolumeCount() == 0:
+		if s.VolumeCount() == 0 {
+			return
+		}
+		each := func(l listed) bool {
+			if after != nil && l.index == after.Index {
+				return true // skip the marker itself
+			}
+			return s.yieldListed(l, yield)
+		}
+
+		names := s.indexes[ByName]
+		switch {
 		case after == nil && reverse:
 			names.Reverse(each)
 		case after == nil:
@@ -176,6 +198,7 @@ func (s *State) VolumesByName(after *Volume, reverse bool) iter.Seq[Volume] {
 	}
 }
 
+// yieldListed yields the volume of an index key, unless that volume is internal.
 func (s *State) yieldListed(l listed, yield func(Volume) bool) (more bool) {
 	id, _ := s.volumeOrder.Get(l.index)
 	v, ok := s.usersVolume(id)

@@ -14,7 +14,7 @@ type VolumeRole string
 const (
 	RoleCopy    VolumeRole = "copy"    // at the destination of a [Migration]
 	RoleCache   VolumeRole = "cache"   // holds an image, see [ImageCache]
-	RoleRemains VolumeRole = "remains" // the leader has it deleted as soon as it is within reach
+	RoleRemains VolumeRole = "remains" // no longer needed; deleted as soon as its site is active
 
 	// RoleRetained marks a deleted volume that is still recoverable. Unlike the others, it keeps its project.
 	RoleRetained VolumeRole = "retained"
@@ -36,7 +36,7 @@ func (s *State) InternalVolumes() iter.Seq[Volume] {
 	}
 }
 
-// usersVolume is [State.Volume] for lists.
+// usersVolume is like [State.Volume], but does not find internal volumes.
 func (s *State) usersVolume(id string) (Volume, bool) {
 	v, ok := s.Volume(id)
 	return v, ok && v.Role == ""
@@ -54,10 +54,13 @@ func (s *State) replaceVolume(v *Volume, m Meta) {
 	s.putDoubt(&doubt)
 }
 
-// discard gives an internal volume up. An operation on it still ends as usual.
+// discard marks an internal volume for deletion. A running operation on it still ends as usual.
 func (s *State) discard(id string, m Meta) {
 	if v, _, err := s.editVolume(id); err == nil {
-		v.Role, v.Cached, v.KeyID, v.MigrationStatus = RoleRemains, "", "", ""
+		v.Role = RoleRemains
+		v.Cached = ""
+		v.KeyID = ""
+		v.MigrationStatus = ""
 		s.putVolume(v, m)
 	}
 }
@@ -72,25 +75,35 @@ func (c DeleteRemains) apply(s *State, m Meta) error {
 	if err != nil || !s.mayDeleteRemains(v) { //mutant:any-volume-deleted-as-remains
 		return overtaken()
 	}
-	v.Role, v.Cached = RoleRemains, ""
-	s.oweAs(v, StatusDeleting, &Operation{Kind: OpDeleteVolume, VolumeID: v.ID, Cluster: v.clusterName(), Host: s.ownerFor(v, "")}, m)
+
+	v.Role = RoleRemains
+	v.Cached = ""
+	op := &Operation{Kind: OpDeleteVolume, VolumeID: v.ID, Cluster: v.clusterName(), Host: s.ownerFor(v, "")}
+	s.oweAs(v, StatusDeleting, op, m)
 	return nil
 }
 
+// mayDeleteRemains reports whether an internal volume is no longer needed, and a member can delete it now.
 func (s *State) mayDeleteRemains(v *Volume) bool {
-	if v.busy() || v.Role != RoleRemains && !v.staleInCache() {
+	isUnneeded := v.Role == RoleRemains || v.isFailedCacheEntry()
+	if v.busy() || !isUnneeded {
 		return false
 	}
+
 	cl, _ := s.Cluster(v.clusterName())
 	_, lost := s.lostAt(v)
-	return !lost && s.serves(&cl) == nil && s.ownerFor(v, "") != "" && !s.attached(v.ID) && s.refuseHeld("", v.ID) == nil
+	if lost || s.serves(&cl) != nil || s.ownerFor(v, "") == "" {
+		return false // no member can reach the volume
+	}
+	return !s.attached(v.ID) && s.refuseHeld("", v.ID) == nil
 }
 
 // planRemains returns the next deletion that is due, or nil.
 func (s *State) planRemains(now Time) (cmd Command) {
 	s.internal.Scan(func(id string, _ struct{}) bool {
 		v, _ := s.stored(id)
-		if (v.Status != StatusErrorDeleting || now-v.UpdatedAt > retryDiscard) && s.mayDeleteRemains(&v) {
+		justFailed := v.Status == StatusErrorDeleting && now-v.UpdatedAt <= retryDiscard
+		if !justFailed && s.mayDeleteRemains(&v) {
 			cmd = DeleteRemains{ID: id}
 		}
 		return cmd == nil
@@ -100,10 +113,12 @@ func (s *State) planRemains(now Time) (cmd Command) {
 
 // refuseInternalVolumes rejects an export that would leave data on the storage of which Cinder knows nothing.
 func (s *State) refuseInternalVolumes() error {
+	// A volume that no member can delete must not block the export, unless a migration still uses it.
 	left := slices.DeleteFunc(slices.Collect(s.InternalVolumes()), func(v Volume) bool {
 		_, lost := s.LostAt(v.ID)
 		return v.Role != RoleCopy && (lost || s.ownerFor(&v, "") == "")
 	})
+
 	switch {
 	case s.disks.Len() > 0:
 		return refuse(ErrConflict, ExportOfDisks)

@@ -129,7 +129,7 @@ func (c MigrateVolume) newCopy(s *State, v *Volume, m Meta) (*Volume, error) {
 		}
 	}
 	if v.KeyID == "" && dest.KeyID != "" {
-		if err := s.checkRoomForHeader(v, dest.VolumeType); err != nil {
+		if err := s.checkQuotaForHeader(v, dest.VolumeType); err != nil {
 			return nil, err
 		}
 	}

@@ -59,7 +59,7 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 // takeStorage points a record at the storage of another record.
 func (v *Volume) takeStorage(from *Volume) {
 	v.setFacts(from.facts())
-	v.setHome(from.home())
+	v.setDataLocation(from.dataLocation())
 	v.NameID = cmp.Or(from.NameID, from.ID)
 	v.VolumeType = from.VolumeType
 	v.Multiattach = from.Multiattach

@@ -56,11 +56,14 @@ func (s *State) notice(kind, id string) (n Notice) {
 	case ofSnapshot:
 		if n.Snapshot, ok = pointTo(s.VisibleSnapshot(id)); ok {
 			v, _ := s.Volume(n.Snapshot.VolumeID)
-			n.Zone, n.Snapshot.ProviderLocation, n.Snapshot.ImageMetadata = s.ZoneOf(&v), "", nil
+			n.Zone = s.ZoneOf(&v)
+			n.Snapshot.ProviderLocation = ""
+			n.Snapshot.ImageMetadata = nil
 		}
 	case ofGroup:
 		if n.Group, ok = pointTo(s.VisibleGroup(id)); ok {
-			n.Zone, n.Group.ProviderData = s.ZoneOfGroup(n.Group), ""
+			n.Zone = s.ZoneOfGroup(n.Group)
+			n.Group.ProviderData = ""
 		}
 	case ofGroupSnapshot:
 		n.GroupSnapshot, ok = pointTo(s.GroupSnapshot(id))
@@ -91,15 +94,34 @@ func pointTo[V any](v V, ok bool) (*V, bool) { return &v, ok }
 func (s *State) describeVolume(n *Notice) {
 	v := n.Volume
 	t, _ := s.TypeNamed(cmp.Or(v.VolumeType, DefaultTypeName))
-	n.Zone, n.Related = s.ZoneOf(v), t.ID
+	n.Zone = s.ZoneOf(v)
+	n.Related = t.ID
+
 	*v = Volume{
-		ID: v.ID, ProjectID: v.ProjectID, UserID: v.UserID, Name: v.Name, Size: v.Size, Status: v.Status, CreatedAt: v.CreatedAt,
-		Host: v.Host, Pool: v.PoolName(), Origin: v.Origin, SnapshotID: v.SnapshotID, Metadata: v.Metadata, ImageMetadata: v.ImageMetadata,
-		ReplicationStatus: v.ReplicationStatus, ReplicationExtendedStatus: v.ReplicationExtendedStatus, ReplicationDriverData: v.ReplicationDriverData,
+		ID:            v.ID,
+		ProjectID:     v.ProjectID,
+		UserID:        v.UserID,
+		Name:          v.Name,
+		Size:          v.Size,
+		Status:        v.Status,
+		CreatedAt:     v.CreatedAt,
+		Host:          v.Host,
+		Pool:          v.PoolName(),
+		Origin:        v.Origin,
+		SnapshotID:    v.SnapshotID,
+		Metadata:      v.Metadata,
+		ImageMetadata: v.ImageMetadata,
+
+		ReplicationStatus:         v.ReplicationStatus,
+		ReplicationExtendedStatus: v.ReplicationExtendedStatus,
+		ReplicationDriverData:     v.ReplicationDriverData,
 	}
+
+	// Connectors and exports may contain credentials.
 	n.Attachments = s.Attachments(v.ID)
 	for i := range n.Attachments {
-		n.Attachments[i].Connector, n.Attachments[i].Export = "", Export{}
+		n.Attachments[i].Connector = ""
+		n.Attachments[i].Export = Export{}
 	}
 }
 
@@ -184,9 +206,16 @@ func (s *State) tellEnded(op *Operation, problem string) {
 	if s.pendingNotices == nil {
 		return
 	}
+
+	// An operation can fail without an error from the driver: the state fails an adoption that exceeds the quota.
+	last, hasFailure := s.failureOf(op.VolumeID, op.snapshot())
+	failed := problem != "" || (hasFailure && last.Kind == op.Kind)
+	if failed && op.Kind != OpRevertVolume {
+		return
+	}
+
 	verb := op.Kind.noticeVerb()
-	switch last, failed := s.failureOf(op.VolumeID, op.snapshot()); { // the state itself fails an adoption beyond the quota
-	case (problem != "" || failed && last.Kind == op.Kind) && op.Kind != OpRevertVolume:
+	switch {
 	case op.Kind == OpRetypeVolume:
 		s.tellOperation(op, "retype")
 	case verb != "":
@@ -199,7 +228,9 @@ func (s *State) tellGone(kind, id string) {
 	if s.pendingNotices == nil {
 		return
 	}
-	n, verb := s.notice(kind, id), "delete"
+
+	n := s.notice(kind, id)
+	verb := "delete"
 	if _, status, _ := n.billed(); kind == ofVolume && status == StatusUnmanaging {
 		verb = "unmanage"
 	}
@@ -226,5 +257,5 @@ func (s *State) announcesRemoval(kind, id string) bool {
 		b, _ := s.VolumeBackup(id)
 		return b.Status.removes()
 	}
-	return true // each DeleteGroup tells it
+	return true // for a group, DeleteGroup has posted it
 }

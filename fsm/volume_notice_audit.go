@@ -115,7 +115,9 @@ func (s *State) Existed(begin, end Time, limit int) (notices []Notice, next Adva
 		_, status, _ := n.billed()
 
 		// A deleted record is reported as it last was, unless it was deleted before the period began.
-		if _, revived := s.revived.Get(key); n.Event == "" || revived && !status.healthy() {
+		_, revived := s.revived.Get(key)
+		isDeleted := n.Event == "" || (revived && !status.healthy())
+		if isDeleted {
 			last, ok := s.deleted.Get(key)
 			if !ok || last.At <= begin {
 				continue
@@ -124,7 +126,8 @@ func (s *State) Existed(begin, end Time, limit int) (notices []Notice, next Adva
 		}
 
 		if _, _, created := n.billed(); created < end {
-			n.Event, n.At = kind+".exists", end
+			n.Event = kind + ".exists"
+			n.At = end
 			notices = append(notices, n)
 		}
 	}
@@ -190,8 +193,12 @@ func (c AdvanceAudit) apply(s *State, _ Meta) error { //nolint:unparam // as all
 		s.outbox.DeletedBytes -= p.size()
 	}
 
-	if a.Ending, a.After = c.End, c.To; c.To == "" {
-		a.Reported, a.Ending = c.End, 0
+	a.After = c.To
+	if c.To == "" { // the period is complete
+		a.Reported = c.End
+		a.Ending = 0
+	} else {
+		a.Ending = c.End
 	}
 	return nil
 }

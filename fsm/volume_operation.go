@@ -53,7 +53,7 @@ type Operation struct {
 type operationTable struct {
 	operations tree.Map[uint64, *Operation]
 	owed       tree.Map[string, uint64]     // host/operation -> operation
-	readers    tree.Map[uint64, *Operation] // those that hold something
+	readers    tree.Map[uint64, *Operation] // those that read a source, which must stay meanwhile
 	jobs       tree.Map[string, *Operation] // by backup/operation
 }
 
@@ -219,7 +219,9 @@ func (s *State) admitOperation(v *Volume, op *Operation) error {
 	if err := s.refuseLosingPoints(v.ID); err != nil && op.deletesPoints() {
 		return err
 	}
-	op.VolumeID, op.Cluster = v.ID, cl.Name
+
+	op.VolumeID = v.ID
+	op.Cluster = cl.Name
 	return cmp.Or(s.refuseUnconfirmedOperation(v.ID, op), s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
 }
 
@@ -230,8 +232,12 @@ func (op *Operation) deletesPoints() bool {
 
 // oweAs records an admitted operation, and the status of its volume.
 func (s *State) oweAs(v *Volume, status VolumeStatus, op *Operation, m Meta) {
-	v.PreviousStatus, v.Status, v.Nominal = v.Status, status, false
-	v.Copying = !v.busy() || v.Copying // not every status shows that an operation is owed
+	v.PreviousStatus = v.Status
+	v.Status = status
+	v.Nominal = false
+	if !v.busy() {
+		v.Copying = true // this status alone does not show that an operation is owed
+	}
 	s.putVolume(v, m)
 	s.owe(op, m)
 }
@@ -248,14 +254,14 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 		return ""
 	}
 
-	// Keep the first member of each rank: one that was told the active site, one that can work, and any.
-	told, able, any := "", "", ""
+	// Keep the first member of each rank: any member, one that can work, and one that has also switched.
+	var first, firstWorking, firstSwitched string
 	consider := func(svc *Service) {
-		any = cmp.Or(any, svc.Host)
+		first = cmp.Or(first, svc.Host)
 		if svc.CannotWork(cl) == nil { //mutant:given-to-the-broken
-			able = cmp.Or(able, svc.Host)
+			firstWorking = cmp.Or(firstWorking, svc.Host)
 			if svc.Reported.Epoch == cl.Epoch {
-				told = cmp.Or(told, svc.Host)
+				firstSwitched = cmp.Or(firstSwitched, svc.Host)
 			}
 		}
 	}
@@ -266,10 +272,10 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 		}
 	}
 	for svc := range s.Members(cl.Name) {
-		if told != "" {
+		if firstSwitched != "" {
 			break
 		}
 		consider(&svc)
 	}
-	return cmp.Or(told, able, any) //mutant:operations-for-the-untold
+	return cmp.Or(firstSwitched, firstWorking, first) //mutant:operations-for-the-untold
 }

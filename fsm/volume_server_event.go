@@ -51,12 +51,17 @@ func (s *State) ServerEvents(limit int) (owed []ServerEvent) {
 	return owed
 }
 
-// tellServers owes the end of an operation to each server of its volume, if Nova acts on it.
+// tellServers queues an event about the end of an operation for each server of its volume, if Nova acts on it.
 func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
 	e := ServerEvent{Name: op.Kind.rules().novaEvent, VolumeID: op.VolumeID, Failed: c.Error != ""}
-	if e.Name == "" || e.Name == volumeExtended && (e.Failed || !s.has(tellsServers)) {
+	if e.Name == "" {
 		return
 	}
+	if e.Name == volumeExtended && (e.Failed || !s.has(tellsServers)) {
+		return
+	}
+
+	// A server gets one event, even if it has several attachments.
 	var told []string
 	for _, a := range s.Attachments(op.VolumeID) {
 		if a.Instance == "" || slices.Contains(told, a.Instance) {
@@ -68,10 +73,14 @@ func (c EndOperation) tellServers(s *State, op *Operation, m Meta) {
 	}
 }
 
+// oweNova numbers an event and queues it for Nova.
 func (s *State) oweNova(e ServerEvent, m Meta) {
 	newest, _, _ := s.serverEvents.Max()
-	e.Number, e.At = max(m.Index<<failureBits, newest+1), m.At
-	if s.serverEvents.Set(e.Number, &e); s.serverEvents.Len() > maxServerEvents {
+	e.Number = max(m.Index<<failureBits, newest+1)
+	e.At = m.At
+	s.serverEvents.Set(e.Number, &e)
+
+	if s.serverEvents.Len() > maxServerEvents {
 		s.serverEvents.PopMin()
 	}
 }

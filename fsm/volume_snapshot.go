@@ -84,14 +84,16 @@ func (s *State) Snapshot(id string) (Snapshot, bool) {
 	}
 	seen, lost := s.derive(&v)
 	if lost || slices.Contains(sn.AbsentAt, seen.Site) { //mutant:absent-snapshot-looks-whole
-		out.Status, out.Nominal = StatusError, false
+		out.Status = StatusError
+		out.Nominal = false
 	}
 	if seen.Blocked != 0 || s.hasFormerOwnersDamage(sn, seen.Site) { //mutant:snapshot-of-a-blocked-volume
 		out.Status = StatusError
 		out.Nominal = false
 	}
 	if v.Status == StatusDeleting && v.busy() { // all its snapshots are deleted with it
-		out.Status, out.Nominal = StatusDeleting, false
+		out.Status = StatusDeleting
+		out.Nominal = false
 	}
 	return out, true
 }
@@ -110,8 +112,11 @@ func (s *State) Snapshots(before uint64) iter.Seq[Snapshot] {
 func (s *State) SnapshotsIn(cluster string) iter.Seq[Snapshot] {
 	return func(yield func(Snapshot) bool) {
 		s.snapshots.Scan(func(_ string, sn *Snapshot) bool {
-			of, _ := s.clusterOfVolume(sn.VolumeID)
-			return of != cluster || sn.busy() || sn.Reference != "" || yield(*sn)
+			volumeCluster, _ := s.clusterOfVolume(sn.VolumeID)
+			if volumeCluster != cluster || sn.busy() || sn.Reference != "" {
+				return true // skip it
+			}
+			return yield(*sn)
 		})
 	}
 }
@@ -157,17 +162,40 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	if !ok || host == "" {
 		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
 	}
-	if err := cmp.Or(s.unlessReplayingOldLog(v.refuseUnadopted()), s.RefuseUnconfirmedOwner(v.ID), s.refuseMigrating(&v), s.serves(cl), cl.enabled()); err != nil {
+	err := cmp.Or(
+		s.unlessReplayingOldLog(v.refuseUnadopted()),
+		s.RefuseUnconfirmedOwner(v.ID),
+		s.refuseMigrating(&v),
+		s.serves(cl),
+		cl.enabled(),
+	)
+	if err != nil {
 		return nil, nil, err
 	}
 
-	sn.Status, sn.Size, sn.Index, sn.CreatedAt, sn.UpdatedAt = StatusCreating, v.Size, s.nextIn(s.snapshotOrder, m), m.At, 0
-	sn.ProjectID, sn.UserID, sn.VolumeID, sn.Nominal, sn.AbsentAt = intern(sn.ProjectID), intern(sn.UserID), v.ID, false, nil
-	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, Usage{Snapshots: 1, Gigabytes: sn.Size}); err != nil {
+	// Set the fields that a request may not choose.
+	sn.Status = StatusCreating
+	sn.Nominal = false
+	sn.Index = s.nextIn(s.snapshotOrder, m)
+	sn.CreatedAt = m.At
+	sn.UpdatedAt = 0
+	sn.AbsentAt = nil
+	sn.GroupSnapshotID = ""
+	sn.Progress = ""
+	sn.Reference = ""
+
+	// A snapshot inherits these from its volume.
+	sn.VolumeID = v.ID
+	sn.Size = v.Size
+	sn.ImageMetadata = v.ImageMetadata
+	sn.KeyID = v.KeyID
+
+	sn.ProjectID = intern(sn.ProjectID)
+	sn.UserID = intern(sn.UserID)
+	usage := Usage{Snapshots: 1, Gigabytes: sn.Size}
+	if err := s.checkQuota(&Volume{ProjectID: sn.ProjectID, VolumeType: v.VolumeType}, usage); err != nil {
 		return nil, nil, err
 	}
-
-	sn.ImageMetadata, sn.GroupSnapshotID, sn.Progress, sn.Reference, sn.KeyID = v.ImageMetadata, "", "", "", v.KeyID
 	return &sn, &Operation{Kind: OpCreateSnapshot, VolumeID: v.ID, SnapshotID: sn.ID, Host: host, Cluster: cl.Name}, nil
 }
 
@@ -187,7 +215,8 @@ func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	if !ok {
 		return noSnapshot(c.ID)
 	}
-	if seen.busy() || !c.Force && seen.Status != StatusAvailable && seen.Status != StatusError && seen.Status != StatusErrorDeleting {
+	isDeletable := seen.Status == StatusAvailable || seen.Status == StatusError || seen.Status == StatusErrorDeleting
+	if seen.busy() || (!c.Force && !isDeletable) {
 		return statusRefusal(seen.Status, StatusAvailable, StatusError)
 	}
 
@@ -200,7 +229,8 @@ func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	}
 
 	// The data of a snapshot whose adoption never finished are not Lockstep's to delete, so it is only unmanaged.
-	if op.Kind = kind; seen.Reference != "" { //mutant:unadopted-snapshot-deleted
+	op.Kind = kind
+	if seen.Reference != "" { //mutant:unadopted-snapshot-deleted
 		op.Kind = OpUnmanageSnapshot
 	}
 
@@ -224,14 +254,16 @@ func (s *State) snapshotRemoval(id, asked string) (*Operation, error) {
 	if !ok || host == "" {
 		return nil, refuseField(ErrConflict, NoServiceLeft, "snapshot_id", id, v.clusterName())
 	}
-	return &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name},
-		cmp.Or(s.serves(cl), s.refuseLost(&v), s.RefuseUnconfirmedOwner(v.ID), s.refuseHeld("snapshot_id", id))
+
+	op := &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name}
+	return op, cmp.Or(s.serves(cl), s.refuseLost(&v), s.RefuseUnconfirmedOwner(v.ID), s.refuseHeld("snapshot_id", id))
 }
 
 // announce gives a snapshot the status of an operation that a member owes.
 func (s *State) announce(snapshot string, status VolumeStatus, m Meta) {
 	if sn, ok := deref(s.snapshots.Get(snapshot)); ok {
-		sn.Status, sn.Nominal = status, false
+		sn.Status = status
+		sn.Nominal = false
 		s.putSnapshot(&sn, m)
 	}
 }
@@ -309,15 +341,17 @@ func (c ResetSnapshot) apply(s *State, m Meta) error {
 	if seen, _ := s.Snapshot(c.ID); seen.busy() {
 		return busyRefusal(seen.Status)
 	}
+
 	sn := new(*old)
-	sn.Status, sn.Nominal = VolumeStatus(intern(string(c.Status))), s.nominal(c.Status)
+	sn.Status = VolumeStatus(intern(string(c.Status)))
+	sn.Nominal = s.nominal(c.Status)
 	sn.Progress = ""
 	s.forgetFailure(sn.VolumeID, sn.ID)
 	s.putSnapshot(sn, m)
 	return nil
 }
 
-// UpdateSnapshotStatus reports how far someone else has got with a snapshot that is creating or
+// UpdateSnapshotStatus reports the progress of another service, such as Nova, with a snapshot that is creating or
 // deleting. While a member owes the operation, the state takes it only as the report of an [Assist].
 type UpdateSnapshotStatus struct {
 	ID       string       `cbor:"1,keyasint"`
@@ -339,13 +373,18 @@ func (c UpdateSnapshotStatus) apply(s *State, m Meta) error {
 	case !slices.Contains(next[sn.Status], c.Status):
 		return refuseField(ErrConflict, SnapshotStepInvalid, "status", c.Status, sn.Status)
 	}
-	sn.Status, sn.Nominal, sn.Progress, sn.Whole = c.Status, s.nominal(c.Status), cmp.Or(c.Progress, sn.Progress), false
+
+	sn.Status = c.Status
+	sn.Nominal = s.nominal(c.Status)
+	sn.Progress = cmp.Or(c.Progress, sn.Progress)
+	sn.Whole = false
 	s.putSnapshot(&sn, m)
 	return nil
 }
 
 func (s *State) restoreSnapshot(v *Snapshot) {
-	v.ProjectID, v.UserID = intern(v.ProjectID), intern(v.UserID)
+	v.ProjectID = intern(v.ProjectID)
+	v.UserID = intern(v.UserID)
 	v.Status = VolumeStatus(intern(string(v.Status)))
 	s.addSnapshot(v)
 }

@@ -46,13 +46,21 @@ type stageTable struct {
 // copyFrom copies each stage, because results are added to it in place.
 func (t *stageTable) copyFrom(s *State) {
 	t.staged = tree.New[string, *stage]()
-	s.staged.Scan(func(cluster string, st *stage) bool { t.staged.Set(cluster, st.clone()); return true })
+	s.staged.Scan(func(cluster string, st *stage) bool {
+		t.staged.Set(cluster, st.clone())
+		return true
+	})
 }
 
 func (t *stageTable) sections(*State) []section {
+	// A snapshot of the state has the stages without their results, and then all results.
+	stages := sectionOf(5, t.staged, func(v *stage) { t.staged.Set(v.Cluster, v.clone()) })
 	results := section{number: 6, write: t.writeResults, read: readEach(t.restoreResult)}
-	t.staged.Scan(func(_ string, st *stage) bool { results.count += st.results.Len(); return true })
-	return []section{sectionOf(5, t.staged, func(v *stage) { t.staged.Set(v.Cluster, v.clone()) }), results}
+	t.staged.Scan(func(_ string, st *stage) bool {
+		results.count += st.results.Len()
+		return true
+	})
+	return []section{stages, results}
 }
 
 func (t *stageTable) writeResults(enc *cbor.Encoder) (err error) {
@@ -81,20 +89,27 @@ type stagedResult struct {
 func (s *State) merged(v *Volume) Volume {
 	out := *v
 	st, ok := s.staged.Get(v.clusterName())
-	if !ok || st.Epoch == 0 || v.unmade() || st.Group != "" && st.Group != v.GroupID { //mutant:results-after-the-switch
+	if !ok || st.Epoch == 0 || v.unmade() { //mutant:results-after-the-switch
 		return out
 	}
-	if r, ok := st.results.Get(v.ID); ok {
-		out.update(r.VolumeUpdate)
-		if s.has(recordsSites) && out.Replicated {
-			out.BackendID, out.FailedEpoch = intern(r.LeftAt), 0
-			out.PendingAt = intern(r.PendingAt)
-		}
-		if r.Failed {
-			out.FailedEpoch = st.Epoch
-		}
-		out.UpdatedAt = max(out.UpdatedAt, st.At)
+	if st.Group != "" && st.Group != v.GroupID {
+		return out // only another group has failed over
 	}
+	r, ok := st.results.Get(v.ID)
+	if !ok {
+		return out
+	}
+
+	out.update(r.VolumeUpdate)
+	if s.has(recordsSites) && out.Replicated {
+		out.BackendID = intern(r.LeftAt)
+		out.FailedEpoch = 0
+		out.PendingAt = intern(r.PendingAt)
+	}
+	if r.Failed {
+		out.FailedEpoch = st.Epoch
+	}
+	out.UpdatedAt = max(out.UpdatedAt, st.At)
 	return out
 }
 

@@ -1,43 +1,91 @@
 package fsm
 
-// storageFacts are the fields of a volume that describe the storage. A backup does not give
-// them back, because the storage is not restored.
+// storageFacts are the fields of a volume that describe its state on the storage. Restoring a state backup
+// does not reset them, because the storage is not restored with it.
 type storageFacts struct {
-	size                                 int64
-	status, previous                     VolumeStatus
-	replicated, uncreated, nominal       bool
-	backend                              string
-	failedEpoch                          uint64
-	providerID, location, data, extended string
-	auth, providerData                   string
-	copying, partial                     bool
-	pendingAt                            string
+	size           int64
+	status         VolumeStatus
+	previousStatus VolumeStatus
+	uncreated      bool
+	nominal        bool
+	copying        bool
+	partial        bool
+
+	replicated  bool
+	backendID   string
+	failedEpoch uint64
+	pendingAt   string
+
+	providerID                string
+	providerLocation          string
+	providerAuth              string
+	providerData              string
+	replicationDriverData     string
+	replicationExtendedStatus string
 }
 
 func (v *Volume) facts() storageFacts {
 	return storageFacts{
-		v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal, v.BackendID, v.FailedEpoch,
-		v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus, v.ProviderAuth, v.ProviderData,
-		v.Copying, v.Partial, v.PendingAt,
+		size:           v.Size,
+		status:         v.Status,
+		previousStatus: v.PreviousStatus,
+		uncreated:      v.Uncreated,
+		nominal:        v.Nominal,
+		copying:        v.Copying,
+		partial:        v.Partial,
+
+		replicated:  v.Replicated,
+		backendID:   v.BackendID,
+		failedEpoch: v.FailedEpoch,
+		pendingAt:   v.PendingAt,
+
+		providerID:                v.ProviderID,
+		providerLocation:          v.ProviderLocation,
+		providerAuth:              v.ProviderAuth,
+		providerData:              v.ProviderData,
+		replicationDriverData:     v.ReplicationDriverData,
+		replicationExtendedStatus: v.ReplicationExtendedStatus,
 	}
 }
 
 func (v *Volume) setFacts(f storageFacts) {
-	v.Size, v.Status, v.PreviousStatus, v.Replicated, v.Uncreated, v.Nominal = f.size, f.status, f.previous, f.replicated, f.uncreated, f.nominal
-	v.BackendID, v.FailedEpoch = f.backend, f.failedEpoch
+	v.Size = f.size
+	v.Status = f.status
+	v.PreviousStatus = f.previousStatus
+	v.Uncreated = f.uncreated
+	v.Nominal = f.nominal
+	v.Copying = f.copying
+	v.Partial = f.partial
+
+	v.Replicated = f.replicated
+	v.BackendID = f.backendID
+	v.FailedEpoch = f.failedEpoch
 	v.PendingAt = f.pendingAt
-	v.ProviderID, v.ProviderLocation, v.ReplicationDriverData, v.ReplicationExtendedStatus = f.providerID, f.location, f.data, f.extended
-	v.ProviderAuth, v.ProviderData, v.Copying, v.Partial = f.auth, f.providerData, f.copying, f.partial
+
+	v.ProviderID = f.providerID
+	v.ProviderLocation = f.providerLocation
+	v.ProviderAuth = f.providerAuth
+	v.ProviderData = f.providerData
+	v.ReplicationDriverData = f.replicationDriverData
+	v.ReplicationExtendedStatus = f.replicationExtendedStatus
 }
 
-// home is what a volume's record says about the storage that has its data, beside [storageFacts].
-type home struct {
-	host, cluster, pool, nameID, key string
-	origin                           VolumeOrigin
+// dataLocation has the fields of a volume that say where its data are stored, and with which key. A migration
+// changes them.
+type dataLocation struct {
+	host, cluster, pool, nameID, keyID string
+	origin                             VolumeOrigin
 }
 
-func (v *Volume) home() home { return home{v.Host, v.Cluster, v.Pool, v.NameID, v.KeyID, v.Origin} }
+func (v *Volume) dataLocation() dataLocation {
+	return dataLocation{host: v.Host, cluster: v.Cluster, pool: v.Pool, nameID: v.NameID, keyID: v.KeyID, origin: v.Origin}
+}
 
-func (v *Volume) setHome(h home) {
-	v.Host, v.Cluster, v.Pool, v.NameID, v.KeyID, v.Origin = h.host, h.cluster, h.pool, h.nameID, h.key, h.origin
+func (v *Volume) setDataLocation(l dataLocation) {
+	v.Host = l.host
+	v.Cluster = l.cluster
+	v.Pool = l.pool
+	v.NameID = l.nameID
+	v.KeyID = l.keyID
+	v.Origin = l.origin
 }

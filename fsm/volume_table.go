@@ -96,8 +96,13 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		s.volumes.Load(r.id, r)
 		s.indexVolume(&v, r)
 		order = append(order, aged{v.Index, r})
-		records, used := clusters.of(r.clusterName()), usage.of([2]string{v.chargedProject(), v.VolumeType})
-		*records, *used = append(*records, r), used.plus(Usage{Volumes: 1, Gigabytes: v.Size})
+
+		records := clusters.of(r.clusterName())
+		*records = append(*records, r)
+
+		used := usage.of([2]string{v.chargedProject(), v.VolumeType})
+		*used = used.plus(Usage{Volumes: 1, Gigabytes: v.Size})
+
 		p := s.portionOf(r)
 		sum := portions.of([2]string{p.cluster, p.pool})
 		*sum = sum.plus(1, p.Allocation)
@@ -153,14 +158,21 @@ func (b *buckets[K, V]) of(key K) *V {
 			b.values = map[K]*V{}
 		}
 		v = new(V)
-		b.keys, b.values[key] = append(b.keys, key), v
+		b.keys = append(b.keys, key)
+		b.values[key] = v
 	}
 	return v
 }
 
 // share replaces each text that many volumes hold by its shared copy.
 func (v *Volume) share(shared func(string) string) {
-	v.ProjectID, v.UserID, v.VolumeType = shared(v.ProjectID), shared(v.UserID), shared(v.VolumeType)
-	v.Host, v.Cluster, v.BackendID, v.GroupID = shared(v.Host), shared(v.Cluster), shared(v.BackendID), shared(v.GroupID)
-	v.Status, v.PreviousStatus = VolumeStatus(shared(string(v.Status))), VolumeStatus(shared(string(v.PreviousStatus)))
+	v.ProjectID = shared(v.ProjectID)
+	v.UserID = shared(v.UserID)
+	v.VolumeType = shared(v.VolumeType)
+	v.Host = shared(v.Host)
+	v.Cluster = shared(v.Cluster)
+	v.BackendID = shared(v.BackendID)
+	v.GroupID = shared(v.GroupID)
+	v.Status = VolumeStatus(shared(string(v.Status)))
+	v.PreviousStatus = VolumeStatus(shared(string(v.PreviousStatus)))
 }

@@ -130,7 +130,7 @@
 - name: results-after-the-switch
   guarantee: G6, D6
   rule: readers see a switch and its results together
-  new: 'if !ok || st.Epoch != 0 || v.unmade() || st.Group != "" && st.Group != v.GroupID {'
+  new: 'if !ok || st.Epoch != 0 || v.unmade() {'
   tests: [./fsm TestReopenedSiteKeepsTheVolumesThatFailed, ./fsm, ./scripts/test/core/sim]
 
 - name: staged-results-kept
@@ -457,7 +457,7 @@
 - name: group-deletes-what-is-not-ours
   guarantee: data
   rule: deleting a group does not delete files that were never adopted
-  new: 's.oweNth(&Operation{Kind: OpDeleteVolume, VolumeID: id, Host: s.ownerFor(v, c.Host), Cluster: g.Cluster}, i, m)'
+  new: 'kind := OpDeleteVolume'
   tests: [./fsm OnlyWhatWasAdopted]
 
 - name: unadopted-volumes-used
@@ -469,7 +469,7 @@
 - name: operations-for-the-untold
   guarantee: G5
   rule: a member that was not told the active site gets no operation while another one was told
-  new: 'return cmp.Or(able, any)'
+  new: 'return cmp.Or(firstWorking, first)'
   tests: [./fsm AMemberThatWasToldTheSite]
 
 - name: lost-volumes-connected
@@ -499,7 +499,7 @@
 - name: moved-although-healed
   guarantee: G5
   rule: a move is refused once its member can work again
-  new: 'if from, ok := s.services.Get(c.From); ok && (from.Stuck) {'
+  new: 'hasRecovered := false'
   tests: [./fsm MoveIsRefused]
 
 - name: given-to-the-broken
@@ -1174,7 +1174,7 @@
 - name: unadopted-snapshot-deleted
   guarantee: G17
   rule: the deletion of a failed adoption leaves the data
-  new: 'if op.Kind = kind; false {'
+  new: 'if false {'
   tests: [./fsm SnapshotAdoption]
 
 - name: copy-of-other-volumes
@@ -1270,7 +1270,7 @@
 - name: volumes-out-of-reach-not-listed
   guarantee: G17
   rule: a list of the volumes in error has those that a failover has left behind
-  new: 'if s.VolumeCount() == 0 {'
+  new: 'if wantsErrors && false {'
   tests: [./fsm AnyHistory]
 
 - name: lapses-use-up-the-tries
@@ -1666,13 +1666,13 @@
 - name: restore-undoes-a-migration
   guarantee: G21
   rule: a restore keeps the storage that a volume has now
-  new: '_ = present.home()'
+  new: '_ = present.dataLocation()'
   tests: [./fsm G21_]
 
 - name: key-of-a-snapshot-deleted
   guarantee: data
   rule: a snapshot keeps its key
-  new: '_ = s.snapshots'
+  new: '_ = sn'
   tests: [./fsm ASnapshotKeepsAKey]
 
 - name: retention-skipped
@@ -1708,7 +1708,7 @@
 - name: cache-skips-the-signature
   guarantee: access
   rule: a cached image counts only with the same signature
-  new: 'facts := []byte(i.ID)'
+  new: 'facts := []byte(fields[0])'
   tests: [./fsm ImageCache]
 
 - name: unmanaged-snapshot-deleted-again

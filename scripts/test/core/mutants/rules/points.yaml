@@ -67,7 +67,7 @@
 - name: second-attempt-chooses-another-point
   guarantee: G27
   rule: a rollback that has begun ends on its own point
-  new: 'if false {'
+  new: 'if slices.ContainsFunc(asked.Volumes, hasBegun) && false {'
   tests: [./fsm TestG27_TheRollbackOfAFailover]
 
 - name: rollback-at-another-site-counts
