@@ -43,12 +43,13 @@ var errHash = errors.New("must be one of argon2id, as 'lockstep security token c
 func hash(token string) string {
 	h := parsedHash{memory: hashMemory, time: hashTime, threads: hashThreads, salt: make([]byte, hashSalt)}
 	_, _ = rand.Read(h.salt) // never fails, according to its documentation
-	h.sum = h.of(token, hashSize)
+	h.sum = h.compute(token, hashSize)
 	encode := base64.RawStdEncoding.EncodeToString
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, h.memory, h.time, h.threads, encode(h.salt), encode(h.sum))
 }
 
-func (h parsedHash) of(token string, size uint32) []byte {
+// compute hashes a token with the salt and the parameters of h.
+func (h parsedHash) compute(token string, size uint32) []byte {
 	return argon2.IDKey([]byte(token), h.salt, h.time, h.memory, h.threads, size)
 }
 
@@ -58,35 +59,47 @@ func parseHash(text string) (h parsedHash, err error) {
 	if len(parts) != 6 || parts[0] != "" || parts[1] != "argon2id" || parts[2] != "v="+strconv.Itoa(argon2.Version) {
 		return h, errHash
 	}
-	numbers := strings.Split(parts[3], ",")
-	if len(numbers) != 3 {
+
+	parameters := strings.Split(parts[3], ",")
+	if len(parameters) != 3 {
+		return h, errHash
+	}
+	memory, memoryOK := parseHashParameter(parameters[0], "m=", maxHashMemory)
+	passes, passesOK := parseHashParameter(parameters[1], "t=", maxHashTime)
+	threads, threadsOK := parseHashParameter(parameters[2], "p=", maxHashThreads)
+	if !memoryOK || !passesOK || !threadsOK {
 		return h, errHash
 	}
 
-	var values [3]uint64
-	for i, limit := range []struct {
-		name string
-		most uint64
-	}{{"m=", maxHashMemory}, {"t=", maxHashTime}, {"p=", maxHashThreads}} {
-		digits, ok := strings.CutPrefix(numbers[i], limit.name)
-		values[i], err = strconv.ParseUint(digits, 10, 32)
-		if !ok || err != nil || values[i] < 1 || values[i] > limit.most {
-			return h, errHash
-		}
-	}
-	h.memory, h.time, h.threads = uint32(values[0]), uint32(values[1]), uint8(values[2]) // within range because the limits are smaller
-
-	var errSalt, errSum error
-	h.salt, errSalt = base64.RawStdEncoding.Strict().DecodeString(parts[4])
-	h.sum, errSum = base64.RawStdEncoding.Strict().DecodeString(parts[5])
-	if errSalt != nil || errSum != nil || len(h.salt) < 8 || len(h.salt) > 64 || len(h.sum) < 16 || len(h.sum) > 64 {
+	salt, saltOK := decodeHashBytes(parts[4], 8, 64)
+	sum, sumOK := decodeHashBytes(parts[5], 16, 64)
+	if !saltOK || !sumOK {
 		return h, errHash
 	}
-	return h, nil
+
+	// The conversions are safe, because the limits are smaller than the types.
+	return parsedHash{memory: uint32(memory), time: uint32(passes), threads: uint8(threads), salt: salt, sum: sum}, nil
+}
+
+// parseHashParameter parses a parameter such as "t=2", whose value must be from 1 to limit.
+func parseHashParameter(text, prefix string, limit uint64) (value uint64, ok bool) {
+	digits, hasPrefix := strings.CutPrefix(text, prefix)
+	value, err := strconv.ParseUint(digits, 10, 32)
+	return value, hasPrefix && err == nil && value >= 1 && value <= limit
+}
+
+// decodeHashBytes decodes a salt or a sum, which must have from minSize to maxSize bytes.
+func decodeHashBytes(text string, minSize, maxSize int) (data []byte, ok bool) {
+	data, err := base64.RawStdEncoding.Strict().DecodeString(text)
+	return data, err == nil && len(data) >= minSize && len(data) <= maxSize
 }
 
 // verify reports whether text is the hash of token.
 func verify(text, token string) bool {
 	h, err := parseHash(text)
-	return err == nil && subtle.ConstantTimeCompare(h.of(token, uint32(len(h.sum))), h.sum) == 1 //nolint:gosec // at most 64
+	if err != nil {
+		return false
+	}
+	sum := h.compute(token, uint32(len(h.sum))) //nolint:gosec // at most 64
+	return subtle.ConstantTimeCompare(sum, h.sum) == 1
 }

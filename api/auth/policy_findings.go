@@ -17,7 +17,7 @@ const (
 	Warning  FindingKind = "warning"   // the rule applies, perhaps not as its author expects
 )
 
-// Finding is what is to say about one rule of a file.
+// Finding is an error or a warning about one rule of a policy file.
 type Finding struct {
 	Kind FindingKind `json:"kind"`
 	Rule string      `json:"rule"`
@@ -39,15 +39,20 @@ func (f Finding) String() string {
 // maxFindingsOfOne bounds the findings of one kind about one rule.
 const maxFindingsOfOne = 3
 
+// note adds a finding about an entry, unless it is a duplicate or the entry has enough of that kind.
 func (c *compiler) note(kind FindingKind, e *entry, format string, args ...any) {
-	f := Finding{Kind: kind, Rule: e.name, File: e.file, Line: e.line, Why: fmt.Sprintf(format, args...), order: e.order}
+	why := fmt.Sprintf(format, args...)
 	key := noted{e, kind}
-	if said := c.noted[key]; len(said) < maxFindingsOfOne && !slices.Contains(said, f.Why) {
-		c.noted[key], c.findings = append(said, f.Why), append(c.findings, f)
+	earlier := c.noted[key]
+	if len(earlier) >= maxFindingsOfOne || slices.Contains(earlier, why) {
+		return
 	}
+
+	c.noted[key] = append(earlier, why)
+	c.findings = append(c.findings, Finding{Kind: kind, Rule: e.name, File: e.file, Line: e.line, Why: why, order: e.order})
 }
 
-// noted is the key under which a compiler remembers what it has said.
+// noted is the key under which a compiler remembers the texts of its findings.
 type noted struct {
 	about *entry
 	kind  FindingKind
@@ -63,39 +68,53 @@ func (c *compiler) review(p *Policies, entries []*entry) {
 			c.reviewUnused(e)
 		case e.wasEmpty && e.form == formText:
 			c.note(Warning, e, `an empty list allows everybody, as in oslo.policy: write "@" to confirm that, or "!" for no caller`)
-		case e.wasEmpty && e.mistake == "" && !strings.HasPrefix(e.name, ownPrefix):
+		case e.wasEmpty && e.mistake == "" && !isOwnPolicy(e.name):
 			c.note(Warning, e, `an empty list allows no caller, but in oslo.policy everybody: write "!" to confirm that, or "@" for everybody`)
 		}
 	}
 
 	if p.HasRules() {
-		c.reviewLosses(p, RoleAdmin, "give those who fail over the role operator, or set these policies in a file", func(name string) bool { return strings.HasPrefix(name, ownPrefix) })
-		c.reviewLosses(p, RoleOperator, "add 'or role:lockstep_operator' if operators need that", func(name string) bool {
-			return name == PolicyAllProjects || name == "volume:get_all" || slices.Contains(operation(), name) || slices.Contains(observation(), name)
-		})
+		c.reviewLosses(p, RoleAdmin, "give those who fail over the role operator, or set these policies in a file", isOwnPolicy)
+		c.reviewLosses(p, RoleOperator, "add 'or role:lockstep_operator' if operators need that", isNeededByOperators)
 		c.reviewFailover(p)
 	}
 
 	slices.SortStableFunc(c.findings, func(a, b Finding) int { return cmp.Compare(a.order, b.order) })
 }
 
-// reviewUnused refuses what can only be a misspelt policy of Lockstep's own format. Clouds' files
-// have many names that Cinder itself no longer asks.
+// isOwnPolicy reports whether a policy is one that Lockstep has added to Cinder's.
+func isOwnPolicy(name string) bool { return strings.HasPrefix(name, ownPrefix) }
+
+// isNeededByOperators reports whether an operator needs a policy to run and monitor the deployment.
+func isNeededByOperators(name string) bool {
+	if name == PolicyAllProjects || name == "volume:get_all" {
+		return true
+	}
+	return slices.Contains(operation(), name) || slices.Contains(observation(), name)
+}
+
+// reviewUnused reports an entry that no policy uses. An entry that was written for Lockstep must be misspelt, and is
+// refused. Any other is harmless: existing policy files have many names that Cinder itself no longer checks.
 func (c *compiler) reviewUnused(e *entry) {
-	if _, ofCinder := cinderPolicies()[e.name]; !ofCinder && e.form == formRoles || strings.HasPrefix(e.name, ownPrefix) {
+	_, isCinderPolicy := cinderPolicies()[e.name]
+	isUnknownRoleList := e.form == formRoles && !isCinderPolicy
+	if isUnknownRoleList || isOwnPolicy(e.name) {
 		c.note(Refused, e, "policy %.80q is not known; there are %s", e.name, strings.Join(PolicyNames(), ", "))
 		return
 	}
 	c.note(NoEffect, e, "%s", unused(e.name))
 }
 
-// reviewLosses warns of each rule of oslo.policy that takes from a role what it needs to run the
-// deployment. A rule that names one of Lockstep's own policies is no surprise.
+// reviewLosses warns about each oslo.policy rule that denies a role a policy which it has by default, and needs.
 func (c *compiler) reviewLosses(p *Policies, role, advice string, needs func(name string) bool) {
-	lost := map[*entry][]string{}
+	lost := map[*entry][]string{} // the names of the policies, by the entry that causes their loss
 	for _, name := range PolicyNames() {
 		e := p.byName[name].from
-		if e == nil || e.form == formRoles && e.name == name || strings.HasPrefix(e.name, ownPrefix) {
+		if e == nil {
+			continue // the default applies
+		}
+		isDeliberate := (e.form == formRoles && e.name == name) || isOwnPolicy(e.name)
+		if isDeliberate {
 			continue
 		}
 		if needs(name) && slices.Contains(c.roles[name], role) && !p.Allows(name, []string{role}) {
@@ -105,7 +124,7 @@ func (c *compiler) reviewLosses(p *Policies, role, advice string, needs func(nam
 
 	for e, names := range lost {
 		const failover = "lockstep:failovers:create"
-		what := names[0]
+		what := names[0] // the example for the message; the loss of the failover matters most
 		if slices.Contains(names, failover) {
 			what = failover
 		}
@@ -116,7 +135,7 @@ func (c *compiler) reviewLosses(p *Policies, role, advice string, needs func(nam
 	}
 }
 
-// reviewFailover says so if a file keeps operators from Cinder's failover, but not from Lockstep's.
+// reviewFailover warns if a file keeps operators from Cinder's failover, but not from Lockstep's.
 func (c *compiler) reviewFailover(p *Policies) {
 	const ours, theirs = "lockstep:failovers:create", "volume:failover_host"
 	operator := []string{RoleOperator}

@@ -25,7 +25,8 @@ func (c *compiler) link(name string) *linked {
 	l.rule.Link(func(other string) *rule.Rule { return c.follow(l, other) })
 	if l.size > maxChecks {
 		c.refuseChain(l.from, "it has more than %d checks, with the rules that it refers to: simplify it", maxChecks)
-		l.rule, l.size = rule.Any(), 1
+		l.rule = rule.Any() // never holds
+		l.size = 1
 	}
 	c.chain = c.chain[:len(c.chain)-1]
 
@@ -47,7 +48,9 @@ func (c *compiler) define(name string) *linked {
 		return &linked{rule: c.parse(e), text: e.text, own: e, from: e}
 	}
 	if cp, ok := cinderPolicies()[name]; ok {
-		l := &linked{text: cp.rule, widened: c.oldDefaults && cp.oldRule != "" && cp.oldRule != cp.rule}
+		// With the old defaults, a policy holds if either its present or its deprecated default does.
+		hasOldRule := cp.oldRule != "" && cp.oldRule != cp.rule
+		l := &linked{text: cp.rule, widened: c.oldDefaults && hasOldRule}
 		if l.widened {
 			l.text += " or " + cp.oldRule
 		}
@@ -73,8 +76,10 @@ func (c *compiler) parse(e *entry) *rule.Rule {
 
 // follow returns the rule that a reference in l names, or nil if the reference never holds.
 func (c *compiler) follow(l *linked, name string) *rule.Rule {
+	// As in oslo.policy, the rule "default" replaces an undefined one.
 	_, ofCinder := cinderPolicies()[name]
-	if _, ours := c.roles[name]; !ofCinder && !ours && c.set[name] == nil {
+	_, ofLockstep := c.roles[name]
+	if !ofCinder && !ofLockstep && c.set[name] == nil {
 		if c.set[ruleDefault] == nil {
 			c.note(Warning, l.own, "rule:%.80s is not defined, so that check never holds", name)
 			return nil
@@ -84,7 +89,8 @@ func (c *compiler) follow(l *linked, name string) *rule.Rule {
 	}
 
 	if i := slices.Index(c.chain, name); i >= 0 {
-		c.refuseChain(l.from, "rules refer to each other in a circle (%.200s): remove one reference", strings.Join(append(slices.Clone(c.chain[i:]), name), ", "))
+		cycle := strings.Join(append(slices.Clone(c.chain[i:]), name), ", ")
+		c.refuseChain(l.from, "rules refer to each other in a circle (%.200s): remove one reference", cycle)
 		return nil
 	}
 
@@ -98,8 +104,11 @@ func (c *compiler) follow(l *linked, name string) *rule.Rule {
 		return nil
 	}
 
-	l.size, l.depth = l.size+named.size, max(l.depth, named.depth+1)
-	l.from, l.widened = cmp.Or(l.from, named.from), l.widened || named.widened
+	// The referring rule inherits the properties of the named one.
+	l.size += named.size
+	l.depth = max(l.depth, named.depth+1)
+	l.from = cmp.Or(l.from, named.from)
+	l.widened = l.widened || named.widened
 	return named.rule
 }
 

@@ -23,13 +23,17 @@ func (p *Policies) RightsOf(c Caller) *Rights {
 	if c.insteadOfRules != nil && p.HasRules() {
 		return c.insteadOfRules.RightsOf(c)
 	}
+
 	r := &Rights{policies: p}
 	if c.claims != nil {
 		r.caller = *c.claims
 	} else if p.HasRules() {
 		r.caller.Own.Roles = inKeystone(c.Roles)
 	}
-	r.caller.Granted, r.caller.Own.User, r.caller.Own.Project = c.Roles, c.User, c.Project
+	r.caller.Granted = c.Roles
+	r.caller.Own.User = c.User
+	r.caller.Own.Project = c.Project
+
 	if p.HasRules() {
 		r.caller.IsAdmin = rule.Bool(p.isAdmin.Holds(&r.caller, r.itself()))
 	}
@@ -74,12 +78,16 @@ func (r *Rights) Allows(policy string, record Target) bool {
 	if pol.use != useRecord {
 		record = r.Own()
 	}
-	caller, target := r.caller, rule.Target{Project: record.Project, User: record.User, NoUser: record.User == ""}
+
+	caller := r.caller
+	target := rule.Target{Project: record.Project, User: record.User, NoUser: record.User == ""}
 	switch policy {
-	case PolicyAllProjects:
-		caller.IsAdmin, target = "", *r.itself()
-	case policyAdminMetadata:
-		caller.IsAdmin, caller.Own.Roles = rule.Bool(true), append(slices.Clip(caller.Own.Roles), "admin")
+	case PolicyAllProjects: // this policy defines is_admin, so it cannot depend on it
+		caller.IsAdmin = ""
+		target = *r.itself()
+	case policyAdminMetadata: // Cinder checks it with an elevated context
+		caller.IsAdmin = rule.Bool(true)
+		caller.Own.Roles = append(slices.Clip(caller.Own.Roles), "admin")
 	}
 	return pol.rule.Holds(&caller, &target)
 }

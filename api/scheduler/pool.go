@@ -32,7 +32,7 @@ func (r *Request) thick() bool {
 	return slices.Contains(r.Extra, fsm.KeyValue{Key: "provisioning:type", Value: "thick"})
 }
 
-// defaultRatio is Cinder's, and also where auto begins.
+// defaultRatio is Cinder's default max_over_subscription_ratio. It also applies with "auto" while a pool is empty.
 const defaultRatio = 20
 
 func gib(a fsm.Amount) float64 { return float64(a) / float64(fsm.OneGiB) }
@@ -40,21 +40,23 @@ func gib(a fsm.Amount) float64 { return float64(a) / float64(fsm.OneGiB) }
 // known reports whether both size and free space are numbers.
 func (p *Pool) known() bool { return p.Space.Total >= 0 && p.Space.Free >= 0 }
 
-// ratio returns that of over-subscription. With auto it follows the measurement alone, or a burst
-// would raise its own limit.
+// ratio returns the pool's over-subscription ratio. With "auto", it depends only on the last measurement.
+// If it counted the volumes placed since, a burst of requests would raise its own limit.
 func (p *Pool) ratio() float64 {
-	switch fixed, err := strconv.ParseFloat(p.Ratio, 64); {
-	case !p.Space.Thin || !p.known():
+	if !p.Space.Thin || !p.known() {
 		return 1
-	case p.Ratio == "auto" && p.Space.Provisioned > 0:
-		return 1 + gib(p.Space.Provisioned)/(max(0, gib(p.Space.Total)-gib(p.Space.Free))+1)
-	case err == nil && fixed > 0:
+	}
+	if p.Ratio == "auto" && p.Space.Provisioned > 0 {
+		used := max(0, gib(p.Space.Total)-gib(p.Space.Free))
+		return 1 + gib(p.Space.Provisioned)/(used+1)
+	}
+	if fixed, err := strconv.ParseFloat(p.Ratio, 64); err == nil && fixed > 0 {
 		return min(fixed, 1e9)
 	}
 	return defaultRatio
 }
 
-// virtualFree returns the GiB that a pool with known figures can still promise.
+// virtualFree returns the GiB that can still be provisioned in a pool with known figures, to two decimals.
 func (p *Pool) virtualFree(r *Request) float64 {
 	now := p.Space.With(p.GiB)
 	usable := gib(now.Total) - math.Floor(gib(now.Total)*(float64(p.Reserved)/100))
@@ -65,17 +67,18 @@ func (p *Pool) virtualFree(r *Request) float64 {
 	return math.Round(free*100) / 100
 }
 
-// VirtualFree returns the GiB that a pool with known figures can still promise to a type without extra specs.
+// VirtualFree returns the GiB that a type without extra specs can still provision in a pool with known figures.
 func (p *Pool) VirtualFree() float64 { return p.virtualFree(&Request{}) }
 
-// Unlimited is the room of a pool whose space limits nothing.
+// Unlimited is the capacity of a pool whose space limits nothing.
 const Unlimited = math.MaxInt64
 
-// Room returns how many GiB a pool can take of volumes like the requested one. If that is zero
-// however empty the pool is, it says why.
+// Room returns the remaining capacity of a pool for volumes like the requested one, in GiB. If that would be
+// zero even for an empty pool, it says why.
 func (p *Pool) Room(r *Request) (room int64, why string) {
-	switch s := p.Space; {
-	case p.Ratio == "" || s.Free < 0 || s.Total < 0 && p.Reserved == 0:
+	s := p.Space // a negative figure is unknown or infinite
+	switch {
+	case p.Ratio == "", s.Free < 0, s.Total < 0 && p.Reserved == 0:
 		return Unlimited, ""
 	case s.Total < 0:
 		return 0, "reserves a share of a size that is unknown"

@@ -31,7 +31,8 @@ func Normalise(x *web.Exchange) {
 		read = short
 	}
 	if Owns(read) {
-		x.MaxBody, x.NeedsType = maxBody, true
+		x.MaxBody = maxBody
+		x.NeedsType = true
 	}
 	if read != x.Request.URL.Path {
 		setPath(x, read)
@@ -41,7 +42,8 @@ func Normalise(x *web.Exchange) {
 func setPath(x *web.Exchange, path string) {
 	x.Request = new(*x.Request)
 	x.Request.URL = new(*x.Request.URL)
-	x.Request.URL.Path, x.Request.URL.RawPath = path, ""
+	x.Request.URL.Path = path
+	x.Request.URL.RawPath = ""
 }
 
 // keyed reports whether a path ends in a key that the client chose.
@@ -64,12 +66,20 @@ func TakeProject(x *web.Exchange) {
 	if !ok || project == "" || rest == "" {
 		return
 	}
-	if strings.Trim(project, "0123456789abcdef-") != "" {
+
+	isHex := strings.Trim(project, "0123456789abcdef-") == ""
+	if !isHex {
+		if x.Authenticate() != nil || project != x.Project {
+			return
+		}
+
+		// For a project named "volumes", /v3/volumes/detail has no project, but /v3/volumes/snapshots has.
 		next, _, _ := strings.Cut(rest, "/")
-		if x.Authenticate() != nil || project != x.Project || collections()[project] && !collections()[next] {
+		if collections()[project] && !collections()[next] {
 			return
 		}
 	}
+
 	x.PathProject = project
 	setPath(x, "/v3/"+rest)
 }
@@ -102,7 +112,7 @@ func (h *Handlers) MethodNotAllowed(x *web.Exchange) error {
 func routed(x *web.Exchange) bool {
 	steps := strings.Split(strings.TrimPrefix(x.Request.URL.Path, "/v3/"), "/")
 	switch {
-	case len(steps)%2 == 0:
+	case len(steps)%2 == 0: // a record, such as volumes/ID
 		return slices.Contains([]string{http.MethodGet, http.MethodPut, http.MethodDelete}, x.Request.Method)
 	case len(steps) > 1 && steps[len(steps)-1] == "action":
 		return x.Request.Method == http.MethodPost
@@ -110,8 +120,8 @@ func routed(x *web.Exchange) bool {
 	return x.Request.Method == http.MethodGet || x.Request.Method == http.MethodPost
 }
 
-// unserved reports whether a path is one of the routes that every collection of Cinder has,
-// although nothing is there: a list, or a record.
+// unserved reports whether a request is for the list or a record of a collection, with a method that Cinder routes.
+// Cinder has such routes for every collection, even where it has no handler.
 func unserved(x *web.Exchange) bool {
 	path, ok := strings.CutPrefix(x.Request.URL.Path, "/v3/")
 	steps := strings.Split(path, "/")

@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Decision is a node's answer to a user who asked for a change, or whom the node refused.
+// Decision is the audit record of a request that asked for a change, or that the node refused.
 // It holds no token, no password and no connection data.
 type Decision struct {
 	At       time.Time `json:"at"`
@@ -80,22 +80,44 @@ func NewDecisions() *Decisions {
 // needs no record: a read, a request of another node, one refusal too many, or a request
 // whose nested one has a record.
 func (d *Decisions) Of(x *Exchange, now time.Time) (Decision, bool) {
-	refused := slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}, x.Status)
-	if x.FromNode || x.passed.Load() > 0 || (x.reads() && !x.wrote || x.looks) && (!refused || x.Status == http.StatusTooManyRequests) {
+	if x.FromNode || x.passed.Load() > 0 {
 		return Decision{}, false
 	}
+
+	// A read is recorded only if access was denied.
+	denied := x.Status == http.StatusUnauthorized || x.Status == http.StatusForbidden
+	isRead := (x.reads() && !x.wrote) || x.looks
+	if isRead && !denied {
+		return Decision{}, false
+	}
+
+	// Limit the rate of the records that a stranger can cause.
+	refused := denied || x.Status == http.StatusTooManyRequests
 	if (refused || !x.known) && (!d.ofOne.Allow(x.address(), now) || !d.all.Allow("", now)) { //mutant:guesses-fill-the-disk
 		d.suppressed.Add(1)
 		return Decision{}, false
 	}
+
 	asked := x.asked()
 	reason := cmp.Or(asked["disabled_reason"], asked["reason"]) //mutant:reason-not-recorded
 	delete(asked, "reason")
 	delete(asked, "disabled_reason")
+
 	return Decision{
-		At: now.UTC(), Request: x.ID, User: x.userName(), Project: noted(x.Project), Roles: x.roleNames(), From: x.host(),
-		Method: noted(x.Request.Method), Path: Cut(x.Path), Asked: asked, Reason: reason, Status: x.Status, Code: x.Refused,
-		Failover: x.Header().Get(HeaderFailover), Suppressed: d.suppressed.Swap(0),
+		At:         now.UTC(),
+		Request:    x.ID,
+		User:       x.userName(),
+		Project:    noted(x.Project),
+		Roles:      x.roleNames(),
+		From:       x.host(),
+		Method:     noted(x.Request.Method),
+		Path:       Cut(x.Path),
+		Asked:      asked,
+		Reason:     reason,
+		Status:     x.Status,
+		Code:       x.Refused,
+		Failover:   x.Header().Get(HeaderFailover),
+		Suppressed: d.suppressed.Swap(0),
 	}, true
 }
 
@@ -132,7 +154,7 @@ func (x *Exchange) host() string {
 	return x.origin.client.String()
 }
 
-// isAsked reports whether a decision repeats a field.
+// isAsked reports whether a field of a request is safe to copy into its audit record.
 func isAsked(name string) bool {
 	switch name {
 	case "accept_findings", "address", "all", "allow_attached_volume", "attachment_id", "backend_id", "binary", "cascade", "cluster", "digest", "disabled_reason", "drill_every", "enable", "force", "format", "group", "group_type",

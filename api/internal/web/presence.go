@@ -19,7 +19,7 @@ const (
 type earlyPresence struct {
 	answered chan struct{} // closed once the other fields are set
 	up       map[string]Presence
-	until    time.Time // the end of its use; zero after an error
+	until    time.Time // when the result expires; zero after an error
 }
 
 // AskPresence starts the query of [Exchange.Presence] in the background, so that it overlaps with what the request
@@ -30,13 +30,22 @@ func (x *Exchange) AskPresence() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), briefPresenceTimeout)
-	early, node := &earlyPresence{answered: make(chan struct{})}, x.mw.Node
-	x.presence, x.held = early, append(x.held, func() { cancel(); <-early.answered })
+	node := x.mw.Node
+	early := &earlyPresence{answered: make(chan struct{})}
+	x.presence = early
+
+	// When the request ends, stop the query and wait for its goroutine.
+	x.held = append(x.held, func() {
+		cancel()
+		<-early.answered
+	})
+
 	go func() {
 		defer close(early.answered)
 		began := time.Now()
 		if up, err := node.Presence(ctx); err == nil {
-			early.up, early.until = up, time.Now().Add(2*time.Since(began))
+			early.up = up
+			early.until = time.Now().Add(2 * time.Since(began))
 		}
 	}()
 }

@@ -38,13 +38,19 @@ func During[V any](x *Exchange, rows func(before uint64) iter.Seq[V]) func(befor
 	const step = 256 // records between two looks at the context
 	return func(before uint64) iter.Seq[V] {
 		return func(yield func(V) bool) {
-			n, end := 0, func() {}
-			defer func() { end() }()
+			release := func() {}
+			defer func() { release() }()
+
+			n := 0
 			for v := range rows(before) {
-				if n++; n == shortScan { //mutant:long-lists-without-turns
-					end = x.turn()
+				n++
+				if n == shortScan { //mutant:long-lists-without-turns
+					release = x.turn()
 				}
-				if n%step == 0 && x.Context().Err() != nil || !yield(v) {
+				if n%step == 0 && x.Context().Err() != nil {
+					return
+				}
+				if !yield(v) {
 					return
 				}
 			}
@@ -63,7 +69,7 @@ func (l Lister[V]) Matching(filters map[string]string) func(V) bool {
 		name, like := strings.CutSuffix(name, "~")
 		value, ok := l.Filters[name]
 		switch {
-		case !ok || name == "project_id" && want == "": // a caller without a project owns nothing
+		case !ok, name == "project_id" && want == "": // a caller without a project owns nothing
 			return func(V) bool { return false }
 		case name == "project_id":
 			checks = slices.Insert(checks, 0, matcher(value, want, like))
@@ -76,8 +82,12 @@ func (l Lister[V]) Matching(filters map[string]string) func(V) bool {
 	}
 }
 
-// matcher returns a function that compares one value of a record as text. For metadata, the
-// wanted text is a Python dictionary, and the record must have all of its pairs.
+// matcher returns a function that applies one filter to a record. The type of the record's value decides how:
+//   - A string must equal the wanted text, or with like contain it.
+//   - Metadata must have all pairs of the wanted text, which is a Python dictionary.
+//   - A func(string) bool makes the comparison itself.
+//
+// Any other value, such as nil, matches nothing.
 func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
 	wanted := sync.OnceValues(func() (map[string]string, bool) { return pyDict(want) })
 	return func(v V) bool {
@@ -88,8 +98,10 @@ func matcher[V any](value func(V) any, want string, like bool) func(V) bool {
 			pairs, ok := wanted() //mutant:filter-parsed-for-each-record
 			return ok && hasAll(got, pairs)
 		case string:
-			return sameText(got, want) ||
-				like && strings.Contains(strings.ToLower(got), strings.ToLower(want))
+			if sameText(got, want) {
+				return true
+			}
+			return like && strings.Contains(strings.ToLower(got), strings.ToLower(want))
 		}
 		return false
 	}

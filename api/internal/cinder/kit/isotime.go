@@ -17,14 +17,33 @@ var isoTime = regexp.MustCompile(`^(\d{4})(?:(?:-(\d\d?)|(\d\d))(?:(?:-(\d\d?)|(
 // parseTime parses an ISO 8601 time. Without a zone it is UTC.
 func parseTime(text string) (at time.Time, ok bool) {
 	m := isoTime.FindStringSubmatch(text)
-	if m == nil || m[3] != "" && m[4]+m[5] == "" { // 202001 could be a date with a short year
+	if m == nil {
 		return time.Time{}, false
 	}
+
+	// The month, day, hour and minute each have two alternative groups, of which at most one has matched.
+	year := m[1]
+	month := m[2] + m[3]
+	day := m[4] + m[5]
+	hour := m[6] + m[8]
+	minute := m[7] + m[9]
+	second := m[10]
+	fraction := m[11]
+
+	monthLacksDash := m[3] != ""
+	if monthLacksDash && day == "" { // 202001 could be a date with a short year
+		return time.Time{}, false
+	}
+
 	sign := "+"
 	if m[12] == "-" {
 		sign = "-"
 	}
-	at, err := time.Parse(time.RFC3339, fmt.Sprintf("%s-%02s-%02sT%02s:%02s:%02s%s%s%02s:%02s",
-		m[1], cmp.Or(m[2], m[3], "1"), cmp.Or(m[4], m[5], "1"), m[6]+m[8], m[7]+m[9], m[10], m[11], sign, m[13], m[14]))
+
+	// Write the time in RFC 3339. The verb %02s turns a missing field into "00".
+	date := fmt.Sprintf("%s-%02s-%02s", year, cmp.Or(month, "1"), cmp.Or(day, "1"))
+	clock := fmt.Sprintf("%02s:%02s:%02s%s", hour, minute, second, fraction)
+	offset := fmt.Sprintf("%s%02s:%02s", sign, m[13], m[14])
+	at, err := time.Parse(time.RFC3339, date+"T"+clock+offset)
 	return at, err == nil
 }

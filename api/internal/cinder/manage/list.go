@@ -36,15 +36,18 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 	}
 
 	// In the order of references, the storage can begin at the marker, and need not return more than the page.
-	from, most := "", mostFound
+	from := ""
+	most := mostFound
 	if q.byReference() {
-		from, most = after, min(q.offset+q.limit+1, mostFound)
+		from = after
+		most = min(q.offset+q.limit+1, mostFound)
 	}
+
 	var rows []manageable
 	var cut bool
 	err = x.Outlast(client.ManageableTime, func(func() bool) error {
 		rows, cut, err = find(x, svc.ClusterName(), from, most)
-		if err == nil && most < mostFound && hasNamesakes(rows) { // the page may have to grow
+		if err == nil && most < mostFound && hasDuplicateReferences(rows) { // the page may have to grow
 			rows, cut, err = find(x, svc.ClusterName(), from, mostFound)
 		}
 		return err
@@ -74,8 +77,8 @@ func manageableList(x *kit.Exchange, noun string, find finder, view func(managea
 	return x.JSON(http.StatusOK, map[string]any{"manageable-" + noun: out})
 }
 
-// hasNamesakes reports whether neighbours share a reference, as snapshots of different volumes may.
-func hasNamesakes(rows []manageable) bool {
+// hasDuplicateReferences reports whether adjacent rows share a reference, as snapshots of different volumes may.
+func hasDuplicateReferences(rows []manageable) bool {
 	for i := 1; i < len(rows); i++ {
 		if rows[i].Reference == rows[i-1].Reference {
 			return true
@@ -119,17 +122,20 @@ func Unmanaged(state *fsm.State, found []kit.Existing, most int) []kit.Existing 
 	return unknown
 }
 
-// manageableRows lists the unknown volumes and the adopted ones at the site in use. An
+// manageableRows lists the unknown volumes and the adopted ones at the active site. An
 // adopted volume appears under its original reference.
-func manageableRows(state *fsm.State, group string, found []kit.Existing) []manageable {
+func manageableRows(state *fsm.State, cluster string, found []kit.Existing) []manageable {
 	rows := make([]manageable, 0, len(found))
 	for _, e := range Unmanaged(state, found, len(found)) {
 		rows = append(rows, manageable{Existing: e})
 	}
-	cl, _ := state.Cluster(group)
+
+	cl, _ := state.Cluster(cluster)
 	for v := range state.Volumes(0) {
-		here := v.Cluster == group || v.Cluster == "" && v.Host == group
-		if here && v.Reference != "" && v.Size > 0 && (v.Replicated || v.BackendID == cl.ActiveBackendID) {
+		inCluster := v.Cluster == cluster || (v.Cluster == "" && v.Host == cluster)
+		isAdopted := v.Reference != "" && v.Size > 0
+		atActiveSite := v.Replicated || v.BackendID == cl.ActiveBackendID
+		if inCluster && isAdopted && atActiveSite {
 			rows = append(rows, manageable{Reference: v.Reference, SizeGiB: v.Size, Unsafe: alreadyManaged, id: v.ID})
 		}
 	}
@@ -146,6 +152,8 @@ func (m manageable) summary() map[string]any {
 
 func (m manageable) detail() map[string]any {
 	row := m.summary()
-	row["reason_not_safe"], row["cinder_id"], row["extra_info"] = kit.OrNull(m.Unsafe), kit.OrNull(m.id), nil
+	row["reason_not_safe"] = kit.OrNull(m.Unsafe)
+	row["cinder_id"] = kit.OrNull(m.id)
+	row["extra_info"] = nil
 	return row
 }

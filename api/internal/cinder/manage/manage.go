@@ -22,7 +22,8 @@ const msgUnavailable = "Service is unavailable at this time."
 func hostOrCluster(x *kit.Exchange, host, cluster string, since kit.Microversion) (string, string, error) {
 	message := "One and only one of cluster and host must be set."
 	if x.Version < since {
-		cluster, message = "", "Host field is missing."
+		cluster = ""
+		message = "Host field is missing."
 	}
 	if (host == "") == (cluster == "") {
 		return "", "", web.BadRequest("%s%s", kit.PrefixInvalid, message)
@@ -37,17 +38,18 @@ func manager(x *kit.Exchange, host, cluster string) (svc fsm.Service, err error)
 		return svc, err
 	}
 
+	clusterName := kit.WithoutPool(cluster)
 	var known bool
 	if host != "" {
 		svc, known = x.State.Service(kit.WithoutPool(host))
 	} else {
-		svc, known = memberUp(x.State, kit.WithoutPool(cluster), x.Local(kit.WithoutPool(cluster)), up)
+		svc, known = bestMember(x.State, clusterName, x.Local(clusterName), up)
 	}
 	if svc.IsStandby() {
-		svc, _ = memberUp(x.State, svc.Cluster, "", up) // without an active member, the service is unavailable
+		svc, _ = bestMember(x.State, svc.Cluster, "", up) // without an active member, the service is unavailable
 	}
 	if host == "" && !known {
-		known = hasMembers(x.State, kit.WithoutPool(cluster))
+		known = hasMembers(x.State, clusterName) // a cluster with only standbys exists, but is unavailable
 	}
 
 	cl, _ := x.State.Cluster(svc.ClusterName())
@@ -73,26 +75,35 @@ func hasMembers(state *fsm.State, cluster string) bool {
 	return false
 }
 
-// memberUp returns a cluster member. It prefers one that is up, then one that can work, and
+// bestMember returns an active member of a cluster. It prefers one that is up, then one that can work, and
 // then this node's own.
-func memberUp(state *fsm.State, cluster, local string, up map[string]web.Presence) (found fsm.Service, ok bool) {
+func bestMember(state *fsm.State, cluster, local string, up map[string]web.Presence) (found fsm.Service, ok bool) {
 	cl, _ := state.Cluster(cluster)
-	best := 0
+	bestScore := 0
 	for svc := range state.Members(cluster) {
 		if svc.Cluster != cluster || svc.IsStandby() {
 			continue // a standalone service, or one without a driver
 		}
-		fit := 1
-		for i, good := range []bool{svc.Host == local, web.ProblemOf(state, &cl, &svc) == "", up[svc.Host].Up} { //mutant:adopted-by-the-broken
-			if good {
-				fit += 1 << i
-			}
+
+		// Each preference outweighs all later ones together.
+		score := 0
+		if up[svc.Host].Up {
+			score += 4
 		}
-		if fit > best {
-			found, best = svc, fit
+		if web.ProblemOf(state, &cl, &svc) == "" { //mutant:adopted-by-the-broken
+			score += 2
+		}
+		if svc.Host == local {
+			score++
+		}
+
+		if !ok || score > bestScore {
+			found = svc
+			bestScore = score
+			ok = true
 		}
 	}
-	return found, best > 0
+	return found, ok
 }
 
 // manageVolume answers POST manageable_volumes, which adopts a volume that exists on the
@@ -134,7 +145,10 @@ func manageVolume(x *kit.Exchange) error {
 		return err
 	}
 
-	v.ID, v.Host, v.Pool, v.Status = x.NewID("volume"), svc.Host, at.Pool, fsm.StatusCreating
+	v.ID = x.NewID("volume")
+	v.Host = svc.Host
+	v.Pool = at.Pool
+	v.Status = fsm.StatusCreating
 	if err := adoptKey(x, &v, &t); err != nil {
 		return err
 	}
@@ -147,8 +161,12 @@ func manageVolume(x *kit.Exchange) error {
 // volumeManaged returns the volume that the body describes.
 func volumeManaged(x *kit.Exchange, asked web.Object) (v fsm.Volume, err error) {
 	v = fsm.Volume{
-		ProjectID: x.Project, UserID: x.User, Name: strings.TrimSpace(asked.Text("name")), Description: strings.TrimSpace(asked.Text("description")),
-		Metadata: kit.Pairs(asked.Sub("metadata")), Reference: reference(asked, "ref"),
+		ProjectID:   x.Project,
+		UserID:      x.User,
+		Name:        strings.TrimSpace(asked.Text("name")),
+		Description: strings.TrimSpace(asked.Text("description")),
+		Metadata:    kit.Pairs(asked.Sub("metadata")),
+		Reference:   reference(asked, "ref"),
 	}
 	if v.Bootable, err = asked.Flag("bootable", "false"); err != nil {
 		return v, err
@@ -161,7 +179,10 @@ func volumeManaged(x *kit.Exchange, asked web.Object) (v fsm.Volume, err error) 
 	wanted := cmp.Or(asked.Text("volume_type"), x.State.DefaultTypeOf(x.Project))
 	_, managed := x.State.VolumeNamed(v.Reference)
 	t, known := x.VolumeType(wanted)
-	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
+	v.VolumeType = t.Name
+	v.Replicated = t.Replicated()
+	v.Multiattach = t.Multiattach()
+
 	switch {
 	case !known:
 		return v, web.FieldFault("volume_type", wanted, fmt.Sprintf("Invalid volume type: Cannot find requested '%s' volume type", web.Cut(wanted)))
@@ -184,8 +205,11 @@ func unmanageVolume(x *kit.Exchange, v *fsm.Volume, _ web.Object) error {
 // reference returns the name of a volume on the storage. It passes a malformed one on:
 // the driver rejects it, and the volume ends up in status error, as in Cinder.
 func reference(o web.Object, name string) string {
+	// The field is an object with a source-name, or a string. Anything else is passed on as raw JSON.
 	source := cmp.Or(o.Sub(name).Text("source-name"), o.Text(name), string(o[name]))
-	var inner web.Object // the object may come as text, but the name must not hide in it: see [fsm.State.VolumeNamed]
+
+	// A string may itself contain the object. Unwrap it, or [fsm.State.VolumeNamed] would miss a managed volume.
+	var inner web.Object
 	if json.Unmarshal([]byte(source), &inner) != nil {
 		return source
 	}

@@ -35,31 +35,38 @@ func (all listedTypes) get(id string) (listedType, bool) {
 func (all listedTypes) before(end uint64, wanted func(*fsm.VolumeType) bool) iter.Seq[listedType] {
 	return func(yield func(listedType) bool) {
 		for i, t := range slices.Backward(all) {
-			if at := uint64(i + 1); (end == 0 || at < end) && wanted(&t) && !yield(listedType{t, at}) {
+			at := uint64(i + 1)
+			if (end != 0 && at >= end) || !wanted(&t) {
+				continue
+			}
+			if !yield(listedType{t, at}) {
 				return
 			}
 		}
 	}
 }
 
-// listsTypes returns a filter for lists of volume types and group types. It selects the
-// public ones unless an administrator sets is_public.
-func listsTypes(x *kit.Exchange) (wanted func(private bool) bool, err error) {
-	asked, public := x.Query.Get("is_public"), true
-	if x.Admin && x.Query.Has("is_public") {
-		if strings.EqualFold(asked, "none") {
-			return func(bool) bool { return true }, nil
-		}
-		if public, err = web.ParseBool("is_public", asked); err != nil {
-			return nil, web.BadRequest("Invalid is_public filter [%s]", web.Cut(asked))
-		}
+// visibilityFilter returns the is_public filter for lists of volume types and group types. It selects the
+// public types, unless an administrator asks for the private ones, or with "none" for all.
+func visibilityFilter(x *kit.Exchange) (wanted func(private bool) bool, err error) {
+	if !x.Admin || !x.Query.Has("is_public") {
+		return func(private bool) bool { return !private }, nil
 	}
-	return func(private bool) bool { return private != public }, nil
+
+	asked := x.Query.Get("is_public")
+	if strings.EqualFold(asked, "none") {
+		return func(bool) bool { return true }, nil
+	}
+	wantsPublic, err := web.ParseBool("is_public", asked)
+	if err != nil {
+		return nil, web.BadRequest("Invalid is_public filter [%s]", web.Cut(asked))
+	}
+	return func(private bool) bool { return private != wantsPublic }, nil
 }
 
 // listTypes answers GET types, newest first.
 func listTypes(x *kit.Exchange) error {
-	wanted, err := listsTypes(x)
+	wanted, err := visibilityFilter(x)
 	if err != nil {
 		return err
 	}
@@ -74,9 +81,15 @@ func listTypes(x *kit.Exchange) error {
 	all := listedTypes(kit.AllTypes(x.State))
 
 	// A private type also counts as public for the projects that may use it.
-	listed := func(t *fsm.VolumeType) bool { return wanted(t.Private) || wanted(!x.State.TypeOpenTo(t, x.Project)) }
-	marker, found := all.get(p.Marker)
-	p.Marked = p.Marked && found && (x.Admin || listed(&marker.VolumeType)) // Cinder ignores an unknown marker here
+	listed := func(t *fsm.VolumeType) bool {
+		return wanted(t.Private) || wanted(!x.State.TypeOpenTo(t, x.Project))
+	}
+
+	// In this list, Cinder ignores a marker that the caller cannot see.
+	if p.Marked {
+		marker, found := all.get(p.Marker)
+		p.Marked = found && (x.Admin || listed(&marker.VolumeType))
+	}
 
 	return kit.List(x, p, kit.Lister[listedType]{
 		Noun: "volume_types", Links: "volume_type_links", Get: all.get, Missing: kit.NoType, Open: kit.OpenFilters("volume_type"),
@@ -103,7 +116,7 @@ func listTypes(x *kit.Exchange) error {
 
 // listGroupTypes answers GET group_types, newest first.
 func listGroupTypes(x *kit.Exchange) error {
-	wanted, err := listsTypes(x)
+	wanted, err := visibilityFilter(x)
 	if err != nil {
 		return err
 	}
@@ -112,7 +125,8 @@ func listGroupTypes(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	p.Filters, p.Count = map[string]string{}, false // Cinder has no other filters here
+	p.Filters = map[string]string{} // Cinder has no other filters here
+	p.Count = false
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}

@@ -37,7 +37,9 @@ func createVolume(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	o.ID, o.Status = x.NewID("volume"), fsm.StatusCreating
+	o.ID = x.NewID("volume")
+	o.Status = fsm.StatusCreating
+
 	if !x.Repeated {
 		if err := o.resolveBackup(x); err != nil {
 			return err
@@ -62,9 +64,11 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 	}
 
 	img, err := findImage(x, *o.imageRef)
-	switch snapshot := bootSnapshot(&img); {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	snapshot := bootSnapshot(&img)
+	switch {
 	case o.SnapshotID != "" || o.SourceVolumeID != "":
 		return web.BadRequest(msgOneSource)
 	case snapshot != "" && x.Version >= withNovaImages:
@@ -78,7 +82,7 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 	if err := cmp.Or(checkImage(&img, o.Size), x.EnsureFresh()); err != nil {
 		return err
 	}
-	if o.facts, o.ImageMetadata, err = toCopy(x, &img); err != nil {
+	if o.facts, o.ImageMetadata, err = prepareImageCopy(x, &img); err != nil {
 		return err
 	}
 	return x.State.Supports(o.command(x)) // placement would blame the drivers
@@ -146,8 +150,18 @@ func (o *order) begin(x *kit.Exchange) error {
 		return err
 	}
 
-	v.VolumeType, v.Replicated, v.Multiattach = t.Name, t.Replicated(), t.Multiattach()
-	demand := placement.Demand{Zone: o.zone, Types: []*fsm.VolumeType{&t}, Image: o.image.ID != "", Backup: o.backupID, Volume: v, GiB: v.Size}
+	v.VolumeType = t.Name
+	v.Replicated = t.Replicated()
+	v.Multiattach = t.Multiattach()
+
+	demand := placement.Demand{
+		Zone:   o.zone,
+		Types:  []*fsm.VolumeType{&t},
+		Image:  o.image.ID != "",
+		Backup: o.backupID,
+		Volume: v,
+		GiB:    v.Size,
+	}
 	if demand.Hints, err = placement.HintsOf(x, o.hints); err != nil {
 		return err
 	}
@@ -191,8 +205,13 @@ func asBegun(x *kit.Exchange, asked fsm.Volume) fsm.Volume {
 	if !ok {
 		return asked
 	}
-	v.Status, v.Nominal, v.UpdatedAt, v.ReplicationStatus, v.ProviderID = fsm.StatusCreating, false, 0, "", ""
-	if v.Reference != "" {
+
+	v.Status = fsm.StatusCreating
+	v.Nominal = false
+	v.UpdatedAt = 0
+	v.ReplicationStatus = ""
+	v.ProviderID = ""
+	if v.Reference != "" { // the size of a managed volume comes from the driver too
 		v.Size = 0
 	}
 	return v
@@ -225,8 +244,11 @@ func orderAsked(x *kit.Exchange) (order, error) {
 	asked := body.Sub("volume")
 	v, err := volumeAsked(x, asked)
 	return order{
-		Volume: v, hints: body.Sub("OS-SCH-HNT:scheduler_hints"), zone: asked.Text("availability_zone"),
-		backupID: asked.Text("backup_id"), imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef")),
+		Volume:   v,
+		hints:    body.Sub("OS-SCH-HNT:scheduler_hints"),
+		zone:     asked.Text("availability_zone"),
+		backupID: asked.Text("backup_id"),
+		imageRef: cmp.Or(kit.Maybe(asked, "image_id"), kit.Maybe(asked, "imageRef")),
 	}, err
 }
 
@@ -241,18 +263,28 @@ func volumeAsked(x *kit.Exchange, asked web.Object) (_ fsm.Volume, err error) {
 	if raw, ok := asked["multiattach"]; ok && !asked.Has("multiattach") {
 		return fsm.Volume{}, web.BadRequest("Value '%s' for 'multiattach' is not a boolean.", web.PyStr(raw))
 	}
-	if multiattach, err := asked.Flag("multiattach", "false"); err != nil || multiattach {
-		return fsm.Volume{}, cmp.Or(err, web.BadRequest(msgMultiattach))
+	multiattach, err := asked.Flag("multiattach", "false")
+	if err != nil {
+		return fsm.Volume{}, err
+	}
+	if multiattach {
+		return fsm.Volume{}, web.BadRequest(msgMultiattach)
 	}
 
 	name, badName := kit.ShortText(asked, "name")
 	description, badDescription := kit.ShortText(asked, "description")
 	pairs, badPairs := kit.PairsOf(asked, "metadata")
 	return fsm.Volume{
-		ProjectID: x.Project, UserID: x.User, Name: name, Description: description,
-		Size: size, VolumeType: asked.Text("volume_type"), Metadata: pairs,
-		SnapshotID: asked.Text("snapshot_id"), SourceVolumeID: asked.Text("source_volid"),
-		GroupID: cmp.Or(asked.Text("group_id"), asked.Text("consistencygroup_id")),
+		ProjectID:      x.Project,
+		UserID:         x.User,
+		Name:           name,
+		Description:    description,
+		Size:           size,
+		VolumeType:     asked.Text("volume_type"),
+		Metadata:       pairs,
+		SnapshotID:     asked.Text("snapshot_id"),
+		SourceVolumeID: asked.Text("source_volid"),
+		GroupID:        cmp.Or(asked.Text("group_id"), asked.Text("consistencygroup_id")),
 	}, cmp.Or(badName, badDescription, badPairs)
 }
 
@@ -267,7 +299,8 @@ func sourceRefusal(err error) error {
 // inherit returns the volume that a new one is copied from, directly or through a snapshot, or
 // the zero volume. It fills in the size unless the request sets it, the bootable flag and the host.
 func inherit(x *kit.Exchange, v *fsm.Volume) (src fsm.Volume, err error) {
-	from, size := v.SourceVolumeID, int64(0)
+	sourceID := v.SourceVolumeID
+	var snapshotSize int64
 	if v.SnapshotID != "" {
 		sn, err := x.Snapshot(v.SnapshotID)
 		if err != nil {
@@ -276,18 +309,20 @@ func inherit(x *kit.Exchange, v *fsm.Volume) (src fsm.Volume, err error) {
 		if v.SourceVolumeID != "" {
 			return src, web.BadRequest(msgOneSource)
 		}
-		from, size = sn.VolumeID, sn.Size
+		sourceID = sn.VolumeID
+		snapshotSize = sn.Size
 	}
 
 	switch {
-	case from != "":
-		src, err = x.Volume(from)
-	case v.Size == 0:
+	case sourceID != "":
+		src, err = x.Volume(sourceID)
+	case v.Size == 0: // a volume without a source needs a size
 		err = web.BadRequest(web.MsgMalformed)
 	}
 
-	v.Size = cmp.Or(v.Size, size, src.Size)
-	v.Bootable, v.Host = src.Bootable, src.Host //mutant:clone-is-not-bootable
+	v.Size = cmp.Or(v.Size, snapshotSize, src.Size)
+	v.Bootable = src.Bootable //mutant:clone-is-not-bootable
+	v.Host = src.Host
 	return src, err
 }
 
@@ -297,22 +332,31 @@ func groupFor(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType) (g fsm.Group, e
 	if v.GroupID == "" {
 		return g, nil
 	}
-	switch g, err = x.Group(v.GroupID); {
-	case err != nil:
-	case v.VolumeType == "":
-		err = web.BadRequest("%svolume_type must be provided when creating a volume in a group.", kit.PrefixInvalid)
-	case !slices.Contains(g.VolumeTypes, t.ID):
-		err = web.BadRequest("%sInvalid volume_type provided: %s (requested type must be supported by this group).", kit.PrefixInvalid, t.ID)
+	g, err = x.Group(v.GroupID)
+	if err != nil {
+		return g, err
 	}
-	return g, err
+
+	if v.VolumeType == "" {
+		return g, web.BadRequest("%svolume_type must be provided when creating a volume in a group.", kit.PrefixInvalid)
+	}
+	if !slices.Contains(g.VolumeTypes, t.ID) {
+		return g, web.BadRequest("%sInvalid volume_type provided: %s (requested type must be supported by this group).",
+			kit.PrefixInvalid, t.ID)
+	}
+	return g, nil
 }
 
 // checkConversion refuses another type than the source's, unless Cinder could be sure that
 // both are of the same backend: they name it, or there is only one service.
 func checkConversion(x *kit.Exchange, v *fsm.Volume, t, source *fsm.VolumeType) error {
-	if source.ID == "" || t.ID == source.ID || placement.BackendOf(t) != "" && placement.BackendOf(t) == placement.BackendOf(source) {
+	if source.ID == "" || t.ID == source.ID {
 		return nil
 	}
+	if backend := placement.BackendOf(t); backend != "" && backend == placement.BackendOf(source) {
+		return nil
+	}
+
 	services := 0
 	for range x.State.Services() {
 		services++
@@ -320,6 +364,7 @@ func checkConversion(x *kit.Exchange, v *fsm.Volume, t, source *fsm.VolumeType) 
 	if services == 1 {
 		return nil
 	}
+
 	advice := "either match source volume, or omit type argument"
 	if v.SnapshotID != "" {
 		advice = "recommend omitting the type argument"

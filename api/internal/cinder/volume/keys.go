@@ -10,16 +10,17 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// The properties of an image that has the bytes of an encrypted volume. By the second, Glance deletes the key with it.
+// The properties of an image that was uploaded from an encrypted volume. The deletion policy makes Glance delete
+// the key together with the image.
 const (
 	imageKey       = "cinder_encryption_key_id"
 	imageKeyPolicy = "cinder_encryption_key_deletion_policy"
 )
 
-// verified is the image metadata of a volume whose image had a right signature.
+// verified is the key in a volume's image metadata which says that the image had a valid signature.
 const verified = "signature_verified"
 
-// headerSize is what an encrypted volume lacks for its image, in bytes.
+// headerSize is the size of the LUKS header in bytes. An encrypted volume has that much less space for an image.
 const headerSize = 2 << 20
 
 // key returns the key for a new volume: a copy of its source's, or else a new one if its type is encrypted.
@@ -29,13 +30,16 @@ func (o *order) key(x *kit.Exchange, t *fsm.VolumeType, source *fsm.Volume) (str
 	if err := checkImageFits(&o.image, t, o.Size); err != nil {
 		return "", err
 	}
-	switch from := cmp.Or(sn.KeyID, source.KeyID, b.KeyID, o.image.Properties[imageKey]); {
-	case from != "" && t.Encrypted():
-		return x.Keys().ForVolume(o.ID).WithSpareOf(&b).Copy(from)
-	case from != "":
-		return "", web.BadRequest("%sThe source is encrypted, and volume type %s is not. Name an encrypted type.", kit.PrefixInvalid, t.Name)
+
+	sourceKey := cmp.Or(sn.KeyID, source.KeyID, b.KeyID, o.image.Properties[imageKey])
+	if sourceKey == "" {
+		return x.Keys().ForVolume(o.ID).New(t)
 	}
-	return x.Keys().ForVolume(o.ID).New(t)
+	if !t.Encrypted() {
+		return "", web.BadRequest("%sThe source is encrypted, and volume type %s is not. Name an encrypted type.",
+			kit.PrefixInvalid, t.Name)
+	}
+	return x.Keys().ForVolume(o.ID).WithSpareOf(&b).Copy(sourceKey)
 }
 
 // typeOfBackup returns the id of the type that a volume from an encrypted backup gets by default, or "".
@@ -45,40 +49,53 @@ func (o *order) typeOfBackup(x *kit.Exchange) string {
 	return t.ID
 }
 
-// checkImageFits refuses a plain image that leaves no room for the header of an encrypted volume.
+// checkImageFits refuses a plain image that leaves no space for the header of an encrypted volume.
 func checkImageFits(img *kit.Image, t *fsm.VolumeType, size int64) error {
-	if t.Encrypted() && img.Properties[imageKey] == "" && cmp.Or(img.VirtualSize, img.Size)+headerSize > size<<30 {
+	needsHeader := t.Encrypted() && img.Properties[imageKey] == ""
+	if needsHeader && cmp.Or(img.VirtualSize, img.Size)+headerSize > size<<30 {
 		return web.BadRequest("Image %s is unacceptable: with the header of the encryption, it needs a volume of %dGB.", img.ID, size+1)
 	}
 	return nil
 }
 
-// toCopy returns what a member needs to copy and check an image, and the image metadata of the volume.
-func toCopy(x *kit.Exchange, img *kit.Image) (facts fsm.Image, metadata []fsm.Property, err error) {
+// prepareImageCopy returns what a member needs to download and check an image, and the volume's image metadata.
+func prepareImageCopy(x *kit.Exchange, img *kit.Image) (facts fsm.Image, metadata []fsm.Property, err error) {
 	if err := x.Glance.CheckDownload(x.Context(), x.Credential(), img.ID); err != nil {
 		return facts, nil, policyFault(x, "download_image", err)
 	}
-	if facts = factsOf(img); !x.SkipSignatures {
+
+	facts = factsOf(img)
+	if !x.SkipSignatures {
 		facts.Signature, err = signatureOf(x, img)
+		if err != nil {
+			return facts, nil, err
+		}
 	}
-	described := *img
-	described.Properties = maps.Clone(img.Properties)
-	maps.DeleteFunc(described.Properties, func(key, _ string) bool { return key == verified || key == imageKey || key == imageKeyPolicy })
-	if facts.Signature.Value != "" { // or the volume does not get the image
-		described.Properties[verified] = "True"
+
+	// The volume inherits neither the image's key nor a claim that the image was verified.
+	inherited := *img
+	inherited.Properties = maps.Clone(img.Properties)
+	delete(inherited.Properties, verified)
+	delete(inherited.Properties, imageKey)
+	delete(inherited.Properties, imageKeyPolicy)
+	if facts.Signature.Value != "" { // the member fails the copy unless the signature is valid
+		inherited.Properties[verified] = "True"
 	}
-	return facts, metadataOf(&described), err
+	return facts, metadataOf(&inherited), nil
 }
 
-// signatureOf reads the signer's certificate as the caller, since the nodes may not.
+// signatureOf returns the signature of an image, which is zero for an unsigned one. It reads the signer's certificate
+// from Barbican with the caller's token, because the nodes have no access to it.
 func signatureOf(x *kit.Exchange, img *kit.Image) (s fsm.Signature, _ error) {
-	id, malformed := signature.Certificate(img.Properties)
-	certificate, err := x.Keys().Read(id)
-	if err == nil && id != "" {
+	certificateID, malformed := signature.Certificate(img.Properties)
+	certificate, readErr := x.Keys().Read(certificateID)
+	if readErr == nil && certificateID != "" {
 		s, malformed = signature.Of(img.Properties, certificate)
 	}
+
 	if malformed != nil {
-		return s, web.BadRequest("Image %s is unacceptable: its signature cannot be verified, since %v. Sign it again.", img.ID, malformed)
+		return s, web.BadRequest("Image %s is unacceptable: its signature cannot be verified, since %v. Sign it again.",
+			img.ID, malformed)
 	}
-	return s, err
+	return s, readErr
 }

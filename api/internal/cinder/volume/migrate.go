@@ -36,34 +36,48 @@ func retypeVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if v.Status == fsm.StatusInUse && !slices.Equal(serverLimits(x.State, v.VolumeType), serverLimits(x.State, t.ID)) {
 		return web.BadRequest(msgRetype)
 	}
+
 	err = retype(x, v, &t, args.Text("migration_policy"))
-	switch r, ok := web.RefusedFor(err, fsm.ErrConflict); {
-	case !ok:
+	r, isConflict := web.RefusedFor(err, fsm.ErrConflict)
+	if !isConflict {
+		return err
+	}
+
+	// Translate the refusals for which Cinder has a message.
+	isSameType := r.Field == "new_type" && t.Name == v.VolumeType
+	switch {
 	case r.Field == "multiattach":
 		return web.BadRequest("%s%s", kit.PrefixInvalid, explain.Refusal(r))
-	case r.Field == "status", r.Reason == fsm.VolumeInGroup, r.Reason == fsm.VolumeMigrating, r.Field == "new_type" && t.Name == v.VolumeType:
+	case r.Field == "status", r.Reason == fsm.VolumeInGroup, r.Reason == fsm.VolumeMigrating, isSameType:
 		return web.BadRequest(msgRetype)
 	}
 	return err
 }
 
+// retype changes the type of a volume in place, or by a migration if that is needed and the policy allows it.
 func retype(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, policy string) error {
-	here, mayMigrate := placement.OfVolume(x.State, v), policy == "on-demand" && t.Name != v.VolumeType
-	unfit := placement.Check(x, here, placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v})
-	if unfit != nil {
-		here = placement.Place{}
+	mayMigrate := policy == "on-demand" && t.Name != v.VolumeType
+
+	// The volume must be copied if its pool does not serve the type, or if the encryption changes.
+	place := placement.OfVolume(x.State, v)
+	whyCopy := placement.Check(x, place, placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v})
+	if whyCopy != nil {
+		place = placement.Place{} // let the scheduler choose
 	} else if !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
-		unfit = web.BadRequest("%sThe new type has another encryption, so the volume must be copied.", kit.PrefixInvalid)
+		whyCopy = web.BadRequest("%sThe new type has another encryption, so the volume must be copied.", kit.PrefixInvalid)
 	}
-	switch {
-	case unfit != nil && mayMigrate:
-		return migrate(x, v, t, here)
-	case unfit != nil:
-		fault := web.BadRequest("%s Choose another type, or the migration policy on-demand.", web.FaultOf(unfit).Message)
+
+	if whyCopy != nil {
+		if mayMigrate {
+			return migrate(x, v, t, place)
+		}
+		fault := web.BadRequest("%s Choose another type, or the migration policy on-demand.", web.FaultOf(whyCopy).Message)
 		return web.WithCause(fault, web.Cause{Code: client.CodeNeedsMigration})
 	}
+
+	// With a CopyID, the retype turns into a migration if the driver cannot do it in place.
 	cmd := fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: x.LocalFor(v)}
-	if mayMigrate && x.State.CheckMigrates(here.Cluster) == nil {
+	if mayMigrate && x.State.CheckMigrates(place.Cluster) == nil {
 		cmd.CopyID = copyID(x, v)
 	}
 	return x.ActOnVolume(v, cmd)
@@ -88,9 +102,13 @@ func migrateVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	if err := cmp.Or(badLock, badCopy, err); err != nil {
 		return err
 	}
-	if here := placement.OfVolume(x.State, v); to.Cluster == here.Cluster && cmp.Or(to.Pool, here.Pool) == here.Pool {
+
+	here := placement.OfVolume(x.State, v)
+	staysInPool := to.Pool == "" || to.Pool == here.Pool
+	if to.Cluster == here.Cluster && staysInPool {
 		return web.BadRequest(msgMigrate, v.ID)
 	}
+
 	t, _ := x.State.TypeNamed(cmp.Or(v.VolumeType, fsm.DefaultTypeName))
 	err = migrate(x, v, &t, to)
 	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && (r.Field == "status" || r.Reason == fsm.VolumeInGroup) {
@@ -104,18 +122,29 @@ func destination(x *kit.Exchange, host, cluster string) (placement.Place, error)
 	if (host == "") == (cluster == "") {
 		return placement.Place{}, web.BadRequest("%sOne and only one of cluster and host must be set.", kit.PrefixInvalid)
 	}
-	name := kit.WithoutPool(host + cluster)
+
+	// Either field may name a service or a cluster: the list of pools names clusters, so one may come as a host.
+	asked := cmp.Or(host, cluster)
+	name := kit.WithoutPool(asked)
 	if svc, ok := x.State.Service(name); ok {
 		name = svc.ClusterName()
 	}
-	if _, ok := x.State.Cluster(name); !ok { // the list of pools names clusters, so one may come as a host
-		return placement.Place{}, web.BadRequest("Invalid host: No available service named '%s'", web.Cut(host+cluster))
+	if _, ok := x.State.Cluster(name); !ok {
+		return placement.Place{}, web.BadRequest("Invalid host: No available service named '%s'", web.Cut(asked))
 	}
-	at, err := placement.Named(x.State, name, host+cluster)
-	if _, pool, _ := strings.Cut(host+cluster, "#"); err == nil && pool != at.Pool && name+"#"+pool != kit.WithPool(name) {
+
+	at, err := placement.Named(x.State, name, asked)
+	if err != nil {
+		return at, err
+	}
+
+	// Named ignores the pool for a backend without pools. A migration accepts only the backend's own name there.
+	_, pool, _ := strings.Cut(asked, "#")
+	isBackendName := name+"#"+pool == kit.WithPool(name)
+	if pool != at.Pool && !isBackendName {
 		return at, web.BadRequest("Invalid host: %s has no pool '%s'. Name it without one.", name, web.Cut(pool))
 	}
-	return at, err
+	return at, nil
 }
 
 // migrate begins the migration of a volume to a type and a place. The zero place is any in the volume's zone.
@@ -129,21 +158,26 @@ func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Pla
 		return web.BadRequest("Invalid volume: Only Nova can copy an attached volume. Detach it, or set openstack.nova in the configuration of the nodes.")
 	}
 
-	demand, made := placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v, GiB: v.Size, Migration: true}, fsm.Volume{}
+	// Choose the host and the pool of the copy.
+	var placed fsm.Volume
+	demand := placement.Demand{Types: []*fsm.VolumeType{t}, Volume: v, GiB: v.Size, Migration: true}
 	if to.Cluster == "" {
 		demand.Zone = placement.OfVolume(x.State, v).ZoneFor(t)
 	}
-	if cmd.Choices, err = placement.Volume(x, &made, to, up, demand); err != nil {
+	if cmd.Choices, err = placement.Volume(x, &placed, to, up, demand); err != nil {
 		return err
 	}
+	cmd.Host = placed.Host
+	cmd.Pool = placed.Pool
+
 	if t.Replicated() && v.Status != fsm.StatusInUse { // an attached volume does not wait for its replica
-		if err := refuseUnreachableTargets(x, made.Host); err != nil {
+		if err := refuseUnreachableTargets(x, cmd.Host); err != nil {
 			return err
 		}
 	}
 
 	// A change of encryption needs the present key for reading, and a new key if the new type is encrypted.
-	if cmd.Host, cmd.Pool = made.Host, made.Pool; !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
+	if !t.Encryption.Like(x.State.EncryptionOf(v.VolumeType)) {
 		if err := x.Keys().Lend(v.KeyID); err != nil {
 			return err
 		}
@@ -174,7 +208,7 @@ func refuseUnreachableTargets(x *kit.Exchange, host string) error {
 // copyID returns a new name for a volume on the storage. It ends like the volume's id, so an operator
 // recognises the data even if the log is lost.
 func copyID(x *kit.Exchange, v *fsm.Volume) string {
-	const lastGroup = 24
+	const lastGroup = 24 // offset of the last group of digits in a UUID
 	id := x.NewID("copy")
 	if own, err := uuid.Parse(v.ID); err == nil {
 		return id[:lastGroup] + own.String()[lastGroup:]

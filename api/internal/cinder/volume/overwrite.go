@@ -47,8 +47,13 @@ func reimage(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.ReimageVolu
 	if err := cmp.Or(checkImage(img, v.Size), checkImageFits(img, &t, v.Size)); err != nil {
 		return err
 	}
-	switch cmd.Image, cmd.Metadata, err = toCopy(x, img); {
-	case err != nil:
+	cmd.Image, cmd.Metadata, err = prepareImageCopy(x, img)
+	if err != nil {
+		return err
+	}
+
+	// An encrypted image brings its own key. For a plain one, the member needs the volume's key, if it has one.
+	switch {
 	case cmd.Image.Encrypted && v.KeyID == "":
 		err = web.BadRequest("Image %s is unacceptable: it is encrypted, and the volume is not. Create a volume of an encrypted type from it.", img.ID)
 	case cmd.Image.Encrypted:

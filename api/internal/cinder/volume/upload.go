@@ -35,12 +35,20 @@ func uploadVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 
 	t, _ := kit.VolumeType(x.State, v.VolumeType)
 	row := map[string]any{
-		"id": v.ID, "status": fsm.StatusUploading, "size": v.Size, "updated_at": kit.Stamp(v.UpdatedAt), "display_description": kit.OrNull(v.Description),
-		"volume_type": map[string]string{"id": t.ID, "name": t.Name},
-		"image_id":    img.ID, "image_name": img.Name, "disk_format": img.DiskFormat, "container_format": img.ContainerFormat,
+		"id":                  v.ID,
+		"status":              fsm.StatusUploading,
+		"size":                v.Size,
+		"updated_at":          kit.Stamp(v.UpdatedAt),
+		"display_description": kit.OrNull(v.Description),
+		"volume_type":         map[string]string{"id": t.ID, "name": t.Name},
+		"image_id":            img.ID,
+		"image_name":          img.Name,
+		"disk_format":         img.DiskFormat,
+		"container_format":    img.ContainerFormat,
 	}
 	if x.Version >= withUploadVisibility {
-		row["visibility"], row["protected"] = img.Visibility, img.Protected
+		row["visibility"] = img.Visibility
+		row["protected"] = img.Protected
 	}
 	return x.JSON(http.StatusAccepted, map[string]any{"os-volume_upload_image": row})
 }
@@ -57,12 +65,15 @@ func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadV
 		return policyFault(x, "add_image or upload_image", err)
 	}
 
+	// The image of an encrypted volume gets its own copy of the key, which Glance deletes with the image.
 	key, err := x.Keys().ForCopy("image", v.ID).Copy(v.KeyID)
 	if err != nil {
 		return err
 	}
-	if cmd.Image.Encrypted = key != ""; key != "" {
-		img.Properties[imageKey], img.Properties[imageKeyPolicy] = key, "on_image_deletion"
+	cmd.Image.Encrypted = key != ""
+	if cmd.Image.Encrypted {
+		img.Properties[imageKey] = key
+		img.Properties[imageKeyPolicy] = "on_image_deletion"
 	}
 
 	// An image that has the ID already is refused too: it may belong to someone else.
@@ -103,10 +114,14 @@ func imageAsked(x *kit.Exchange, v *fsm.Volume, args web.Object) (img kit.Image,
 	if x.Version >= withUploadVisibility {
 		img.Visibility = cmp.Or(args.Text("visibility"), "private")
 	}
-	if img.Protected, err = args.Flag("protected", "false"); err == nil && img.Visibility == "public" {
-		err = x.Allowed("volume_extension:volume_actions:upload_public")
+	img.Protected, err = args.Flag("protected", "false")
+	if err != nil {
+		return img, err
 	}
-	return img, err
+	if img.Visibility == "public" {
+		return img, x.Allowed("volume_extension:volume_actions:upload_public")
+	}
+	return img, nil
 }
 
 // passesToImage reports whether an entry of image metadata becomes a property of a new image.

@@ -38,21 +38,27 @@ func OfferOf(state *fsm.State, cluster string) Offer {
 }
 
 func offerOf(state *fsm.State, cluster string, able *fsm.Abilities) Offer {
-	all := map[string][]string{}
+	reported := map[string][]string{}
 	for _, kv := range able.Capabilities {
-		all[kv.Key] = append(all[kv.Key], kv.Value)
+		reported[kv.Key] = append(reported[kv.Key], kv.Value)
 	}
+
+	// Begin with defaults, which the driver's values replace.
 	_, backend, _ := strings.Cut(cluster, "@")
 	vendor, protocol := state.StorageOf(cluster)
-	assumed := map[string][]string{
-		"pool_name": {backend}, "vendor_name": {cmp.Or(vendor, "Lockstep")}, "storage_protocol": {cmp.Or(protocol, kit.LocalProtocol)},
+	capabilities := map[string][]string{
+		"pool_name":        {backend},
+		"vendor_name":      {cmp.Or(vendor, "Lockstep")},
+		"storage_protocol": {cmp.Or(protocol, kit.LocalProtocol)},
 	}
 	if able.GroupSnapshots {
-		assumed["consistent_group_snapshot_enabled"] = []string{yes}
+		capabilities["consistent_group_snapshot_enabled"] = []string{yes}
 	}
-	maps.Copy(assumed, all)
-	assumed[backendName] = append(all[backendName], backend)
-	return Offer{Capabilities: assumed, complete: len(all) > 0}
+	maps.Copy(capabilities, reported)
+
+	// A type can name the backend by the driver's name for it, or by the name in the cluster.
+	capabilities[backendName] = append(reported[backendName], backend)
+	return Offer{Capabilities: capabilities, complete: len(reported) > 0}
 }
 
 // First returns the first value of a capability, or "".
@@ -67,10 +73,16 @@ func (o Offer) ExtendsInUse() bool {
 func (o Offer) unmet(specs []fsm.KeyValue) string {
 	for _, spec := range specs {
 		name, demands := capabilityOf(spec.Key)
-		values, known := o.Capabilities[name]
-		if !demands || spec.Value == "" || name == replication || !known && (!o.complete || needsNoDriver(name)) {
+		if !demands || spec.Value == "" || name == replication {
 			continue
 		}
+
+		// A missing capability fails the spec only if the driver would have had to report it.
+		values, known := o.Capabilities[name]
+		if !known && (!o.complete || needsNoDriver(name)) {
+			continue
+		}
+
 		if name == "storage_protocol" {
 			values = scheduler.Protocols(values)
 		}
@@ -106,7 +118,10 @@ func BackendOf(t *fsm.VolumeType) string {
 func seemsReplicated(t *fsm.VolumeType) bool {
 	return !t.Replicated() && slices.ContainsFunc(t.ExtraSpecs, func(kv fsm.KeyValue) bool {
 		name, _ := capabilityOf(kv.Key)
-		return name == replication && (kit.IsTrue(kv.Value) || matches(yes, kv.Value) && !matches(no, kv.Value))
+		if name != replication {
+			return false
+		}
+		return kit.IsTrue(kv.Value) || (matches(yes, kv.Value) && !matches(no, kv.Value))
 	})
 }
 

@@ -49,7 +49,7 @@
 - name: clone-is-not-bootable
   guarantee: trust
   rule: a copy of a bootable volume is bootable
-  new: 'v.Bootable, v.Host = false, src.Host'
+  new: 'v.Bootable = false'
   tests: [./api/internal/cinder/volume CopyOfABootable]
 
 - name: offset-beyond-what-was-found
@@ -61,7 +61,7 @@
 - name: adopted-by-the-broken
   guarantee: G5
   rule: a member that cannot work adopts no volume while another one can
-  new: 'for i, good := range []bool{svc.Host == local, cl.Name != "", up[svc.Host].Up} {'
+  new: 'if cl.Name != "" {'
   tests: [./api/internal/cinder/manage AdoptionGoes]
 
 - name: filter-parsed-for-each-record
@@ -81,7 +81,7 @@
 - name: long-lists-without-turns
   guarantee: Cinder
   rule: users leave half of the processors to others, however long their lists are
-  new: 'if n++; n == 0 {'
+  new: 'if n == 0 {'
   tests: [./api/internal/cinder/kit LongScans]
 
 - name: messages-of-others

@@ -145,5 +145,5 @@
 - name: closed-tab-halves-a-site
   guarantee: CLI
   rule: the page requests all failovers of a site, even if the browser leaves
-  new: 'x.Request = whole.WithContext(context.WithoutCancel(whole.Context()))'
+  new: 'x.Request = original.WithContext(detached)'
   tests: [./api/internal/ui AClosedTab]
