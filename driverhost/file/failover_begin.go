@@ -20,6 +20,7 @@ func (p *promotion) begin(ctx context.Context) error {
 	if err := p.prepareTarget(ctx); err != nil {
 		return notBegun(err)
 	}
+
 	touched := false
 	err := p.target.exclusive(ctx, func(st siteState) (err error) {
 		touched, err = p.raiseToken(st, old)
@@ -40,8 +41,14 @@ func (p *promotion) raiseToken(st, old siteState) (touched bool, err error) {
 	if touched, err = p.closeStale(&st, old); err != nil {
 		return touched, err
 	}
-	p.begun, p.followed = st.opened(), st.Follows
-	st.Token, st.Failover, st.Reserved = p.req.Token, p.req.ID, !p.begun
+
+	// If the target is open already, an earlier attempt has begun the promotion.
+	p.begun = st.opened()
+	p.followed = st.Follows
+
+	st.Token = p.req.Token
+	st.Failover = p.req.ID
+	st.Reserved = !p.begun
 	err = p.target.writeState(st)
 	return touched || !unchangedBy(err), err
 }
@@ -58,9 +65,11 @@ func (p *promotion) prepareTarget(ctx context.Context) error {
 // closeStale demotes the target if it is still open from an earlier epoch. It reports
 // whether it may have changed the target. The caller holds the target's lock.
 func (p *promotion) closeStale(st *siteState, old siteState) (touched bool, err error) {
-	if !st.staleTo(old) && (p.from == nil || !st.leftOpen(p.req.Token)) {
+	isStale := st.staleTo(old) || (p.from != nil && st.leftOpen(p.req.Token))
+	if !isStale {
 		return false, nil
 	}
+
 	if err := p.target.demote(*st, p.req.Token); err != nil {
 		return true, err
 	}
@@ -82,7 +91,8 @@ func notBegun(err error) error {
 
 func (p *promotion) entry(call, phase string) JournalEntry {
 	e := p.d.entry(call, p.req.Token)
-	e.Failover, e.Phase = p.req.ID, phase
+	e.Failover = p.req.ID
+	e.Phase = phase
 	return e
 }
 

@@ -7,18 +7,20 @@ import (
 	"strings"
 )
 
-// heldDir has the former volumes without data of their own that a process still has open for
-// writing. As replicas, they could change at any time.
+// heldDir is a directory of a former primary. It has the volume files that contain no unreplicated writes, but
+// that a process still has open for writing. They cannot serve as replicas, because they could change at any time.
 const heldDir = "held"
 
-// heldAs returns the start of the name of a held file. The digest of its content follows.
-func heldAs(name string, state fileState) string {
+// heldPrefix returns the start of the name of a held file. The digest of its content follows, so the whole
+// name records the file's state when it was moved.
+func heldPrefix(name string, state fileState) string {
 	return fmt.Sprintf("%s.%d.%d.", name, state.Inode, state.ModTime)
 }
 
-// hold moves a file from its place to held/. The caller holds the site's lock.
+// hold moves a volume file to held/. The caller holds the site's lock.
 func (s *site) hold(e examined) error {
-	return s.moveVital(s.place(e.name), s.file(heldDir, heldAs(e.name, e.state)+e.content.digest()))
+	heldName := heldPrefix(e.name, e.state) + e.content.digest()
+	return s.moveVital(s.place(e.name), s.file(heldDir, heldName))
 }
 
 // reviewHeld quarantines the held files that were written to, and deletes those that were closed without a write.
@@ -31,26 +33,33 @@ func (p *pair) reviewHeld(ctx context.Context) error {
 	return errors.Join(err, errors.Join(errs...))
 }
 
+// review is [pair.reviewHeld] for one file.
 func (p *pair) review(ctx context.Context, file string) error {
-	name, path := originalOf(file), p.dst.file(heldDir, file)
-	open := hasWriter(path)
+	name := originalOf(file)
+	path := p.dst.file(heldDir, file)
+	isOpen := hasWriter(path)
 	state, _, err := look(path)
-	digest, same := strings.CutPrefix(file, heldAs(name, state))
-	if err != nil || same && (open || p.hurried) {
+	if err != nil {
 		return err
 	}
 
-	// The inode and the time are unchanged, but only the content proves that nothing was written.
-	if same {
+	// The name still has its prefix if the inode and the modification time are unchanged.
+	digest, unchanged := strings.CutPrefix(file, heldPrefix(name, state))
+	if unchanged {
+		if isOpen || p.hurried {
+			return nil // a later round decides
+		}
+
+		// Only the content proves that nothing was written.
 		content, err := readBlocks(ctx, path, p.blockSize)
 		if err != nil {
 			return err
 		}
-		same = content.digest() == digest
+		unchanged = content.digest() == digest
 	}
 
 	return p.change(ctx, func() error {
-		if same { //mutant:held-writes-deleted
+		if unchanged { //mutant:held-writes-deleted
 			return remove(path)
 		}
 		return p.dst.moveAside(name, path)

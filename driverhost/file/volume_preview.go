@@ -20,31 +20,32 @@ func Preview(ctx context.Context, cfg Config, req driverhost.PreviewRequest) (fl
 		return nil, fmt.Errorf("the option sites lacks %q", req.ActiveBackendID)
 	}
 
-	look := func(id, name string, of driverhost.Volume, sizeGiB int64) {
-		flaw := driverhost.Flaw{ID: id}
-		fi, failure := lstat(at.place(name))
-		switch {
-		case of.Group != "":
-			flaw.Kind, flaw.Problem = driverhost.FlawUnchecked, "volumes in replication groups"
-		case checkID("record", id) != nil, errors.Is(failure, fs.ErrNotExist):
-			flaw.Kind, flaw.Problem = driverhost.FlawMissing, "it is not at site "+at.id
-		case failure != nil:
-			err = failure
-		case sizeGiB != 0 && gibOf(fi.Size()) != sizeGiB:
-			flaw.Kind, flaw.Problem = driverhost.FlawSize, fmt.Sprintf("it has %d GiB at the storage, not %d", gibOf(fi.Size()), sizeGiB)
-		case of.Replicated:
-			flaw.Kind, flaw.Problem = driverhost.FlawUnchecked, "replicas"
+	// The volume is the record's own, or that of a snapshot. A size of 0 is not compared.
+	check := func(id, name string, volume driverhost.Volume, sizeGiB int64) {
+		addFlaw := func(kind driverhost.FlawKind, problem string) {
+			flaws = append(flaws, driverhost.Flaw{ID: id, Kind: kind, Problem: problem})
 		}
-		if flaw.Kind != "" {
-			flaws = append(flaws, flaw)
+
+		info, statErr := lstat(at.place(name))
+		switch {
+		case volume.Group != "":
+			addFlaw(driverhost.FlawUnchecked, "volumes in replication groups")
+		case checkID("record", id) != nil, errors.Is(statErr, fs.ErrNotExist):
+			addFlaw(driverhost.FlawMissing, "it is not at site "+at.id)
+		case statErr != nil:
+			err = statErr
+		case sizeGiB != 0 && gibOf(info.Size()) != sizeGiB:
+			addFlaw(driverhost.FlawSize, fmt.Sprintf("it has %d GiB at the storage, not %d", gibOf(info.Size()), sizeGiB))
+		case volume.Replicated:
+			addFlaw(driverhost.FlawUnchecked, "replicas")
 		}
 	}
 
 	for _, v := range req.Volumes {
-		look(v.ID, volumePrefix+v.StorageID(), v, v.SizeGiB)
+		check(v.ID, volumePrefix+v.StorageID(), v, v.SizeGiB)
 	}
 	for _, sn := range req.Snapshots {
-		look(sn.ID, snapshotPrefix+sn.ID, sn.Volume, 0)
+		check(sn.ID, snapshotPrefix+sn.ID, sn.Volume, 0)
 	}
 	return flaws, errors.Join(err, ctx.Err())
 }

@@ -112,7 +112,7 @@ func (r *run) readsSnapshotBlocks(ctx context.Context, v *driverhost.Volume, mod
 	if err == nil || errors.Is(err, errors.ErrUnsupported) { // as for a chain of qcow2 files
 		err = r.withJob(ctx, driverhost.BlocksJob{Volume: *v, Snapshot: &req.Snapshot}, func(j *blocksJob) error { return j.holds(ctx, 0, model) })
 	}
-	return tidied(err, r.driver.DeleteSnapshot(ctx, req))
+	return joinCleanup(err, r.driver.DeleteSnapshot(ctx, req))
 }
 
 func (r *run) freezesBlocks(ctx context.Context, v *driverhost.Volume, model []byte) error {

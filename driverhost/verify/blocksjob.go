@@ -40,7 +40,7 @@ func (r *run) withJob(ctx context.Context, req driverhost.BlocksJob, use func(*b
 	if j.driver == nil {
 		return err
 	}
-	return tidied(err, twice(func() error { return j.driver.CloseBlocks(ctx, j.BlocksJob) }))
+	return joinCleanup(err, twice(func() error { return j.driver.CloseBlocks(ctx, j.BlocksJob) }))
 }
 
 // open repeats each step, as after a lost answer.

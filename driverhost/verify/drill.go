@@ -17,8 +17,8 @@ import (
 const (
 	onlyInCopy = "written to the copy of a drill"
 
-	// replicaPatience is how long a write may take to reach the replica.
-	replicaPatience = 2 * time.Minute
+	// replicaTimeout is how long a write may take to reach the replica.
+	replicaTimeout = 2 * time.Minute
 )
 
 // onDrill returns a check that gets a drill of a new volume, and ends that drill afterwards.
@@ -27,10 +27,10 @@ func (r *run) onDrill(use func(context.Context, driverhost.Driller, driverhost.D
 		if err := r.createScratch(ctx, v); err != nil {
 			return err
 		}
-		end := driverhost.DrillRequest{Token: r.token, ID: uuid.NewString(), Target: r.other(), Within: replicaPatience}
+		end := driverhost.DrillRequest{Token: r.token, ID: uuid.NewString(), Target: r.other(), Within: replicaTimeout}
 		req := end
 		req.Volumes = []driverhost.Volume{*v}
-		if err := tidied(use(ctx, driller, req), twice(func() error { return driller.EndDrill(ctx, end) })); err != nil {
+		if err := joinCleanup(use(ctx, driller, req), twice(func() error { return driller.EndDrill(ctx, end) })); err != nil {
 			return err
 		}
 		if _, err := driller.ConnectDrill(ctx, req); err == nil {
@@ -85,7 +85,7 @@ func (r *run) isolatesCopy(ctx context.Context, driller driverhost.Driller, req 
 
 // freshCopy repeats the drill until the replica has what was written to the volume.
 func (r *run) freshCopy(ctx context.Context, driller driverhost.Driller, req driverhost.DrillRequest) (json.RawMessage, error) {
-	for until := time.Now().Add(replicaPatience); ; {
+	for until := time.Now().Add(replicaTimeout); ; {
 		info, err := r.copyAnew(ctx, driller, req)
 		if err != nil {
 			return nil, err

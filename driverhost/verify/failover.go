@@ -31,7 +31,10 @@ func (r *run) failoverChecks() []check {
 		{"a call with an older token is refused", needsFailover(r.refusesOldToken)},
 		reprotectCheck("a planned failover"),
 		{"the last owner of a volume is found at the active site", r.needs(can.Owners, "owners", r.findsOwner)},
-		{"sound storage has no strays, and settling a volume harms nothing", r.targeted(can.Settle, "settle", r.withFirst(r.settlesSound))},
+		{
+			"sound storage has no strays, and settling a volume harms nothing",
+			r.targeted(can.Settle, "settle", r.withFirst(r.checkSettleSound)),
+		},
 		{"a forced failover survives the death of its process", needsFailover(r.killed)},
 		reprotectCheck("a forced failover"),
 		{"the driver opens and fails over while the active site is down", needsFailover(r.checkActiveSiteOutage)},

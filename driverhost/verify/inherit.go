@@ -11,55 +11,69 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
 
-func (r *run) inherits(ctx context.Context, inheritor driverhost.Inheritor, v *driverhost.Volume) error {
+// checkInherit checks that the driver finds the differences between imported records and the storage.
+func (r *run) checkInherit(ctx context.Context, inheritor driverhost.Inheritor, v *driverhost.Volume) error {
+	expectFlaws := func(what string, req driverhost.InheritRequest, want ...driverhost.FlawKind) error {
+		req.Token = r.token
+		flaws, err := inheritor.Inherit(ctx, req)
+		if err == nil && !hasFlaws(flaws, want) {
+			err = fmt.Errorf("%s: the flaws are %v, want %v", what, flaws, want)
+		}
+		return err
+	}
+
 	return r.withSnapshot(ctx, v, func(made *driverhost.SnapshotRequest) error {
-		v.Site, made.Snapshot.Volume.Site = r.active, r.active
-		larger, absent := *v, r.newVolume(1)
-		larger.SizeGiB++
-		absent.Site, absent.Status = r.active, v.Status
+		// These records match the storage.
+		v.Site = r.active
+		made.Snapshot.Volume.Site = r.active
 		sound := driverhost.InheritRequest{Volumes: []driverhost.Volume{*v}, Snapshots: []driverhost.Snapshot{made.Snapshot}}
 
-		judges := func(what string, req driverhost.InheritRequest, want ...driverhost.FlawKind) error {
-			req.Token = r.token
-			flaws, err := inheritor.Inherit(ctx, req)
-			if err == nil && !hasFlaws(flaws, want) {
-				err = fmt.Errorf("%s: the flaws are %v, want %v", what, flaws, want)
-			}
-			return err
-		}
+		// Each of these has one flaw.
+		larger := *v
+		larger.SizeGiB++
+		wrongSize := driverhost.InheritRequest{Volumes: []driverhost.Volume{larger}}
+
+		absent := r.newVolume(1)
+		absent.Site = r.active
+		absent.Status = v.Status
+		missingVolume := driverhost.InheritRequest{Volumes: []driverhost.Volume{absent}}
+		missingSnapshot := driverhost.InheritRequest{Snapshots: []driverhost.Snapshot{newSnapshot(v)}}
 
 		return errors.Join(
-			twice(func() error { return judges("a sound volume with its snapshot", sound) }),
-			judges("a volume of another size", driverhost.InheritRequest{Volumes: []driverhost.Volume{larger}}, driverhost.FlawSize),
-			judges("a missing volume", driverhost.InheritRequest{Volumes: []driverhost.Volume{absent}}, driverhost.FlawMissing),
-			judges("a missing snapshot", driverhost.InheritRequest{Snapshots: []driverhost.Snapshot{newSnapshot(v)}}, driverhost.FlawMissing),
-			ifReachable(r.holds(ctx, v, created)),
+			twice(func() error { return expectFlaws("a sound volume with its snapshot", sound) }),
+			expectFlaws("a volume of another size", wrongSize, driverhost.FlawSize),
+			expectFlaws("a missing volume", missingVolume, driverhost.FlawMissing),
+			expectFlaws("a missing snapshot", missingSnapshot, driverhost.FlawMissing),
+			ifReachable(r.holds(ctx, v, created)), // the calls have not changed the data
 		)
 	})
 }
 
-// hasFlaws reports whether a driver has found what it should, or admits that it cannot check. A
-// new volume need not follow yet.
+// hasFlaws reports whether a driver has found the wanted flaws, or has reported that it cannot check. It
+// ignores FlawNotFollowing, because a new volume need not have a replica yet.
 func hasFlaws(flaws []driverhost.Flaw, want []driverhost.FlawKind) bool {
 	var found []driverhost.FlawKind
-	admits := false
+	cannotCheck := false
 	for _, f := range flaws {
 		if f.Kind == driverhost.FlawUnchecked {
-			admits = true
+			cannotCheck = true
 		} else if f.Kind != driverhost.FlawNotFollowing {
 			found = append(found, f.Kind)
 		}
 	}
-	return slices.Equal(found, want) || admits && len(found) == 0
+	return slices.Equal(found, want) || (cannotCheck && len(found) == 0)
 }
 
-// honoursNameID gives a volume the record that Cinder leaves after a migration.
+// honoursNameID checks that the driver reads and deletes a volume by its name_id. After a migration in Cinder,
+// that is the volume's name on the storage.
 func (r *run) honoursNameID(ctx context.Context, driver driverhost.Driver, v *driverhost.Volume) error {
 	if err := r.createScratch(ctx, v); err != nil {
 		return err
 	}
+
 	migrated := *v
-	migrated.ID, migrated.NameID = uuid.NewString(), v.ID
+	migrated.ID = uuid.NewString()
+	migrated.NameID = v.ID
 	if err := r.holds(ctx, &migrated, created); err != nil {
 		return err
 	}

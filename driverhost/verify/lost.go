@@ -14,13 +14,15 @@ import (
 
 const unreplicated = "written before a forced failover that loses it"
 
-// loss is what the kit has seen of a write that the forced failover of keepsMissed loses. Failovers
-// are slow, so the checks of lost writes share that one, and report afterwards.
+// loss has the results of the checks of unreplicated writes. Failovers are slow, so these checks have none of
+// their own. They run during the forced failover of keepsMissed, and lossChecks only reports their results.
 type loss struct {
-	volume string // empty unless the write was made
-	third  string // a site that got the write
+	volume string // the volume with the unreplicated write; empty unless the write was made
+	third  string // a third site that has received the write, if any
 
-	atOld, atThird, refusal error
+	atOld   error // of the rescue from the former primary
+	atThird error // of the rescue from the third site
+	refusal error // of the check that an invalid reference is refused
 }
 
 func (r *run) lossChecks() []check {
@@ -48,6 +50,8 @@ func (r *run) writeToLose(ctx context.Context) error {
 		return err
 	}
 	r.loss.volume = v.ID
+
+	// If there is a third site, wait until it has received the write.
 	targets := r.driver.About().Targets
 	i := slices.IndexFunc(targets, func(site string) bool { return site != r.active && site != r.other() })
 	if i < 0 || !can.Ancestry {
@@ -55,40 +59,44 @@ func (r *run) writeToLose(ctx context.Context) error {
 		return nil
 	}
 	r.loss.third = targets[i]
-	return r.synced(ctx, r.loss.third)
+	return r.awaitSync(ctx, r.loss.third)
 }
 
-// synced waits until a site has all that was written so far.
-func (r *run) synced(ctx context.Context, site string) error {
+// awaitSync waits until a site has all that was written so far.
+func (r *run) awaitSync(ctx context.Context, site string) error {
 	since := time.Now()
-	return within(ctx, replicaPatience, func() error {
+	return within(ctx, replicaTimeout, func() error {
 		stats, err := r.driver.Stats(ctx)
-		behind := slices.ContainsFunc(r.ownReplicas(stats), func(replica driverhost.ReplicaStats) bool {
+		replicaIsBehind := slices.ContainsFunc(r.ownReplicas(stats), func(replica driverhost.ReplicaStats) bool {
 			return replica.BackendID == site && !replica.RecoveryPoint.After(since)
 		})
-		if !behind && slices.ContainsFunc(stats.Targets, func(t driverhost.TargetStats) bool { return t.BackendID == site && t.LastSync.After(since) }) {
+		siteHasSynced := slices.ContainsFunc(stats.Targets, func(t driverhost.TargetStats) bool {
+			return t.BackendID == site && t.LastSync.After(since)
+		})
+		if siteHasSynced && !replicaIsBehind {
 			return nil
 		}
 		return cmp.Or(err, fmt.Errorf("site %q reports no sync since the last write", site))
 	})
 }
 
-// seekAtOld looks for the lost write at the old site, which no resync may have touched yet.
-func (r *run) seekAtOld(ctx context.Context) {
+// rescueAtFormerPrimary rescues the unreplicated write from the former primary. It must run before that site is resynchronized.
+func (r *run) rescueAtFormerPrimary(ctx context.Context) {
 	if r.loss.volume != "" {
 		r.loss.atOld = r.rescuesAt(ctx, r.other())
 		r.loss.refusal = onScratch(r, r.refusesRescue)(ctx)
 	}
 }
 
-// seekAtThird looks for the lost write at the third site, which must follow the new one by now.
-func (r *run) seekAtThird(ctx context.Context) {
+// rescueAtThirdSite rescues the unreplicated write from the third site, which must replicate the new active site by now.
+func (r *run) rescueAtThirdSite(ctx context.Context) {
 	if r.loss.third != "" {
 		r.loss.atThird = r.rescuesAt(ctx, r.loss.third)
 	}
 }
 
-// rescuesAt tries each listed copy of the volume, because earlier failovers may have left some.
+// rescuesAt checks that a site lists a copy with the unreplicated write, and still does after its rescue. It
+// tries each listed copy of the volume, because earlier failovers may have left some.
 func (r *run) rescuesAt(ctx context.Context, site string) error {
 	copies, err := r.lostAt(ctx, site)
 	if err != nil {
@@ -97,10 +105,13 @@ func (r *run) rescuesAt(ctx context.Context, site string) error {
 
 	err = fmt.Errorf("site %q lists no copy of volume %s, whose last write the active site lacks", site, r.loss.volume)
 	for _, lost := range copies {
-		err = onScratch(r, func(ctx context.Context, rescuer driverhost.Rescuer, v *driverhost.Volume) error {
-			v.SizeGiB, v.Replicated = lost.SizeGiB, false // the old site cannot follow yet
-			return r.rescues(ctx, rescuer, v, driverhost.RescueRequest{Token: r.token, Volume: *v, BackendID: site, Reference: lost.Reference})
-		})(ctx)
+		rescueCopy := func(ctx context.Context, rescuer driverhost.Rescuer, v *driverhost.Volume) error {
+			v.SizeGiB = lost.SizeGiB
+			v.Replicated = false // the former primary cannot receive replicas yet
+			req := driverhost.RescueRequest{Token: r.token, Volume: *v, BackendID: site, Reference: lost.Reference}
+			return r.rescues(ctx, rescuer, v, req)
+		}
+		err = onScratch(r, rescueCopy)(ctx)
 		if err == nil {
 			break
 		}
@@ -116,12 +127,14 @@ func (r *run) rescuesAt(ctx context.Context, site string) error {
 	return err
 }
 
+// rescues calls RescueVolume twice, and checks that the new volume has the unreplicated write.
 func (r *run) rescues(ctx context.Context, rescuer driverhost.Rescuer, v *driverhost.Volume, req driverhost.RescueRequest) error {
-	if err := twice(func() error {
+	err := twice(func() error {
 		update, err := rescuer.RescueVolume(ctx, req)
 		note(v, update)
 		return err
-	}); err != nil {
+	})
+	if err != nil {
 		return fmt.Errorf("rescue %q: %w", req.Reference, err)
 	}
 	v.Status = "available"
@@ -135,26 +148,32 @@ func (r *run) lostAt(ctx context.Context, site string) (copies []driverhost.Lost
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
-	copies, err = paged(func(c driverhost.LostCopy) string { return c.Reference }, func(after string, limit int) (page []driverhost.LostCopy, err error) {
+
+	readPage := func(after string, limit int) (page []driverhost.LostCopy, err error) {
 		err = within(ctx, time.Minute, func() error {
 			page, err = rescuer.LostWrites(ctx, driverhost.LostWritesRequest{BackendID: site, After: after, Limit: limit})
 			return err
 		})
 		return page, err
-	})
+	}
+	copies, err = paged(func(c driverhost.LostCopy) string { return c.Reference }, readPage)
 	return slices.DeleteFunc(copies, func(c driverhost.LostCopy) bool { return c.StorageID != r.loss.volume }), err
 }
 
-// refusesRescue also tries the names of a volume in use, which may be another project's.
+// refusesRescue checks that the driver rescues only what it has listed. Besides an unknown reference, it tries
+// the names of a live volume, which could belong to another project.
 func (r *run) refusesRescue(ctx context.Context, rescuer driverhost.Rescuer, v *driverhost.Volume) error {
 	live := r.volumes[0]
-	v.SizeGiB, v.Replicated = live.SizeGiB, false
+	v.SizeGiB = live.SizeGiB
+	v.Replicated = false
+
 	for _, req := range []driverhost.RescueRequest{
 		{BackendID: r.other(), Reference: "no-such-" + v.ID},
 		{BackendID: r.active, Reference: "volume-" + live.ID},
 		{BackendID: r.active, Reference: cmp.Or(live.ProviderLocation, live.ID)},
 	} {
-		req.Token, req.Volume = r.token, *v
+		req.Token = r.token
+		req.Volume = *v
 		_, err := rescuer.RescueVolume(ctx, req)
 		if err := wantError(err, fs.ErrNotExist); err != nil {
 			return fmt.Errorf("reference %q at site %q: %w", req.Reference, req.BackendID, err)

@@ -58,7 +58,7 @@ func (r *run) keepsMissed(ctx context.Context) error {
 func (r *run) resumeReplication(ctx context.Context, missed *driverhost.Volume) error {
 	resyncs := r.driver.Capabilities().Reprotect
 	if resyncs {
-		if err := r.reprotectsBeside(ctx, []driverhost.Volume{*missed}, r.seekAtOld); err != nil {
+		if err := r.reprotectsBeside(ctx, []driverhost.Volume{*missed}, r.rescueAtFormerPrimary); err != nil {
 			return err
 		}
 	}
@@ -66,9 +66,9 @@ func (r *run) resumeReplication(ctx context.Context, missed *driverhost.Volume) 
 		return err
 	}
 	if !resyncs {
-		r.seekAtOld(ctx)
+		r.rescueAtFormerPrimary(ctx)
 	}
-	r.seekAtThird(ctx)
+	r.rescueAtThirdSite(ctx)
 	return nil
 }
 

@@ -77,7 +77,7 @@ func (r *run) takePoint(ctx context.Context, volumes ...driverhost.Volume) (*poi
 
 	// Like an agent, the kit gives each attempt another ID.
 	var failed error
-	err := within(ctx, replicaPatience, func() error {
+	err := within(ctx, replicaTimeout, func() error {
 		p.req.ID = uuid.NewString()
 		err := keeper.TakePoint(ctx, p.req)
 		if _, again := driverhost.RetryDelay(err); again {
@@ -125,7 +125,7 @@ func (p *point) holds(ctx context.Context, text string) error {
 
 func (p *point) awaitUsable(ctx context.Context) error {
 	var found driverhost.PointCheck
-	err := within(ctx, replicaPatience, func() (err error) {
+	err := within(ctx, replicaTimeout, func() (err error) {
 		found, err = p.keeper.CheckPoint(ctx, p.req)
 		if err == nil && found == (driverhost.PointCheck{}) {
 			return fmt.Errorf("the point does not become usable at site %q", p.req.Target)
@@ -160,7 +160,7 @@ func (p *point) prune(ctx context.Context, gone string, discard ...string) error
 	for _, v := range append(slices.Clone(p.req.Volumes), p.r.newVolume(1)) { // the last one does not exist
 		req.Volumes = append(req.Volumes, driverhost.PrunedVolume{Volume: v, Discard: discard})
 	}
-	return within(ctx, replicaPatience, func() error {
+	return within(ctx, replicaTimeout, func() error {
 		if err := p.keeper.PrunePoints(ctx, req); err != nil {
 			return err
 		}
@@ -230,14 +230,14 @@ func (p *point) drills(ctx context.Context) error {
 	if !ok {
 		return errors.ErrUnsupported
 	}
-	if err := p.r.synced(ctx, p.req.Target); err != nil {
+	if err := p.r.awaitSync(ctx, p.req.Target); err != nil {
 		return err
 	}
-	end := driverhost.DrillRequest{Token: p.req.Token, ID: uuid.NewString(), Target: p.req.Target, Within: replicaPatience}
+	end := driverhost.DrillRequest{Token: p.req.Token, ID: uuid.NewString(), Target: p.req.Target, Within: replicaTimeout}
 	req := end
 	req.Volumes = p.req.Volumes[:1]
 	req.Points = map[string]string{req.Volumes[0].ID: p.req.ID}
-	return tidied(p.drillHasPoint(ctx, driller, req), driller.EndDrill(ctx, end))
+	return joinCleanup(p.drillHasPoint(ctx, driller, req), driller.EndDrill(ctx, end))
 }
 
 func (p *point) drillHasPoint(ctx context.Context, driller driverhost.Driller, req driverhost.DrillRequest) error {
@@ -258,7 +258,7 @@ func (p *point) drillHasPoint(ctx context.Context, driller driverhost.Driller, r
 // the new site. Its volumes are deleted with all others.
 func (r *run) failsOverToPoint(ctx context.Context) error {
 	volumes := []driverhost.Volume{r.newVolume(1), r.newVolume(1)}
-	if err := errors.Join(r.protected(ctx), r.create(ctx, &volumes[0]), r.create(ctx, &volumes[1])); err != nil {
+	if err := errors.Join(r.ensureReplication(ctx), r.create(ctx, &volumes[0]), r.create(ctx, &volumes[1])); err != nil {
 		return err
 	}
 	p, err := r.takePoint(ctx, volumes...)
@@ -266,7 +266,7 @@ func (r *run) failsOverToPoint(ctx context.Context) error {
 		return err
 	}
 	req, err := r.request(ctx)
-	if err := errors.Join(err, r.synced(ctx, req.Target)); err != nil {
+	if err := errors.Join(err, r.awaitSync(ctx, req.Target)); err != nil {
 		return err
 	}
 	if err := r.promote(ctx, req); err != nil {
@@ -287,7 +287,7 @@ func (r *run) failsOverToPoint(ctx context.Context) error {
 		return err
 	}
 	p.keeper, _ = r.driver.(driverhost.PointKeeper) // the switch may have replaced the process
-	if err := errors.Join(p.holds(ctx, inPoint), r.protected(ctx)); err != nil {
+	if err := errors.Join(p.holds(ctx, inPoint), r.ensureReplication(ctx)); err != nil {
 		return err
 	}
 	return p.awaitUsable(ctx)

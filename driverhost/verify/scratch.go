@@ -21,7 +21,7 @@ func (r *run) scratchChecks() []check {
 		{"a snapshot is unmanaged and adopted again, each twice", r.needs(can.ManageSnapshots, "manage_snapshots", onScratch(r, r.adoptsSnapshot))},
 		{"a group snapshot is created and deleted, each twice", r.needs(can.GroupSnapshots, "group_snapshots", onScratch(r, r.snapshotsGroup))},
 		{"a volume is disconnected without a connector, and again", r.needs(can.Disconnect, "disconnect", onScratch(r, r.disconnects))},
-		{"imported records are compared with the storage", r.needs(can.Inherit, "inherit", onScratch(r, r.inherits))},
+		{"imported records are compared with the storage", r.needs(can.Inherit, "inherit", onScratch(r, r.checkInherit))},
 		{"a migrated volume is read and deleted by its name_id", r.needs(can.NameID, "name_id", onScratch(r, r.honoursNameID))},
 		{"a drill makes a copy of its own and removes it, each twice", r.onDrill(r.drills)},
 		{"a drill does not take the reserve of its target", r.onDrill(r.sparesReserve)},
@@ -46,11 +46,11 @@ func (r *run) scratch(ctx context.Context, use func(*driverhost.Volume) error) e
 	if r.driver == nil {
 		return err // use could not replace the process
 	}
-	return tidied(err, r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v}))
+	return joinCleanup(err, r.driver.DeleteVolume(ctx, driverhost.VolumeRequest{Token: r.token, Volume: v}))
 }
 
-// tidied joins the error of a check with that of cleaning up, which a skip must not hide.
-func tidied(err, cleanup error) error {
+// joinCleanup joins the error of a check with that of cleaning up, which a skip must not hide.
+func joinCleanup(err, cleanup error) error {
 	if cleanup == nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (r *run) withSnapshot(ctx context.Context, v *driverhost.Volume, use func(*
 	}
 	noteSnapshot(&req.Snapshot, update)
 	err = use(&req)
-	return tidied(err, r.driver.DeleteSnapshot(ctx, req))
+	return joinCleanup(err, r.driver.DeleteSnapshot(ctx, req))
 }
 
 func (r *run) reverts(ctx context.Context, reverter driverhost.Reverter, v *driverhost.Volume) error {
@@ -142,7 +142,7 @@ func (r *run) snapshotsGroup(ctx context.Context, snapshotter driverhost.GroupSn
 		if err == nil && r.driver.Capabilities().Copy {
 			err = r.restores(ctx, sn)
 		}
-		return tidied(err, twice(func() error { return snapshotter.DeleteGroupSnapshot(ctx, req) }))
+		return joinCleanup(err, twice(func() error { return snapshotter.DeleteGroupSnapshot(ctx, req) }))
 	})
 }
 
@@ -183,7 +183,7 @@ func (r *run) inGroup(ctx context.Context, v *driverhost.Volume, use func(driver
 	members := []driverhost.Volume{*v}
 	err := change(driverhost.ChangeGroupRequest{Change: driverhost.GroupUpdate, Volumes: members, Added: []string{v.ID}})
 	if err == nil {
-		err = tidied(use(group), change(driverhost.ChangeGroupRequest{Change: driverhost.GroupUpdate, Removed: members}))
+		err = joinCleanup(use(group), change(driverhost.ChangeGroupRequest{Change: driverhost.GroupUpdate, Removed: members}))
 	}
-	return tidied(err, change(driverhost.ChangeGroupRequest{Change: driverhost.GroupDelete}))
+	return joinCleanup(err, change(driverhost.ChangeGroupRequest{Change: driverhost.GroupDelete}))
 }

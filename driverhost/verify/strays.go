@@ -14,8 +14,8 @@ import (
 const (
 	unsettled = "written before the volume is settled"
 
-	// strayPatience is how long the contract gives a driver to notice a switch by hand.
-	strayPatience = 45 * time.Second
+	// strayTimeout is how long the contract gives a driver to notice a manual promotion or demotion.
+	strayTimeout = 45 * time.Second
 )
 
 // noStrays returns an error if the driver reports one of the kit's volumes as a stray.
@@ -29,14 +29,15 @@ func (r *run) noStrays(ctx context.Context) error {
 	return err
 }
 
-func (r *run) settlesSound(ctx context.Context, v *driverhost.Volume) error {
+// checkSettleSound checks that SettleVolume does no harm to a volume that is not a stray.
+func (r *run) checkSettleSound(ctx context.Context, v *driverhost.Volume) error {
 	if err := errors.Join(r.noStrays(ctx), ifReachable(r.writes(ctx, v, unsettled))); err != nil {
 		return err
 	}
 	return r.settles(ctx, v)
 }
 
-// settles settles a volume, which must keep its data and accept more.
+// settles calls SettleVolume twice. The volume must keep its data, accept writes, and no longer be a stray.
 func (r *run) settles(ctx context.Context, v *driverhost.Volume) error {
 	settler, ok := r.driver.(driverhost.Settler)
 	if !ok {
@@ -50,22 +51,26 @@ func (r *run) settles(ctx context.Context, v *driverhost.Volume) error {
 	if err := ifReachable(errors.Join(r.holds(ctx, v, unsettled), r.writes(ctx, v, created))); err != nil {
 		return fmt.Errorf("after it was settled: %w", err)
 	}
-	return within(ctx, strayPatience, func() error { return r.noStrays(ctx) })
+	return within(ctx, strayTimeout, func() error { return r.noStrays(ctx) })
 }
 
-func (r *run) settlesStray(ctx context.Context, v *driverhost.Volume) error {
+// checkSettleStray demotes a volume with the lab program. The driver must report it as a stray, refuse
+// to connect it, and make it writable again in SettleVolume.
+func (r *run) checkSettleStray(ctx context.Context, v *driverhost.Volume) error {
 	if err := r.writes(ctx, v, unsettled); err != nil {
 		return err
 	}
 	if _, err := r.Lab.run(ctx, nil, nil, "close", r.active, v.ID); err != nil {
 		return err
 	}
-	err := within(ctx, strayPatience, func() error {
+
+	err := within(ctx, strayTimeout, func() error {
 		stats, err := r.driver.Stats(ctx)
 		if slices.Contains(stats.Strays, driverhost.Stray{StorageID: v.ID}) {
 			return nil
 		}
-		return cmp.Or(err, fmt.Errorf("volume %s has been open at no site for %v, and the strays are %+v", v.ID, strayPatience, stats.Strays))
+		return cmp.Or(err, fmt.Errorf("volume %s has been open at no site for %v, and the strays are %+v",
+			v.ID, strayTimeout, stats.Strays))
 	})
 	return errors.Join(err, r.refusesConnection(ctx, v), r.settles(ctx, v))
 }

@@ -17,7 +17,7 @@ func (r *run) verifiesReplica(ctx context.Context, v *driverhost.Volume) error {
 	if !ok {
 		return errors.New("the driver declares the capability verify, and lacks the call")
 	}
-	if err := errors.Join(r.writes(ctx, v, undamaged), r.synced(ctx, r.other())); err != nil {
+	if err := errors.Join(r.writes(ctx, v, undamaged), r.awaitSync(ctx, r.other())); err != nil {
 		return err
 	}
 	req := driverhost.VerifyRequest{Token: r.token, Volume: *v, Target: r.other(), Full: true, MaxBytes: 4 << 20}
@@ -59,7 +59,7 @@ func (r *run) verifiesReplica(ctx context.Context, v *driverhost.Volume) error {
 func (r *run) verifiesChanges(ctx context.Context, verifier driverhost.Verifier, v *driverhost.Volume, req driverhost.VerifyRequest) error {
 	req.Full = false
 	for _, req.Quick = range []bool{true, false} {
-		if err := errors.Join(r.writes(ctx, v, undamaged), r.synced(ctx, r.other())); err != nil {
+		if err := errors.Join(r.writes(ctx, v, undamaged), r.awaitSync(ctx, r.other())); err != nil {
 			return err
 		}
 		if problem, err := wholePass(ctx, verifier, req); err != nil || problem != "" {
@@ -71,7 +71,7 @@ func (r *run) verifiesChanges(ctx context.Context, verifier driverhost.Verifier,
 
 // wholePass returns the problem that a pass has found. Like an agent, it repeats a call that could not compare.
 func wholePass(ctx context.Context, verifier driverhost.Verifier, req driverhost.VerifyRequest) (problem string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, replicaPatience)
+	ctx, cancel := context.WithTimeout(ctx, replicaTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
 		var result driverhost.VerifyResult

@@ -31,7 +31,8 @@ func callFor(
 		return did, err
 	}
 	changed, err := changeGroup(ctx, driver, s, op, token)
-	did.ProviderData, did.replicating = changed.ProviderData, changed.Replicating
+	did.ProviderData = changed.ProviderData
+	did.replicating = changed.Replicating
 	return did, err
 }
 
@@ -67,7 +68,8 @@ func callVolume(
 		return did, err
 	case fsm.OpCreateSnapshot:
 		update, err := driver.CreateSnapshot(ctx, driverhost.SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
-		did.ProviderID, did.ProviderLocation = update.ProviderID, update.ProviderLocation
+		did.ProviderID = update.ProviderID
+		did.ProviderLocation = update.ProviderLocation
 		return did, err
 	case fsm.OpDeleteSnapshot:
 		return did, driver.DeleteSnapshot(ctx, driverhost.SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
@@ -138,12 +140,14 @@ var errCannotManage = errors.New("the driver cannot adopt existing data as volum
 func adopt(
 	ctx context.Context, driver driverhost.Driver, kind fsm.OperationKind, v *fsm.Volume, req driverhost.VolumeRequest,
 ) (did driverhost.ManagedVolume, err error) {
-	switch manages, releases := driver.Capabilities().Manage, kind == fsm.OpUnmanageVolume; {
-	case !manages && releases && v.Size == 0:
+	canManage := driver.Capabilities().Manage
+	isRelease := kind == fsm.OpUnmanageVolume
+	switch {
+	case !canManage && isRelease && v.Size == 0:
 		return did, nil // the volume was never adopted
-	case !manages:
+	case !canManage:
 		return did, errCannotManage
-	case releases:
+	case isRelease:
 		return did, driver.UnmanageVolume(ctx, req)
 	}
 	return driver.ManageVolume(ctx, driverhost.ManageVolumeRequest{Token: req.Token, Volume: req.Volume, Reference: v.Reference})

@@ -23,15 +23,21 @@ func adoptSnapshot(
 ) (did driverhost.ManagedVolume, err error) {
 	adopter, ok := driver.(driverhost.SnapshotAdopter)
 	sn, _ := s.Snapshot(op.SnapshotID)
-	switch manages, releases := ok && driver.Capabilities().ManageSnapshots, op.Kind == fsm.OpUnmanageSnapshot; {
-	case !manages && releases && sn.Reference != "":
+	canManage := ok && driver.Capabilities().ManageSnapshots
+	isRelease := op.Kind == fsm.OpUnmanageSnapshot
+	switch {
+	case !canManage && isRelease && sn.Reference != "":
 		return did, nil // the snapshot was never adopted
-	case !manages:
+	case !canManage:
 		return did, errors.New("the driver cannot adopt or release snapshots")
-	case releases:
+	case isRelease:
 		return did, adopter.UnmanageSnapshot(ctx, driverhost.SnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID)})
 	}
-	got, err := adopter.ManageSnapshot(ctx, driverhost.ManageSnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID), Reference: sn.Reference})
-	did.ProviderID, did.ProviderLocation, did.SizeGiB = got.ProviderID, got.ProviderLocation, got.SizeGiB
+
+	req := driverhost.ManageSnapshotRequest{Token: token, Snapshot: s.snapshot(op.SnapshotID), Reference: sn.Reference}
+	managed, err := adopter.ManageSnapshot(ctx, req)
+	did.ProviderID = managed.ProviderID
+	did.ProviderLocation = managed.ProviderLocation
+	did.SizeGiB = managed.SizeGiB
 	return did, err
 }
