@@ -27,7 +27,8 @@ type evaluation struct {
 	err  error
 }
 
-// checked returns a function that takes the outcome of an operation at a node.
+// checked returns a function that takes the result of an operation, records its error with the position of n, and
+// returns its value. It is called as e.checked(n)(operation()), because Go cannot pass n beside two results.
 func (e *evaluation) checked(n *node) func(any, error) any {
 	return func(v any, err error) any {
 		if err != nil && e.err == nil {
@@ -50,7 +51,11 @@ func (e *evaluation) eval(n *node) any {
 	case call:
 		return e.checked(n)(apply(n.text, e.eval(n.operands[0])))
 	case sign:
-		return e.checked(n)(calculate(big.NewInt(map[string]int64{"+": 1, "-": -1}[n.text]), "*", e.eval(n.operands[0])))
+		factor := big.NewInt(1)
+		if n.text == "-" {
+			factor = big.NewInt(-1)
+		}
+		return e.checked(n)(calculate(factor, "*", e.eval(n.operands[0])))
 	case negation:
 		return !truth(e.eval(n.operands[0]))
 	case comparison:
@@ -61,11 +66,15 @@ func (e *evaluation) eval(n *node) any {
 		}
 		return e.eval(n.operands[2])
 	case both, either: // Cinder evaluates both operands, so a mistake in either one counts
-		left, right := e.eval(n.operands[0]), e.eval(n.operands[1])
-		if truth(left) == (n.kind == both) {
-			return right
+		left := e.eval(n.operands[0])
+		right := e.eval(n.operands[1])
+
+		// As in Python, the result is the operand that decides.
+		leftDecides := (n.kind == both && !truth(left)) || (n.kind == either && truth(left))
+		if leftDecides {
+			return left
 		}
-		return left
+		return right
 	case list:
 		return e.list(n)
 	case power, arithmetic:
@@ -119,6 +128,7 @@ func (e *evaluation) list(n *node) (all []any) {
 	return all
 }
 
+// apply calls one of the functions abs, max and min.
 func apply(function string, argument any) (any, error) {
 	if function == "abs" {
 		return absolute(argument)
@@ -135,10 +145,11 @@ func apply(function string, argument any) (any, error) {
 
 	best := all[0]
 	for _, v := range all[1:] {
-		switch wins, err := holds(v, better, best); {
-		case err != nil:
+		wins, err := holds(v, better, best)
+		if err != nil {
 			return nil, err
-		case wins:
+		}
+		if wins {
 			best = v
 		}
 	}

@@ -142,17 +142,31 @@ func absolute(v any) (any, error) {
 // maxText bounds a joined text, in bytes.
 const maxText = 4096
 
+// calculate applies one of the operators +, -, *, / and ^, with Python's rules for the types.
 func calculate(a any, operator string, b any) (any, error) {
-	left, isText := a.(string)
-	if right, ok := b.(string); ok && isText && operator == "+" && len(left)+len(right) <= maxText {
+	left, aIsText := a.(string)
+	right, bIsText := b.(string)
+	if operator == "+" && aIsText && bIsText && len(left)+len(right) <= maxText {
 		return left + right, nil
-	} else if f, isNumber := parseFloat(right); isNumber && operator == "/" {
-		b = f
 	}
-	m, _ := numeric(a).(*big.Int)
-	if n, _ := numeric(b).(*big.Int); m != nil && n != nil && operator != "/" && (operator != "^" || n.Sign() >= 0) {
-		return calculateWhole(m, operator, n)
+
+	// A divisor may be a text that spells a number.
+	if operator == "/" {
+		if f, isNumber := parseFloat(right); isNumber {
+			b = f
+		}
 	}
+
+	// Whole numbers give a whole result, except in a division or with a negative exponent.
+	m, aIsWhole := numeric(a).(*big.Int)
+	n, bIsWhole := numeric(b).(*big.Int)
+	if aIsWhole && bIsWhole {
+		givesFraction := operator == "/" || (operator == "^" && n.Sign() < 0)
+		if !givesFraction {
+			return calculateWhole(m, operator, n)
+		}
+	}
+
 	x, okX := asFloat(a)
 	y, okY := asFloat(b)
 	if !okX || !okY {
@@ -170,6 +184,8 @@ func calculateWhole(m *big.Int, operator string, n *big.Int) (any, error) {
 	case "*":
 		return bounded(new(big.Int).Mul(m, n))
 	}
+
+	// The remaining operator is "^". Estimate the size of the result first, because computing it could take long.
 	if exponent, _ := n.Float64(); float64(m.BitLen()-1)*exponent > maxBits {
 		return nil, errTooLarge
 	}
@@ -192,7 +208,8 @@ func calculateReal(x float64, operator string, y float64) (any, error) {
 	}
 
 	// The remaining operator is "^". Fail in the cases in which Python has no real result.
-	result, finite := math.Pow(x, y), !math.IsInf(x, 0) && !math.IsInf(y, 0) && !math.IsNaN(x) && !math.IsNaN(y)
+	result := math.Pow(x, y)
+	finite := !math.IsInf(x, 0) && !math.IsInf(y, 0) && !math.IsNaN(x) && !math.IsNaN(y)
 	switch {
 	case finite && x == 0 && y < 0:
 		return nil, errByZero
@@ -204,32 +221,39 @@ func calculateReal(x float64, operator string, y float64) (any, error) {
 	return result, nil
 }
 
+// holds applies a comparison operator to two numbers or two texts. A number and a text are only unequal.
 func holds(a any, operator string, b any) (bool, error) {
-	left, textA := a.(string)
-	right, textB := b.(string)
-	x, numberA := asFloat(a)
-	y, numberB := asFloat(b)
-	unequal := operator == "!=" || operator == "<>"
+	left, aIsText := a.(string)
+	right, bIsText := b.(string)
+	x, aIsNumber := asFloat(a)
+	y, bIsNumber := asFloat(b)
+	if (!aIsText && !aIsNumber) || (!bIsText && !bIsNumber) {
+		return false, mismatch(operator+" needs numbers or texts", a, b)
+	}
 
+	testsUnequal := operator == "!=" || operator == "<>"
+	isMixed := aIsText != bIsText
 	var order int
 	switch {
-	case !textA && !numberA || !textB && !numberB:
-		return false, mismatch(operator+" needs numbers or texts", a, b)
-	case textA && textB:
+	case aIsText && bIsText:
 		order = cmp.Compare(left, right)
-	case textA != textB && !unequal && operator != "==":
+	case isMixed && !testsUnequal && operator != "==":
 		return false, errors.New(operator + " cannot compare a text with a number")
-	case textA != textB || math.IsNaN(x) || math.IsNaN(y):
-		return unequal, nil
+	case isMixed || math.IsNaN(x) || math.IsNaN(y):
+		return testsUnequal, nil
 	default:
 		order = exact(a).Cmp(exact(b))
 	}
 
-	// An operator such as "<=" holds if it contains the sign for the order.
-	if unequal {
+	switch {
+	case testsUnequal:
 		return order != 0, nil
+	case order < 0:
+		return operator == "<" || operator == "<=", nil
+	case order > 0:
+		return operator == ">" || operator == ">=", nil
 	}
-	return strings.Contains(operator, [...]string{"<", "=", ">"}[order+1]), nil
+	return operator == "==" || operator == "<=" || operator == ">=", nil
 }
 
 // exact returns a number other than NaN without rounding.

@@ -39,25 +39,37 @@ func specs(e *fsm.Encryption) map[string]any {
 // that a type has no encryption.
 func showOfType(x *kit.Exchange) error {
 	t, err := typeInPath(x)
-	row, e := map[string]any{}, &t.Encryption
-	if t.Encrypted() {
-		row, err = specs(e), x.Allowed("volume_extension:volume_type_encryption:get")
-		maps.Copy(row, map[string]any{
-			"volume_type_id": t.ID, "encryption_id": e.ID, "created_at": kit.Stamp(e.CreatedAt), "updated_at": kit.Stamp(e.UpdatedAt), "deleted": false, "deleted_at": nil,
-		})
-	}
-	switch value, ok := row[x.Param("key")]; {
-	case err != nil:
+	if err != nil {
 		return err
-	case ok:
-		row = map[string]any{x.Param("key"): value}
-	case x.Param("key") != "":
+	}
+
+	row := map[string]any{}
+	if t.Encrypted() {
+		if err := x.Allowed("volume_extension:volume_type_encryption:get"); err != nil {
+			return err
+		}
+		e := &t.Encryption
+		row = specs(e)
+		row["volume_type_id"] = t.ID
+		row["encryption_id"] = e.ID
+		row["created_at"] = kit.Stamp(e.CreatedAt)
+		row["updated_at"] = kit.Stamp(e.UpdatedAt)
+		row["deleted"] = false
+		row["deleted_at"] = nil
+	}
+
+	key := x.Param("key")
+	if key == "" {
+		return x.JSON(http.StatusOK, row)
+	}
+	value, ok := row[key]
+	if !ok {
 		return missing(&t)
 	}
-	return x.JSON(http.StatusOK, row)
+	return x.JSON(http.StatusOK, map[string]any{key: value})
 }
 
-// showOfVolume answers GET volumes/{id}/encryption. The twin in a drill opens its copy with the volume's key.
+// showOfVolume answers GET volumes/{id}/encryption. A drill's test instance opens its copy with the volume's key.
 func showOfVolume(x *kit.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
@@ -86,17 +98,21 @@ func create(x *kit.Exchange) error {
 	if err != nil {
 		return err
 	}
-	switch t, err := typeInPath(x); {
-	case err != nil:
+	t, err := typeInPath(x)
+	if err != nil {
 		return err
+	}
+
+	switch {
 	case t.ID == fsm.DefaultTypeID:
 		return web.BadRequest("The built-in type %s cannot be encrypted. Encrypt another type, and make that the default.", t.Name)
 	case t.Encrypted() && !x.Repeated && !x.State.TypeUsed(t.Name):
 		return web.BadRequest("Volume type encryption for type %s already exists.", t.ID)
-	default:
-		t.Encryption = fsm.Encryption{ID: x.NewID("encryption")}
-		return set(x, &t, body.Sub("encryption"), "create", map[string]any{"volume_type_id": t.ID, "encryption_id": t.Encryption.ID})
 	}
+
+	t.Encryption = fsm.Encryption{ID: x.NewID("encryption")}
+	answer := map[string]any{"volume_type_id": t.ID, "encryption_id": t.Encryption.ID}
+	return set(x, &t, body.Sub("encryption"), "create", answer)
 }
 
 // update answers PUT types/{id}/encryption/{key}. As in Cinder, the key may be any word.
@@ -115,16 +131,20 @@ func update(x *kit.Exchange) error {
 // remove answers DELETE types/{id}/encryption/{key}.
 func remove(x *kit.Exchange) error {
 	t, err := encryptedType(x)
-	if t.Encryption = (fsm.Encryption{}); err == nil {
-		err = commit(x, &t, "delete")
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		x.Empty(http.StatusAccepted, web.TypeHTML)
+
+	t.Encryption = fsm.Encryption{}
+	if err := commit(x, &t, "delete"); err != nil {
+		return err
 	}
-	return err
+	x.Empty(http.StatusAccepted, web.TypeHTML)
+	return nil
 }
 
-// encryptedType leaves a type in use to the log, which Cinder blames first.
+// encryptedType returns the type in the path, or an error if it has no encryption. It returns a type in use in any
+// case: Cinder reports the use first, and the commit will do so too.
 func encryptedType(x *kit.Exchange) (fsm.VolumeType, error) {
 	t, err := typeInPath(x)
 	if err == nil && !t.Encrypted() && !x.State.TypeUsed(t.Name) {
@@ -138,18 +158,24 @@ func set(x *kit.Exchange, t *fsm.VolumeType, asked web.Object, verb string, answ
 	e := &t.Encryption
 	texts := map[string]*string{"provider": &e.Provider, "cipher": &e.Cipher, "control_location": &e.ControlLocation}
 	for name, value := range asked {
-		if answer[name] = value; texts[name] != nil {
-			*texts[name] = asked.Text(name)
+		answer[name] = value
+		if field := texts[name]; field != nil {
+			*field = asked.Text(name)
 		}
 	}
-	if size, named := asked["key_size"]; asked.Has("key_size") {
-		if e.KeySize, err = strconv.ParseInt(web.PyStr(size), 10, 32); err != nil || e.KeySize < 0 {
+
+	size, isPresent := asked["key_size"]
+	switch {
+	case asked.Has("key_size"):
+		e.KeySize, err = strconv.ParseInt(web.PyStr(size), 10, 32)
+		if err != nil || e.KeySize < 0 {
 			return web.BadRequest("%skey_size must be an integer.", kit.PrefixInvalid)
 		}
 		answer["key_size"] = e.KeySize
-	} else if named {
+	case isPresent: // null removes it
 		e.KeySize = 0
 	}
+
 	if err := commit(x, t, verb); err != nil {
 		return err
 	}
