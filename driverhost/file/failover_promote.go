@@ -32,9 +32,14 @@ func (p *promotion) open(ctx context.Context) (driverhost.FailoverResult, error)
 }
 
 func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e *JournalEntry, res *driverhost.FailoverResult) error {
+	// Record that the promotion has begun, before the first replica moves.
 	s := p.target
 	if st.Role != roleActive { //mutant:opening-not-written-before-the-moves
-		st.Role, st.Reserved, st.Follows, st.Opened, st.Closed = roleOpening, false, st.Token, st.Token, ""
+		st.Role = roleOpening
+		st.Reserved = false
+		st.Follows = st.Token
+		st.Opened = st.Token
+		st.Closed = ""
 		if err := s.writeState(st); err != nil {
 			return err
 		}
@@ -59,7 +64,8 @@ func (p *promotion) moveAll(ctx context.Context, dirs openDirs, st siteState, e 
 
 		r := driverhost.VolumeResult{VolumeID: v.ID}
 		if err != nil {
-			r.Failed, r.Error = true, err.Error()
+			r.Failed = true
+			r.Error = err.Error()
 			e.Failed++
 		} else {
 			r.VolumeUpdate = s.update(v)
@@ -176,6 +182,9 @@ func (s *site) finishOpening(st siteState) error {
 	if err := remove(s.file("synced")); err != nil {
 		return err
 	}
-	st.Role, st.Follows, st.Opened = roleActive, st.Token, st.Token
+
+	st.Role = roleActive
+	st.Follows = st.Token
+	st.Opened = st.Token
 	return s.writeState(st)
 }

@@ -41,7 +41,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	requireReplicas(out.Groups, out.Replicas)
 	out.Strays = d.strays(ctx, parts)
 
-	if s.storage.silent.Load() { // Statfs would hang, too
+	if s.storage.hanging.Load() { // Statfs would hang, too
 		if _, err := s.state(); err != nil {
 			return out, err
 		}

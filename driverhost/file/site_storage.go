@@ -27,9 +27,9 @@ type storage struct {
 	mu sync.Mutex
 	id string // empty: any identity
 
-	turn   chan struct{} // capacity one; the running read has taken its element
-	silent atomic.Bool   // the running read has taken too long
-	needed atomic.Int32  // running calls that cannot do without this storage
+	turn    chan struct{} // a semaphore with one element, which the running read has taken
+	hanging atomic.Bool   // the running read has timed out
+	needed  atomic.Int32  // the number of running calls that cannot do without this storage
 }
 
 func newStorage() *storage {
@@ -38,7 +38,7 @@ func newStorage() *storage {
 	return s
 }
 
-// need gives reads of some sites [driverhost.SlowSite] instead of answerWithin, until the caller
+// need extends the timeout for reads of some sites from answerWithin to [driverhost.SlowSite], until the caller
 // calls done. It skips unknown ids.
 func (d *Driver) need(ids ...string) (done func()) {
 	add := func(calls int32) {
@@ -52,11 +52,19 @@ func (d *Driver) need(ids ...string) (done func()) {
 	return func() { add(-1) }
 }
 
-// await reports whether a read has ended in time. A stall of this process does not count: the
-// read has stalled with it.
+// readTimeout returns how long a read may take at present.
+func (s *storage) readTimeout() time.Duration {
+	if s.needed.Load() > 0 {
+		return driverhost.SlowSite
+	}
+	return answerWithin
+}
+
+// await reports whether a read has ended in time. It counts short waits and does not read the clock, so that
+// a stall of this process does not count: the read has stalled with it.
 func (s *storage) await(ended <-chan struct{}) bool {
 	const step = answerWithin / 4
-	for waited := time.Duration(0); waited < answerWithin || s.needed.Load() > 0 && waited < driverhost.SlowSite; waited += step { //mutant:hung-site-is-waited-for
+	for waited := time.Duration(0); waited < s.readTimeout(); waited += step { //mutant:hung-site-is-waited-for
 		select {
 		case <-ended:
 			return true
@@ -73,7 +81,9 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 	select {
 	case <-s.turn:
 	default:
-		if s.silent.Load() && s.needed.Load() == 0 || !s.await(s.turn) {
+		// Another read is running.
+		failsAtOnce := s.hanging.Load() && s.needed.Load() == 0
+		if failsAtOnce || !s.await(s.turn) {
 			return st, errNoAnswer
 		}
 	}
@@ -83,13 +93,13 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 	var failure error
 	go func() {
 		got, failure = read()
-		s.silent.Store(false)
+		s.hanging.Store(false)
 		s.turn <- struct{}{}
 		close(answered)
 	}()
 
 	if !s.await(answered) {
-		s.silent.Store(true)
+		s.hanging.Store(true)
 		return st, errNoAnswer
 	}
 	return got, failure

@@ -44,16 +44,24 @@ func (d *Driver) LostWrites(_ context.Context, req driverhost.LostWritesRequest)
 	return all, nil
 }
 
-// compared reports whether a round from the part's site has ended at another, or none is to come.
-// It may have failed: a full site needs a rescue before it has space again.
+// compared reports whether the unreplicated writes of a site can be listed. That is so once a replication round
+// from the active site has ended there, or if no such round is to come. The round may have failed: a full site
+// needs a rescue before it has space again.
 func (p part) compared(id string) bool {
-	home, err := p.sites[p.home].state()
-	st, missing := p.sites[id].state()
-	if id == p.home || p.group != "" && (missing != nil || err != nil || home.Role != roleActive) {
+	active, activeErr := p.sites[p.home].state()
+	st, siteErr := p.sites[id].state()
+	if id == p.home {
 		return true
 	}
-	r, err := p.sites[id].lastSync()
-	return err == nil && st.Role == roleSecondary && r.Source == p.home && !r.Token.Less(home.Opened)
+	if p.group != "" && (siteErr != nil || activeErr != nil || active.Role != roleActive) {
+		return true // this group does not replicate to the site now
+	}
+
+	round, err := p.sites[id].lastSync()
+	if err != nil || st.Role != roleSecondary {
+		return false
+	}
+	return round.Source == p.home && !round.Token.Less(active.Opened) // it came after the promotion
 }
 
 func (d *Driver) checkAnswers(id string) error {
@@ -66,7 +74,7 @@ func (d *Driver) checkAnswers(id string) error {
 	return nil
 }
 
-// references returns those of the files that a site has set aside.
+// references returns the paths of a site's quarantined files, relative to the site.
 func (s *site) references() ([]string, error) {
 	paths, err := s.aside()
 	for i, path := range paths {
@@ -75,7 +83,7 @@ func (s *site) references() ([]string, error) {
 	return paths, err
 }
 
-// lostCopy describes a file that is set aside. A link or a device does not count, because it leads to other data.
+// lostCopy describes a quarantined file. A link or a device does not count, because it leads to other data.
 func (s *site) lostCopy(reference string) (driverhost.LostCopy, error) {
 	fi, err := lstat(s.file(reference))
 	if err != nil {
