@@ -41,6 +41,7 @@ var secretText = regexp.MustCompile(`.{0,80}(5ec2e7|secret-).{0,40}`)
 type twoProjects struct {
 	t       *testing.T
 	node    *apitest.Node
+	nova    *novatest.Nova
 	server  *api.Server
 	checked http.Handler
 }
@@ -82,7 +83,7 @@ func newTwoProjects(t *testing.T) *twoProjects {
 		c.Authenticator = apitest.EveryRole()
 		c.Compute = nova
 	})
-	return &twoProjects{t: t, node: n, server: s, checked: apitest.Checked(t, s.Handler())}
+	return &twoProjects{t: t, node: n, nova: nova, server: s, checked: apitest.Checked(t, s.Handler())}
 }
 
 func (c *twoProjects) failDrill() {

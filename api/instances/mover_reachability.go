@@ -285,7 +285,7 @@ func notChecked(what string, err error, command string) reachability {
 
 // gatewayReachability judges a gateway by the agent on its host. The port itself stays ACTIVE when that host is lost.
 func (w *stepWorker) gatewayReachability(n *network, g *Gateway) reachability {
-	subject := "the gateway of its " + g.router()
+	subject := "the gateway of its router " + g.Router
 	agent := n.gatewayAgentOn(g.Host)
 	switch {
 	case g.Host == "" && g.Status == portActive: // the driver does not tell its host

@@ -202,7 +202,8 @@ func (p *planner) judgeGateway(g *Gateway, places map[string]whereabouts) gatewa
 			g.router(), g.Port, maxGatewayChassis, r.from)
 		return gatewayFinding{warning: newWarning(warnGatewayChassis, problem)}
 	}
-	return gatewayFinding{lost: fmt.Sprintf("%s has no live host for its gateway outside %s: %s", g.router(), r.from, p.gatewayRemedy(g, places))}
+	lost := fmt.Sprintf("router %s has no live host for its gateway outside %s: %s", g.Router, r.from, p.gatewayRemedy(g, places))
+	return gatewayFinding{lost: lost}
 }
 
 // gatewayRemedy says how a gateway gets a host at the target.

@@ -21,7 +21,8 @@ type Gateway struct {
 	Tunnelled    bool   // the external network has no physical one, so OVN assigns no chassis in advance
 }
 
-// router names the gateway's router. Tenants choose the name.
+// router names the gateway's router in a plan's warning. A message about one instance has only the ID, because the
+// instance's owner reads it, and the router may be of another project.
 func (g *Gateway) router() string {
 	if g.Name == "" {
 		return "router " + g.Router

@@ -58,6 +58,36 @@ func (n Note) Remedy() string {
 	return remedies[n.Code]
 }
 
+// GenericMessage returns a message that depends only on a warning's code, for a caller who may not see the instances
+// and routers of all projects.
+func (n Note) GenericMessage() string {
+	problems := map[string]string{
+		warnAlwaysIsolated: "a compute host is in the aggregates of both sites, so Nova never uses it",
+		warnCellDown:       "a cell of Nova is down, so only the instances with volumes were read",
+		warnEmptyAggregate: "compute_hosts names a zone or an aggregate without a compute host",
+		warnShares:         "Nova has not listed the Manila shares of every instance",
+		warnHostsOff:       "--hosts-off names no host, because the site has no hosts of its own",
+		warnNeverIsolated:  "a compute host is in neither site's aggregate, so Nova may use it at any time",
+		warnNoSites:        "the sites have no compute hosts of their own, so the plan assumes that none is lost",
+		warnNoVolumes:      "instances would stay on the hosts of the site, with no volume that fails over",
+		warnProperty:       "an instance has a bad property, which blocks no recovery",
+		warnTestInstances:  "the test instances of a drill use capacity until it ends",
+		warnStandbyOpen:    "Nova may put instances on a compute host at another site than their volumes",
+
+		warnAggregateMissing: "a compute host is in an aggregate of Nova, but not in Placement's",
+		warnAggregateStale:   "a compute host is in an aggregate of Placement, but not in Nova's",
+		warnAggregatesUnread: "Placement's aggregates were not compared with Nova's",
+		warnGatewayChassis:   "all chassis of a router's gateway may be at one site",
+		warnGatewaySite:      "the gateway of a router may be lost, because the site of a network node is unknown",
+		warnNoAgent:          "a compute host has no live agent of Neutron, so no port can be bound there",
+	}
+	problem, ok := problems[n.Code]
+	if !ok {
+		return "the plan has the warning " + n.Code
+	}
+	return newWarning(n.Code, problem).Message
+}
+
 func hostsOffWarning() Note {
 	return newWarning(warnHostsOff, "--hosts-off names no host, because the site has no hosts of its own")
 }

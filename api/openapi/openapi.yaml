@@ -15,7 +15,8 @@ info:
     the action in the body. By default, the roles in `x-lockstep-roles` have that permission.
 
     Only administrators and operators see all projects. For other callers, `/v1` replaces the names, IDs and messages of other
-    projects' records by `(of another project)` or `(hidden)`, and omits `record`. Counts and verdicts cover all projects.
+    projects' records by `(of another project)` or `(hidden)`, and omits `record`. It also hides free text that may name another
+    project, such as the output of hooks. Counts and verdicts cover all projects.
   license: {name: Apache License 2.0, identifier: Apache-2.0}
 jsonSchemaDialect: https://json-schema.org/draft/2020-12/schema
 servers: [{url: /, description: Any node.}]

@@ -360,7 +360,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.AutoWithoutTarget: "cluster {1} does not replicate to {value}: leave it out, or take a site from `lockstep cluster show {1}`",
 	fsm.AutoAtWork:        "policy {value} has begun to fence its site: its run must end or be cancelled first; type: lockstep history runs show {1}",
 	fsm.AutoWithdrawn:     "policy {1} has withdrawn it before the fence: {2}",
-	fsm.AutoFenceLapsed:   "the fence may be more than {1} minutes old, so the hosts may be on again: check that, and fail over by hand",
+	fsm.AutoFenceLapsed:   "the fence may be more than {1 minute} old, so the hosts may be on again: check that, and fail over by hand",
 	fsm.RunRestored:       "the state was restored or recovered, or the storage adopted, during the run; to see which instances still need recovery, type: lockstep instances list {1}",
 	fsm.StepError:         "{1}",
 	fsm.StepMovedOn:       `step "{1}" of run {2} has moved on`,
@@ -370,7 +370,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ServersTooMany:    "a run can have at most {1 instance}: fail over without --instances, and move them with Nova",
 	fsm.FailoverNeeded:    "run {value} cannot continue without its failover; to give up, type: lockstep history runs cancel {value}",
 	fsm.ReturnedToPolicy:  "policy {1} checks its fence again, and then retries the failover in a new run: see `lockstep auto show {1}`",
-	fsm.FenceRepeated:     "the fence may be more than {1} minutes old, so it must run again before the failover",
+	fsm.FenceRepeated:     "the fence may be more than {1 minute} old, so it must run again before the failover",
 	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRunHistory + "{3}",
 
 	// The disks that Nova keeps itself.

@@ -230,7 +230,10 @@ func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 		e.Report = v.ReplicationExtendedStatus
 		if v.PendingAt != c.cluster.ActiveBackendID {
 			g, _ := c.state.Group(v.ReplicaGroup)
-			e.Group = Group{ID: g.ID, Name: g.Name, Site: v.PendingAt}
+			e.Group = Group{ID: g.ID, Site: v.PendingAt}
+			if g.ProjectID == v.ProjectID { // the volume's owner reads this
+				e.Group.Name = g.Name
+			}
 		}
 	case v.Missed(), !v.Replicated && v.Site != c.cluster.ActiveBackendID:
 		site, _ := c.state.LostAt(v.ID)

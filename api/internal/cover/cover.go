@@ -155,18 +155,24 @@ type talliedCause struct {
 	longestLag time.Duration // of its volumes
 }
 
+// of returns the entry for a cause. The entry has the first message that the caller may see.
 func (t tally) of(c client.Cause) *talliedCause {
-	if t[kindOf(c)] == nil {
-		t[kindOf(c)] = &talliedCause{Cause: c}
+	shared := t[kindOf(c)]
+	if shared == nil {
+		shared = &talliedCause{}
+		t[kindOf(c)] = shared
 	}
-	return t[kindOf(c)]
+	if shared.Message == "" {
+		shared.Cause = c
+	}
+	return shared
 }
 
 // addVolume counts a volume under its cause. It builds the cause's message only for the volume with the longest lag
 // so far, because that costs more than evaluating the volume.
 func (t tally) addVolume(cluster string, e preflight.Exposure) {
 	shared := t[kind{string(e.Cause), verdictOf(e.Cause), cluster, e.Site}]
-	if shared == nil || e.Lag > shared.longestLag {
+	if shared == nil || shared.Message == "" || e.Lag > shared.longestLag {
 		cause := causeOf(cluster, e)
 		shared = t.of(cause)
 		shared.Cause = cause
@@ -187,6 +193,9 @@ func (t tally) addServer(s *client.ServerProtection) {
 func (t tally) sorted() []client.SharedCause {
 	all := []client.SharedCause{}
 	for _, shared := range t {
+		if shared.Message == "" { // see [anonymized]
+			shared.Message = "instances of other projects have the cause " + shared.Code
+		}
 		shared.Remedy = advice.Protect(shared.SharedCause).String()
 		all = append(all, shared.SharedCause)
 	}

@@ -87,6 +87,7 @@ func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, err
 				return f, err
 			}
 			f.add(cluster, target, plan)
+			f.warnings = c.addWarnings(f.warnings, cluster, plan)
 		}
 	}
 
@@ -101,18 +102,26 @@ func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, err
 	return f, nil
 }
 
-// add records the verdicts of a plan, and those of its warnings that are new and concern a server.
+// add records the verdicts of a plan.
 func (f *forecast) add(cluster, target string, plan instances.Plan) {
 	for i, v := range plan.Servers {
 		f.verdicts[serverMove{v.ID, cluster, target}] = &plan.Servers[i]
 	}
+}
+
+// addWarnings appends the warnings of a plan that are new and concern a server.
+func (c *Census) addWarnings(warnings []string, cluster string, plan instances.Plan) []string {
 	for _, w := range plan.Warnings {
+		if !c.Sees("") {
+			w.Message = w.GenericMessage()
+		}
 		text := cluster + ": " + w.Message
 		concernsServers := len(plan.Servers) > 0 && w.Code != client.CauseNoVolumes
-		if concernsServers && !slices.Contains(f.warnings, text) {
-			f.warnings = append(f.warnings, text)
+		if concernsServers && !slices.Contains(warnings, text) {
+			warnings = append(warnings, text)
 		}
 	}
+	return warnings
 }
 
 // targets returns the sites to which a whole cluster can fail over.

@@ -69,10 +69,11 @@ func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tal
 	return p
 }
 
-// anonymized returns the causes of a server without its name, and without the details, which may have it.
+// anonymized returns the causes of a server without its name, and without their messages, which may have names too.
 func anonymized(s *client.ServerProtection) *client.ServerProtection {
 	causes := slices.Clone(s.Causes)
 	for i := range causes {
+		causes[i].Message = ""
 		causes[i].Detail = ""
 	}
 	return &client.ServerProtection{Causes: causes}

@@ -67,10 +67,11 @@ func TestADrillShowsAReaderNoVolumeOfAnotherProject(t *testing.T) {
 		wantText(t, b.open("/ui/drills/d", nil), foreign, "payroll")
 
 		b.open("/ui/login", url.Values{"token": {auth.RoleReader}})
-		wantText(t, b.open("/ui/drills/d", nil), "shop", "its copy differs")
+		wantText(t, b.open("/ui/drills/d", nil), "shop", "1 replica did not pass")
 		for _, path := range []string{"/ui/drills/d", "/ui/drills/d/report.md", clusterPage, clusterPage + "/drills"} {
 			wantNoText(t, b.open(path, nil), foreign)
 			wantNoText(t, b.open(path, nil), "payroll")
+			wantNoText(t, b.open(path, nil), "its copy differs")
 		}
 	})
 }

@@ -2,7 +2,6 @@ package v1
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -18,21 +17,18 @@ type drillAudience struct {
 // view returns a run as lists show it to the caller.
 func (a drillAudience) view(r *fsm.Run) client.Run {
 	v := runView(a.state, r)
-	a.restrict(&v, r)
+	a.restrict(&v)
 	return v
 }
 
 // restrict changes the view of a run, if that is a drill.
-func (a drillAudience) restrict(v *client.Run, r *fsm.Run) {
+func (a drillAudience) restrict(v *client.Run) {
 	if v.Drill == nil || a.sees == nil || a.sees("") {
 		return
 	}
 	d := v.Drill
 	d.Volumes = slices.DeleteFunc(d.Volumes, func(one client.DrilledVolume) bool { return a.hides(one.ID) })
 	d.StayingVolumes.Named = slices.DeleteFunc(d.StayingVolumes.Named, func(one client.Straggler) bool { return a.hides(one.ID) })
-	for _, text := range textsOfDrill(v) {
-		*text = a.censor(*text, r.Drill)
-	}
 }
 
 // hides reports whether the caller may not see a volume. It is true for a deleted volume too, whose project is
@@ -40,43 +36,4 @@ func (a drillAudience) restrict(v *client.Run, r *fsm.Run) {
 func (a drillAudience) hides(id string) bool {
 	v, _ := a.state.Volume(id)
 	return !a.sees(v.OwningProject())
-}
-
-// censor removes the ID and the name of a hidden volume from a message. A message names only the first failed volume.
-func (a drillAudience) censor(text string, d *fsm.Drill) string {
-	if text == "" {
-		return ""
-	}
-	first := slices.IndexFunc(d.Volumes, func(v fsm.DrilledVolume) bool { return v.Problem != "" })
-	if first >= 0 && a.hides(d.Volumes[first].ID) {
-		text = strings.ReplaceAll(text, d.Volumes[first].ID+" ("+d.Volumes[first].Name+")", otherProject)
-	}
-	return text
-}
-
-// textsOfDrill returns the sentences of a view that can name a volume.
-func textsOfDrill(v *client.Run) []*string {
-	d := v.Drill
-	texts := []*string{&v.Error, &d.CleanUpError}
-
-	for i := range v.Steps {
-		step := &v.Steps[i]
-		texts = append(texts, &step.Message, &step.WaitsFor)
-		for j := range step.Attempts {
-			texts = append(texts, &step.Attempts[j].Error)
-		}
-	}
-
-	for i := range d.Warnings {
-		texts = append(texts, &d.Warnings[i])
-	}
-	for i := range d.Twins {
-		texts = append(texts, &d.Twins[i].Problem)
-	}
-	for _, named := range [][]client.Straggler{d.StayingServers.Named, d.UnknownServers.Named} {
-		for i := range named {
-			texts = append(texts, &named[i].Why)
-		}
-	}
-	return texts
 }

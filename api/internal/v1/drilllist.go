@@ -48,7 +48,7 @@ func drillPage(audience drillAudience, q client.DrillQuery, marker string, limit
 		} else if v, err = wholeRun(audience.state, r.Abridged()); err != nil {
 			return page, err
 		}
-		audience.restrict(&v, &r)
+		audience.restrict(&v)
 		page.Drills, last = append(page.Drills, v), r.Position()
 	}
 	return page, nil

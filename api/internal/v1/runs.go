@@ -148,7 +148,7 @@ func answerRun(x *web.Exchange, status int, id string) error {
 	if v.Progress != nil {
 		v.Progress.TimeLeft = estimateView(instances.EstimateTimeLeft(x.State, &r, fsm.TimeOf(time.Now())))
 	}
-	drillAudience{state: x.State, sees: x.Sees}.restrict(&v, &r)
+	drillAudience{state: x.State, sees: x.Sees}.restrict(&v)
 	x.Header().Set(headerIndex, strconv.FormatUint(r.Index, 10))
 	if status == http.StatusAccepted {
 		x.Header().Set("Location", x.Prefix()+"/v1/runs/"+id)

@@ -3,6 +3,7 @@ package v1
 import (
 	"crypto/sha256"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,16 +22,12 @@ const (
 
 	// unknownOwner replaces a name or an ID that may be of another project.
 	unknownOwner = "(hidden)"
+
+	// hiddenMessage replaces free text that may be about another project.
+	hiddenMessage = "(hidden, because it may name another project)"
 )
 
-var (
-	uuidInText = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
-
-	// quotedName, firstInstance and firstTwin find the names that tenants have chosen in the sentences of plans and runs.
-	quotedName    = regexp.MustCompile(`\b(instance|router|group) "(?:[^"\\]|\\.)*"`)
-	firstInstance = regexp.MustCompile(`(?s), first .+ \([0-9a-f]{8}\)`)
-	firstTwin     = regexp.MustCompile(`(?s)(did not pass), first that of .+`)
-)
+var uuidInText = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
 // pseudonym replaces the ID of another project's row. It differs from row to row, because reports match rows by ID.
 func pseudonym(id string) string {
@@ -59,8 +56,8 @@ type scope struct {
 	sees    func(project string) bool
 
 	// These are filled at their first use.
-	instances   map[string]bool // with an attachment in the project
-	otherGroups []string        // names
+	instances map[string]bool           // with an attachment in the project
+	public    map[reflect.Type][]string // see [publicMessages]
 }
 
 func scopeOf(x *web.Exchange) *scope {
@@ -125,48 +122,21 @@ func (s *scope) isOfDeployment(id string) bool {
 	return false
 }
 
-// withoutOthers removes the IDs that are known to be of other projects from a text.
-func (s *scope) withoutOthers(text string) string {
-	return uuidInText.ReplaceAllStringFunc(text, func(id string) string {
-		if s.isOfOthers(id) {
-			return otherProject
-		}
-		return id
-	})
+// mentionsOthers reports whether a text has an ID that is known to be of another project.
+func (s *scope) mentionsOthers(text string) bool {
+	return slices.ContainsFunc(uuidInText.FindAllString(text, -1), s.isOfOthers)
 }
 
-// censor is like withoutOthers for a text that may be about any project. From a sentence it also removes names,
-// and the IDs that the state does not know, as of deleted volumes.
-func (s *scope) censor(text string) string {
-	text = s.withoutOthers(text)
-	if !strings.Contains(text, " ") {
-		return text
-	}
-	text = quotedName.ReplaceAllString(text, "$1 "+unknownOwner)
-	text = firstInstance.ReplaceAllString(text, ", first "+unknownOwner)
-	text = firstTwin.ReplaceAllString(text, "$1") // the rows of the caller's own twins keep their problems
-	if strings.Contains(text, "group ") {
-		for _, name := range s.namesOfOtherGroups() {
-			text = strings.ReplaceAll(text, "group "+name+" ", "group "+otherProject+" ")
-		}
-	}
-	return uuidInText.ReplaceAllStringFunc(text, func(id string) string {
-		if s.isOfDeployment(id) || s.isOwn(id) {
+// censor removes the IDs of other projects from a public message, and the IDs that the state does not know, as of
+// deleted volumes.
+func (s *scope) censor(message string) string {
+	return uuidInText.ReplaceAllStringFunc(message, func(id string) string {
+		switch {
+		case s.isOfOthers(id):
+			return otherProject
+		case s.isOfDeployment(id), s.isOwn(id):
 			return id
 		}
 		return unknownOwner
 	})
-}
-
-func (s *scope) namesOfOtherGroups() []string {
-	if s.otherGroups != nil {
-		return s.otherGroups
-	}
-	s.otherGroups = []string{}
-	for g := range s.state.Groups(0) {
-		if g.Name != "" && !s.sees(g.ProjectID) {
-			s.otherGroups = append(s.otherGroups, g.Name)
-		}
-	}
-	return s.otherGroups
 }

@@ -46,6 +46,12 @@
   new: 'x.Restrict = nil'
   tests: [./api NoPageOrReportShowsAnotherProject]
 
+- name: messages-of-other-projects
+  guarantee: trust
+  rule: a caller who sees one project gets no free text that may name another
+  new: 'if true {'
+  tests: [./api NoMessageOf]
+
 - name: last-copy-discarded
   guarantee: G17
   rule: no site's own data are discarded while the active site does not serve

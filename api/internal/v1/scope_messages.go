@@ -1,0 +1,194 @@
+package v1
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// This file decides which messages a caller who may see only one project gets outside the rows of that project.
+// Nothing can find a tenant's name in free text, so every message is hidden, with two exceptions: the fields in
+// [publicMessages], and those that [scope.rebuildMessages] builds from codes. So a new field is hidden by default.
+
+// isMessage reports whether the value of a field may be free text, and not a constant, an ID or the name of a node.
+func isMessage(value, name string) bool {
+	switch name {
+	case "message", "error", "detail", "problem", "why", "warnings", "waits_for", "clean_up_error":
+		return true // the output of a hook can be a single word
+	}
+	return strings.ContainsFunc(value, unicode.IsSpace)
+}
+
+// isPublic reports whether every caller may read the message in a field.
+func (s *scope) isPublic(f answerField) bool {
+	if s.public == nil {
+		s.public = publicMessages()
+	}
+	return isImpersonal(f.name) || isOperatorInput(f.name) || slices.Contains(s.public[f.row], f.name)
+}
+
+// isOperatorInput reports whether a field has the name of an operator, or a text that an operator has typed.
+func isOperatorInput(name string) bool {
+	switch name {
+	case "by", "operator", "reason", "disabled_reason", "expect", "network", "property":
+		return true
+	}
+	return strings.HasSuffix(name, "_by")
+}
+
+// publicMessages lists, by the type of their row, the fields whose messages have no name that another project has
+// chosen. They may have IDs, which [scope.censor] removes. List no field that stores text about instances.
+func publicMessages() map[reflect.Type][]string {
+	return map[reflect.Type][]string{
+		// Nodes.
+		reflect.TypeFor[map[string]any]():        {"not_ready", "not_started", "version", "unreplicated_default_type"},
+		reflect.TypeFor[web.Disk]():              {"dir"},
+		reflect.TypeFor[client.Peer]():           {"error", "no_vote", "version"},
+		reflect.TypeFor[client.Upkeep]():         {"lost_entries"},
+		reflect.TypeFor[client.Backups]():        {"directory", "error"},
+		reflect.TypeFor[client.Policies]():       {"error"},
+		reflect.TypeFor[client.Access]():         {"account_error", "keystone_error"},
+		reflect.TypeFor[client.Catalog]():        {"error"},
+		reflect.TypeFor[client.VolumeEndpoint](): {"error"},
+		reflect.TypeFor[client.Guard]():          {"problem"},
+		reflect.TypeFor[NodeFormat]():            {"problem", "version"},
+
+		// Clusters and their sites.
+		reflect.TypeFor[clusterView]():             {"error", "shown", "missing_steps"},
+		reflect.TypeFor[memberView]():              {"error"},
+		reflect.TypeFor[reportedSite]():            {"error"},
+		reflect.TypeFor[siteView]():                {"identity"},
+		reflect.TypeFor[oldSiteView]():             {"message", "note"},
+		reflect.TypeFor[client.Aside]():            {"where", "message"},
+		reflect.TypeFor[client.Replication]():      {"error"},
+		reflect.TypeFor[client.GroupReplication](): {"error"},
+		reflect.TypeFor[client.SetupFault]():       {"message", "remedy"},
+		reflect.TypeFor[client.Outlook]():          {"message", "error", "location"},
+		reflect.TypeFor[client.Readiness]():        {"message"},
+		reflect.TypeFor[client.Prospect]():         {"why_not"},
+		reflect.TypeFor[client.Loss]():             {"message"},
+		reflect.TypeFor[client.Breach]():           {"message"},
+		reflect.TypeFor[client.PointStatus]():      {"no_points"},
+		reflect.TypeFor[client.PointGap]():         {"message"},
+		reflect.TypeFor[client.DiskPlan]():         {"problem"},
+
+		// Failovers and auto-failover policies.
+		reflect.TypeFor[failoverAttempt]():    {"error"},
+		reflect.TypeFor[failoverMember]():     {"error"},
+		reflect.TypeFor[memberReport]():       {"error"},
+		reflect.TypeFor[checkView]():          {"value", "threshold"},
+		reflect.TypeFor[client.AutoPolicy]():  {"command"},
+		reflect.TypeFor[client.AutoVerdict](): {"why"},
+		reflect.TypeFor[client.AutoCheck]():   {"message"},
+
+		// The protection reports, which are built for the caller.
+		reflect.TypeFor[client.Protection]():  {"warnings"},
+		reflect.TypeFor[client.Cause]():       {"message"},
+		reflect.TypeFor[client.SharedCause](): {"example", "remedy"},
+		reflect.TypeFor[client.UnreadPart]():  {"why"},
+	}
+}
+
+// rebuildMessages replaces the hidden messages of a restricted row by sentences that are built from codes.
+func (s *scope) rebuildMessages(row any) {
+	switch v := row.(type) {
+	case *client.Run:
+		s.rebuildRun(v)
+	case *failoverView:
+		if f, ok := findFailover(s.state, v.ID); ok && v.Error != "" {
+			run, _ := s.state.RunOnRecord(v.ID)
+			v.Error = explain.Refusal(s.redact(f.Error, f.Cluster, &run))
+		}
+	case *client.Standing:
+		if run, ok := s.state.Run(v.Passed); ok {
+			drill, _ := s.restrict(runView(s.state, &run).Drill).(*client.Drill)
+			v.Caveat = advice.Caveat(drill)
+		}
+	case *client.ServerNote:
+		note := instances.Note{Code: v.Code}
+		v.Message = note.GenericMessage()
+		v.Remedy = note.Remedy()
+	case *client.SharedCause:
+		v.Detail = "" // it describes one volume or instance, of any project
+	}
+}
+
+// rebuildRun gives the view of a run the sentences of its errors. The output of a step has no code, and stays hidden.
+func (s *scope) rebuildRun(v *client.Run) {
+	run, ok := s.state.RunOnRecord(v.ID)
+	if !ok {
+		return
+	}
+	generic := runView(s.state, s.redactRun(run))
+	if len(generic.Steps) != len(v.Steps) {
+		return
+	}
+
+	// The state may be newer than the view, so replace only the messages that both have.
+	replace := func(hidden *string, sentence string) {
+		if *hidden != "" && sentence != "" {
+			*hidden = sentence
+		}
+	}
+	replace(&v.Error, generic.Error)
+	if v.Drill != nil {
+		replace(&v.Drill.CleanUpError, generic.Drill.CleanUpError)
+	}
+	for i, from := range generic.Steps {
+		step := &v.Steps[i]
+		replace(&step.Message, from.Message)
+		replace(&step.WaitsFor, from.WaitsFor)
+		for j := range min(len(step.Attempts), len(from.Attempts)) {
+			replace(&step.Attempts[j].Error, from.Attempts[j].Error)
+		}
+	}
+}
+
+// redactRun returns a copy of a run without the output of its steps, and with redacted errors.
+func (s *scope) redactRun(run fsm.Run) *fsm.Run {
+	run.Error = s.redact(run.Error, run.Cluster, &run)
+	run.Steps = slices.Clone(run.Steps)
+	for i := range run.Steps {
+		step := &run.Steps[i]
+		step.Message = ""
+		step.Error = s.redact(step.Error, run.Cluster, &run)
+		step.Fault = s.redact(step.Fault, run.Cluster, &run)
+		step.Attempts = slices.Clone(step.Attempts)
+		for j := range step.Attempts {
+			step.Attempts[j].Error = s.redact(step.Attempts[j].Error, run.Cluster, &run)
+		}
+	}
+	return &run
+}
+
+// redact hides each fact of an error, unless the whole fact identifies a part of the deployment or a record of the
+// caller. The run may be empty.
+func (s *scope) redact(why *fsm.Refusal, cluster string, run *fsm.Run) *fsm.Refusal {
+	return explain.Redact(why, func(fact string) string {
+		_, isPolicy := s.state.AutoPolicy(fact)
+		isStep := slices.ContainsFunc(run.Steps, func(step fsm.Step) bool { return step.Name == fact })
+		isSite := slices.Contains(s.state.BackendIDs(cluster), fact)
+		isRun := uuidInText.FindString(fact) == fact && s.isOfDeployment(fact)
+		if fact == cluster || fact == run.ID || isPolicy || isStep || isSite || isRun {
+			return fact
+		}
+
+		// The view adds an instance's name to its ID, so the run's own record decides whose instance it is.
+		project, _ := s.projectOf(fact)
+		if server, ok := run.Server(fact); ok {
+			project = server.Project
+		}
+		if s.sees(project) {
+			return fact
+		}
+		return unknownOwner
+	})
+}
