@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -24,6 +25,8 @@ func TestFailoverNamesVolumesThatAreNotReplicated(t *testing.T) {
 		equal(t, "left at "+at, f.Unreplicated, uint64(len(ids)))
 		for i, v := range f.NamedFailed {
 			equal(t, "volume left at "+at, v, fsm.FailedVolume{ID: ids[i], Reason: "it is not replicated, so it stays at " + at})
+			named := strings.Replace(v.Reason, fsm.DefaultBackendID, "fra1", 1)
+			equal(t, "reason with a name for the primary site", v.NamedReason("fra1"), named)
 		}
 		equal(t, "volumes named", len(f.NamedFailed), len(ids))
 	}

@@ -101,6 +101,18 @@ type FailedVolume struct {
 	Reason string `cbor:"2,keyasint,omitempty" json:"reason,omitempty"` // the driver's message
 }
 
+// staysAt precedes the site's ID at the end of a reason from [State.LeftBehind]. It is part of the replicated
+// state, so it never changes.
+const staysAt = ", so it stays at "
+
+// NamedReason returns the reason. If that is from [State.LeftBehind], it calls the primary site by the given name.
+func (v FailedVolume) NamedReason(primary string) string {
+	if cause, found := strings.CutSuffix(v.Reason, staysAt+DefaultBackendID); found {
+		return cause + staysAt + primary
+	}
+	return v.Reason
+}
+
 // Missed reports whether a replicated volume is out of reach because it has missed a failover.
 // [State.LostAt] says where it is.
 func (v *Volume) Missed() bool { return v.ReplicationStatus == ReplicationFailoverError }
@@ -180,7 +192,7 @@ func (s *State) LeftBehind(cluster, site string) iter.Seq[FailedVolume] {
 				return false
 			}
 			at, id, _ := strings.Cut(key[len(all):], "/")
-			more = yield(FailedVolume{ID: id, Reason: cause + ", so it stays at " + at})
+			more = yield(FailedVolume{ID: id, Reason: cause + staysAt + at})
 			return more
 		}
 

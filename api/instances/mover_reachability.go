@@ -323,7 +323,7 @@ func (w *stepWorker) mayBeLost(agent *Agent) bool {
 
 // takeoverRemedy says how another host takes a gateway over.
 func (w *stepWorker) takeoverRemedy(n *network, g *Gateway) string {
-	target := w.routes[w.Cluster].to
+	target := w.routes[w.Cluster].toName()
 	spares := slices.DeleteFunc(n.eligibleAgents(g), func(a *Agent) bool { return !a.Alive || a.Host == g.Host || w.hostLost(a.Host) })
 	slices.SortStableFunc(spares, func(a, b *Agent) int { return cmp.Compare(a.Silent, b.Silent) })
 	lost := n.gatewayAgentOn(g.Host)

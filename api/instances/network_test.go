@@ -150,7 +150,7 @@ func TestASwitchoverMayLeaveAGatewayAtTheSiteThatStillWorks(t *testing.T) {
 		neutron := s.addNeutron()
 		neutron.put("a1", instances.GatewayChassis)
 		neutron.route("a1")
-		if v := s.look(instances.Question{}).Servers[0]; v.Outlook != instances.Follows || !strings.Contains(fmt.Sprint(v.Losses), "still needs default") {
+		if v := s.look(instances.Question{}).Servers[0]; v.Outlook != instances.Follows || !strings.Contains(fmt.Sprint(v.Losses), "still needs the primary site") {
 			t.Errorf("got %+v", v)
 		}
 		s.failOver("site-b", fsm.Planned)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/instances/room"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Look asks Nova about the servers of a cluster, and plans the recovery of each. It changes nothing.
@@ -252,8 +253,8 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		}
 	}
 	if len(staying) > 0 && p.Target != "" {
-		message := describeServers(slices.Min(staying), len(staying)) + " would stay on the hosts of " + plan.From +
-			", with no volume that fails over"
+		message := describeServers(slices.Min(staying), len(staying)) + " would stay on the hosts of " +
+			explain.NamingOf(p.state, p.Cluster).SiteName(plan.From) + ", with no volume that fails over"
 		plan.Warnings = append(plan.Warnings, newWarning(warnNoVolumes, message))
 	}
 	return plan

@@ -155,7 +155,7 @@ func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
 
 	noHost := "no other compute host"
 	if c.route.changesHosts() && !c.route.targetHosts[c.Host] {
-		noHost = "no compute host at " + c.route.to
+		noHost = "no compute host at " + c.route.toName()
 	}
 
 	switch lack {
@@ -184,15 +184,16 @@ func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
 	if v.Blocked != 0 {
 		return blockedVolumeNote(v, detach)
 	}
+	naming := explain.NamingOf(p.state, clusterOf(v))
 	if v.PendingAt != "" {
-		return Note{"volume_lost", fmt.Sprintf("volume %s could not be read at %s, so its failover is pending: ", v.ID, v.PendingAt) +
-			"complete it by the steps of `lockstep status`"}
+		return Note{"volume_lost", fmt.Sprintf("volume %s could not be read at %s, so its failover is pending: ",
+			v.ID, naming.SiteName(v.PendingAt)) + "complete it by the steps of `lockstep status`"}
 	}
 	if v.Replicated {
-		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: ", v.ID, v.Site) +
+		return Note{"volume_lost", fmt.Sprintf("volume %s has missed a failover, and stays at %s: ", v.ID, naming.SiteName(v.Site)) +
 			detach + "return to that site"}
 	}
-	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: ", v.ID, v.Site) +
+	return Note{"unreplicated", fmt.Sprintf("volume %s is not replicated, and stays at %s: ", v.ID, naming.SiteName(v.Site)) +
 		detach + "retype it while that site is active"}
 }
 
@@ -216,6 +217,8 @@ func (p *planner) otherClusterBlocker(s *Server, v *fsm.Volume) Note {
 	if p.Forced {
 		flags = ", and --hosts-off if its hosts are powered off"
 	}
+	naming := explain.NamingOf(p.state, clusterOf(v))
 	return Note{"other_cluster", fmt.Sprintf("the instance also uses cluster %s, which is still at %s: "+
-		"fail all clusters of that site over, with --site %[2]s --instances%s", clusterOf(v), v.Site, flags)}
+		"fail all clusters of that site over, with --site %s --instances%s",
+		clusterOf(v), naming.SiteName(v.Site), naming.SiteLabel(v.Site), flags)}
 }

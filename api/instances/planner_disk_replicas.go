@@ -88,7 +88,8 @@ func (p *planner) absentDisksBlocker(s *Server, record *fsm.RunServer, records [
 		if v.PendingAt != "" {
 			return new(p.volumeStaysBlocker(s, &v))
 		}
-		return &Note{codeDiskMissing, "disk " + v.Name + " has missed the failover, and has stayed at " + v.Site + ": " +
+		site := r.naming.SiteName(v.Site)
+		return &Note{codeDiskMissing, "disk " + v.Name + " has missed the failover, and has stayed at " + site + ": " +
 			"if Nova has replaced it since, retry in a minute; otherwise return to that site, or rebuild the instance"}
 	}
 	return nil
@@ -193,8 +194,9 @@ func (p *planner) replicaBlockers(c *candidate) []Note {
 		return []Note{*problem}
 	}
 	if c.method == Migrate && !p.hostDown(c.Host) && !p.formerPrimaryFollows(c) {
-		return []Note{{codeDiskReadOnly, "Nova migrates the instance only once " + c.route.from + " has replicas of its disks again: " +
-			"power compute host " + c.Host + " off and use --lost-host " + c.Host + ", or run `lockstep reprotect` first"}}
+		return []Note{{codeDiskReadOnly, "Nova migrates the instance only once " + c.route.fromName() +
+			" has replicas of its disks again: power compute host " + c.Host + " off and use --lost-host " + c.Host +
+			", or run `lockstep reprotect` first"}}
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func (p *planner) heartbeatDoubts(c *candidate) []Note {
 		return nil
 	}
 	return []Note{{"host_silent", "compute host " + c.Host + " has sent no heartbeat lately: " +
-		"if the hosts of " + c.route.from + " are powered off, use --hosts-off"}}
+		"if the hosts of " + c.route.fromName() + " are powered off, use --hosts-off"}}
 }
 
 // hasTaskToAwait reports whether a planned failover must wait until Nova has finished with a server.

@@ -123,7 +123,7 @@ func (p *planner) checkGateways(ctx context.Context, candidates []*candidate) (w
 		case p.assumesSiteLost() || p.HostsOff:
 			c.addDoubt(Note{codeGateway, "the instance would run, but may be unreachable, because " + lost})
 		default:
-			c.Losses = append(c.Losses, Note{codeGateway, "the instance still needs " + c.route.from + ", because " + lost})
+			c.Losses = append(c.Losses, Note{codeGateway, "the instance still needs " + c.route.fromName() + ", because " + lost})
 		}
 	}
 	return warnings
@@ -195,21 +195,22 @@ func (p *planner) judgeGateway(g *Gateway, places map[string]whereabouts) gatewa
 		return gatewayFinding{}
 	case len(unplaced) > 0:
 		problem := fmt.Sprintf("the gateway of %s may be lost with %s, because the site of network node %s is unknown",
-			g.router(), r.from, unplaced[0])
+			g.router(), r.fromName(), unplaced[0])
 		return gatewayFinding{warning: newWarning(warnGatewaySite, problem)}
 	case len(surviving) > 0:
 		problem := fmt.Sprintf("the gateway of %s, port %s, has %d chassis, which may all be at %s, and this Neutron does not show them",
-			g.router(), g.Port, maxGatewayChassis, r.from)
+			g.router(), g.Port, maxGatewayChassis, r.fromName())
 		return gatewayFinding{warning: newWarning(warnGatewayChassis, problem)}
 	}
-	lost := fmt.Sprintf("router %s has no live host for its gateway outside %s: %s", g.Router, r.from, p.gatewayRemedy(g, places))
+	lost := fmt.Sprintf("router %s has no live host for its gateway outside %s: %s",
+		g.Router, r.fromName(), p.gatewayRemedy(g, places))
 	return gatewayFinding{lost: lost}
 }
 
 // gatewayRemedy says how a gateway gets a host at the target.
 func (p *planner) gatewayRemedy(g *Gateway, places map[string]whereabouts) string {
 	n := &p.network
-	target := p.routes[p.Cluster].to
+	target := p.routes[p.Cluster].toName()
 	eligible := n.eligibleAgents(g)
 	spare := slices.IndexFunc(eligible, func(a *Agent) bool { return a.Alive && places[a.Host] == elsewhere })
 	switch {

@@ -70,7 +70,7 @@ func (p *planner) shelvedWarning(c *candidate) []Note {
 		return nil
 	}
 	return []Note{{"shelved", "the instance stays shelved: " +
-		"name a zone or a host at " + c.route.to + " when you unshelve it"}}
+		"name a zone or a host at " + c.route.toName() + " when you unshelve it"}}
 }
 
 // errorWarning warns about a server that needs no move, but is in error.

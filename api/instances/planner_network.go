@@ -55,7 +55,7 @@ func (p *planner) segmentBlocker(c *candidate) *Note {
 		return nil
 	}
 	return &Note{"segment", "the instance has an address in network segment " + missing + ", which no compute host at " +
-		c.route.to + " reaches: extend the segment to that site, or give the instance a port in a network that spans both"}
+		c.route.toName() + " reaches: extend the segment to that site, or give the instance a port in a network that spans both"}
 }
 
 // checkPorts reads the servers' ports if the plan depends on them. In most clouds, a real run needs no request.

@@ -117,7 +117,7 @@ func (p *planner) oldDisksLoss(c *candidate) []Note {
 	if c.poolCluster == "" || c.replicas.switched || !p.mayHaveOldDisks(c) {
 		return nil
 	}
-	return []Note{{codeOldDisks, "the disks that the instance has left at " + c.route.to + " are quarantined"}}
+	return []Note{{codeOldDisks, "the disks that the instance has left at " + c.route.toName() + " are quarantined"}}
 }
 
 // mayHaveOldDisks reports whether an earlier run may have left disks of the server at the target.
@@ -142,11 +142,11 @@ func (p *planner) mayHaveOldDisks(c *candidate) bool {
 func (p *planner) ephemeralDiskBlocker(c *candidate) Note {
 	const acceptLoss = "accept the loss with `openstack server set --property " + localDiskKey + "=" + disposable + " "
 	if p.novaDisks() == DisksUnknown {
-		return Note{codeEphemeralDisk, "Nova takes the instance's ephemeral disk to " + c.route.to + " only if it is a file: " +
+		return Note{codeEphemeralDisk, "Nova takes the instance's ephemeral disk to " + c.route.toName() + " only if it is a file: " +
 			"set openstack.nova_disks on every node, or " + acceptLoss + c.ID + "`"}
 	}
 	return Note{codeEphemeralDisk, "the instance's ephemeral disk is in the Ceph pool of its site, and cannot move to " +
-		c.route.to + ": replicate it with `lockstep instances protect`, or " + acceptLoss + c.ID + "`"}
+		c.route.toName() + ": replicate it with `lockstep instances protect`, or " + acceptLoss + c.ID + "`"}
 }
 
 func (p *planner) oldDisksBlocker(c *candidate) Note {
@@ -154,6 +154,6 @@ func (p *planner) oldDisksBlocker(c *candidate) Note {
 	if p.novaDisks() == DisksUnknown {
 		remedy = "if Nova's disks are files, set openstack.nova_disks on every node; otherwise " + remedy
 	}
-	return Note{codeOldDisks, "Nova's Ceph pool at " + c.route.to + " may have old disks of the instance, " +
+	return Note{codeOldDisks, "Nova's Ceph pool at " + c.route.toName() + " may have old disks of the instance, " +
 		"which Nova would use again: " + remedy}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // hostSet holds names of compute hosts.
@@ -30,11 +31,18 @@ type site struct{ cluster, id string }
 type route struct {
 	from, to string // backend ids
 	zone     string // availability zone of the volumes at the target
+	naming   explain.Naming
 
 	// Both sets are empty unless the sites have compute hosts of their own.
 	sourceHosts hostSet // at the source site, and not also at the target
 	targetHosts hostSet
 }
+
+// fromName returns the source site for a sentence.
+func (r *route) fromName() string { return r.naming.SiteName(r.from) }
+
+// toName returns the target site for a sentence.
+func (r *route) toName() string { return r.naming.SiteName(r.to) }
 
 // changesHosts reports whether the sites have separate compute hosts, so that servers move with their volumes.
 func (r *route) changesHosts() bool { return len(r.sourceHosts) > 0 }
@@ -164,7 +172,7 @@ func (v *Survey) HasHostAt(state *fsm.State, cluster, id string) bool {
 
 // addRoute records and returns the route of a cluster. It does not record another cluster that has no site to go to.
 func (p *planner) addRoute(cluster, from, to string) *route {
-	r := &route{from: from, to: to, zone: p.state.Zone(cluster, to)}
+	r := &route{from: from, to: to, zone: p.state.Zone(cluster, to), naming: explain.NamingOf(p.state, cluster)}
 	if target, known := p.hostsAt[site{cluster, to}]; known {
 		r.sourceHosts = maps.Clone(p.hostsAt[site{cluster, from}])
 		maps.DeleteFunc(r.sourceHosts, func(name string, _ bool) bool { return target[name] })

@@ -145,7 +145,7 @@ func TestAServerFollowsWithTheLastOfItsClusters(t *testing.T) {
 			s.lose()
 			s.request(cluster, "site-b", fsm.Forced, with...)
 			s.play(nil)
-			s.log.want("both", "blocked active []", "east@more, which is still at default")
+			s.log.want("both", "blocked active []", "east@more, which is still at the primary site")
 			s.begins("second", map[bool]string{true: "blocked", false: ""}[with == nil]+" active az1/ []")
 			p, err := instances.Look(t.Context(), s, s.log.Applied(), instances.Question{Cluster: cluster, Forced: true, HostsOff: true, With: []string{second}})
 			if err != nil || p.Count(instances.Follows) != 1 {

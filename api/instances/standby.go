@@ -145,7 +145,7 @@ func (p *planner) standbyWarnings() []Note {
 	targetZones := p.zonesOf(r.targetHosts)
 	for _, name := range r.sourceHosts.sorted() {
 		if targetZones[p.hosts.byName[name].Zone] && !p.isolatedHosts[name] {
-			problem := fmt.Sprintf("Nova may put instances on compute host %s while their volumes are at %s", name, r.to)
+			problem := fmt.Sprintf("Nova may put instances on compute host %s while their volumes are at %s", name, r.toName())
 			return []Note{newWarning(warnStandbyOpen, problem)}
 		}
 	}

@@ -36,7 +36,7 @@ var (
 		preflight.ClusterHeld:        "{cluster} is blocked to prevent split brain after a failed failover: see `lockstep cluster show {cluster}`",
 		preflight.ClusterMoves:       "{cluster} is failing over: see `lockstep cluster show {cluster}`",
 		preflight.RunOpen:            "{cluster} has an open run: see `lockstep history runs show {who}`",
-		preflight.TargetOld:          "{target} has not replicated {cluster} since a failover: run `lockstep reprotect {cluster} {target}`",
+		preflight.TargetOld:          "{target} has not replicated {cluster} since a failover: run `lockstep reprotect {cluster} {target label}`",
 		preflight.AtTarget:           "{target} is already the active site of {cluster}: name another target with `lockstep auto set {policy} --to SITE`, or fail back if it has failed over",
 		preflight.Scattered:          "{cluster} and {who} have different active sites: give each cluster its own policy",
 		preflight.LogRefuses:         "the failover of {cluster} would be refused: {error}",
@@ -55,7 +55,7 @@ var (
 		preflight.LossTooLarge:       "{target} was {span} behind {cluster} at the last contact, which exceeds the RPO target of {limit}",
 		preflight.NoNova: "no member of {cluster} is configured for Nova: set openstack.nova, " +
 			"or run `lockstep auto set {policy} --instances=false`",
-		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep instances list {cluster} {target}`",
+		preflight.NoHosts:            "Nova is unreachable from the members at {target}, or has no compute host there: see `lockstep instances list {cluster} {target label}`",
 		preflight.NoFence:            "{cluster} has no fence hook: add one with `when: fence` under `hooks` in the configuration of its nodes",
 		preflight.FenceMissing:       "no live member of {first} at {target} can run the fence hook {who}: install it there",
 		preflight.Unguarded:          "{cluster} has no fence hook, and {error}",
@@ -63,7 +63,7 @@ var (
 		preflight.SiteBack:           "the site of {cluster} answers again, and nothing was promoted: run `lockstep history runs cancel {who}`, power on the fenced hosts, and run `lockstep auto arm {policy}`",
 		preflight.NoThirdSite:        "the voters run at fewer than three sites: add a witness at a third one, and set `site` on every node",
 		preflight.NoMajority:         "without {who}, too few voters are left: see `lockstep node quorum show`",
-		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target}`",
+		preflight.NoDrill:            "no drill of {cluster} has passed at {target} since the last failover, or none as large as the drill schedule requires: run `lockstep drill {cluster} {target label}`",
 		preflight.NoDrillSupport:     "no drill of {cluster} has passed, and its driver cannot run drills: test a failover yourself, and then pass --accept-no-drill to `lockstep auto set {policy}`",
 		preflight.DifferingReplica:   "a replica of {cluster} at {target} differs from its volume ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep cluster verification show {cluster}` says",
 		preflight.FaultyReplica:      "a drill has found a faulty replica of {cluster} at {target} ({replicas} faulty or late, {tolerated} tolerated): do what `lockstep history drills show {who}` says, and drill again",
@@ -78,7 +78,7 @@ var (
 )
 
 // PolicyCheck returns the sentence for the result of an auto-failover policy's check.
-func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
+func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult, n Naming) string {
 	if r.Check == "servers" && !p.Terms.Servers {
 		return "the policy recovers no instances"
 	}
@@ -91,7 +91,7 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 
 	cause := ""
 	if r.Err != nil {
-		cause = fmt.Sprintf("%.500s", Error(r.Err))
+		cause = fmt.Sprintf("%.500s", NamedError(r.Err, n))
 	}
 
 	sentence := cmp.Or(autoFaults[r.Fault], autoPasses[r.Check])
@@ -105,7 +105,8 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 		"{replicas}", Count(r.Replicas, "replica"),
 		"{tolerated}", strconv.Itoa(r.Tolerated),
 		"{policy}", p.Name,
-		"{target}", p.Terms.Target,
+		"{target}", n.SiteName(p.Terms.Target),
+		"{target label}", n.SiteLabel(p.Terms.Target),
 		"{first}", p.Terms.Clusters[0],
 		"{cluster}", r.Cluster,
 		"{who}", r.Who,
@@ -116,7 +117,7 @@ func PolicyCheck(p *fsm.AutoPolicy, r preflight.CheckResult) string {
 }
 
 // ByHand returns the command that does the failover of a policy.
-func ByHand(t fsm.AutoTerms) string {
+func ByHand(t fsm.AutoTerms, n Naming) string {
 	flags := ""
 	if t.Servers {
 		flags += " --instances"
@@ -126,7 +127,7 @@ func ByHand(t fsm.AutoTerms) string {
 	}
 	commands := make([]string, len(t.Clusters))
 	for i, cluster := range t.Clusters {
-		commands[i] = "lockstep failover " + cluster + " " + t.Target + flags
+		commands[i] = "lockstep failover " + cluster + " " + n.SiteLabel(t.Target) + flags
 	}
 	return strings.Join(commands, "; ")
 }

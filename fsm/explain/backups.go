@@ -12,8 +12,9 @@ import (
 // maxFallbacks bounds how many backups a finding names.
 const maxFallbacks = 5
 
-func backups(b preflight.Backups) Words {
-	parts := []string{fmt.Sprintf("%d of %s would be out of reach without site %s", b.Lost, Count(b.All, "backup"), b.Site)}
+func backups(b preflight.Backups, n Naming) Words {
+	site := n.SitePhrase(b.Site)
+	parts := []string{fmt.Sprintf("%d of %s would be out of reach without %s", b.Lost, Count(b.All, "backup"), site)}
 	for _, store := range b.Stores {
 		if store.Site == b.Site {
 			parts = append(parts, "store "+store.Name+" is at that site")
@@ -21,7 +22,7 @@ func backups(b preflight.Backups) Words {
 	}
 
 	if b.Jobs > 0 {
-		parts = append(parts, fmt.Sprintf("%s would fail without the stores at %s", Count(b.Jobs, "job"), b.Site))
+		parts = append(parts, fmt.Sprintf("%s would fail without the stores at %s", Count(b.Jobs, "job"), n.SiteName(b.Site)))
 	}
 	if b.Without > 0 {
 		parts = append(parts, Count(b.Without, "volume")+" would stay without a reachable backup")

@@ -20,14 +20,14 @@ type Words struct {
 }
 
 // Finding returns the words for a finding about a failover in a mode.
-func Finding(found preflight.Finding, mode fsm.Mode) Words {
+func Finding(found preflight.Finding, mode fsm.Mode, n Naming) Words {
 	switch f := found.(type) {
 	case preflight.Request:
-		return requestWords(f)
+		return requestWords(f, n)
 	case preflight.Quorum:
-		return quorumWords(f)
+		return quorumWords(f, n)
 	case preflight.Reach:
-		return reachWords(f)
+		return reachWords(f, n)
 	case preflight.Replication:
 		w := replicationWords(f, mode)
 		w.Message += excludedNote(f.Replicas)
@@ -35,13 +35,13 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 			w.Message += "; instances that return to an earlier point lose more"
 		}
 		if g := f.Group; g.ID != "" {
-			w.Message = fmt.Sprintf("group %s at %s: %s", cmp.Or(g.Name, g.ID), g.Site, w.Message)
+			w.Message = fmt.Sprintf("group %s at %s: %s", cmp.Or(g.Name, g.ID), n.SiteName(g.Site), w.Message)
 		}
 		return w
 	case preflight.Replicas:
 		return replicas(f, mode)
 	case preflight.Setup:
-		return setup(f)
+		return setup(f, n)
 	case preflight.Consistency:
 		return consistency(f, mode)
 	case preflight.PointForecast:
@@ -53,15 +53,15 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 	case preflight.BlockedVolumes:
 		return blockedVolumes(f)
 	case preflight.Problems:
-		return readinessWords(f)
+		return readinessWords(f, n)
 	case preflight.Members:
 		return membersWords(f)
 	case preflight.Volumes:
-		return volumesWords(f)
+		return volumesWords(f, n)
 	case preflight.Attachments:
 		return attachmentsWords(f)
 	case preflight.Backups:
-		return backups(f)
+		return backups(f, n)
 	case preflight.Migrations:
 		return migrations(f)
 	case preflight.KeyReport:
@@ -69,51 +69,52 @@ func Finding(found preflight.Finding, mode fsm.Mode) Words {
 	case preflight.Steps:
 		return stepsWords(f)
 	case preflight.Compliance:
-		return promise(f)
+		return promise(f, n)
 	}
 	return Words{}
 }
 
-func requestWords(r preflight.Request) Words {
+func requestWords(r preflight.Request, n Naming) Words {
 	w := Words{Value: "accepted", Threshold: "accepted", Message: "the request is valid"}
 	switch {
 	case r.Refused != nil:
 		w.Value = "refused"
-		w.Message = Error(r.Refused)
+		w.Message = NamedError(r.Refused, n)
 	case r.Idle:
-		w.Message = fmt.Sprintf("%s is already the active site: nothing would change", r.To)
+		w.Message = fmt.Sprintf("%s is already the active site: nothing would change", n.SiteName(r.To))
 	}
 	return w
 }
 
-func readinessWords(problems preflight.Problems) Words {
+func readinessWords(problems preflight.Problems, n Naming) Words {
 	var reasons []string
 	for _, p := range problems {
-		reasons = append(reasons, Error(p.Err))
+		reasons = append(reasons, NamedError(p.Err, n))
 	}
 	return Words{Value: strconv.Itoa(len(problems)), Threshold: "0 problems", Message: strings.Join(reasons, "; ")}
 }
 
-func quorumWords(q preflight.Quorum) Words {
+func quorumWords(q preflight.Quorum, n Naming) Words {
 	able := q.Votes.Able()
 	all := len(q.Votes)
 	needed := q.Votes.Needed()
 	message := fmt.Sprintf("%d of %s %s up, %s needed", able, Count(all, "voter"), agree(able, "is", "are"), subject(needed, "is", "are"))
 	if q.Fragile != "" {
-		message = fmt.Sprintf("if the nodes at site %s are lost, too, %s: the failover stops until they return", q.Fragile, message)
+		message = fmt.Sprintf("if the nodes at %s are lost, too, %s: the failover stops until they return",
+			n.SitePhrase(q.Fragile), message)
 	}
 	return Words{Value: strconv.Itoa(able), Threshold: fmt.Sprint("at least ", needed), Message: message}
 }
 
-func reachWords(r preflight.Reach) Words {
+func reachWords(r preflight.Reach, n Naming) Words {
 	w := Words{Value: "reached", Threshold: "reached", Message: "the members reach the target", MeasuredAt: r.At}
 	switch {
 	case r.NoExecutor != nil:
 		w.Value = "no executor"
-		w.Message = Refusal(r.NoExecutor)
+		w.Message = NamedRefusal(r.NoExecutor, n)
 	case r.Unreached != nil:
 		w.Value = "not reached"
-		w.Message = Error(r.Unreached)
+		w.Message = NamedError(r.Unreached, n)
 	}
 	return w
 }
@@ -183,7 +184,7 @@ func membersWords(m preflight.Members) Words {
 // maxGroups bounds how many groups a finding names.
 const maxGroups = 5
 
-func volumesWords(v preflight.Volumes) Words {
+func volumesWords(v preflight.Volumes, n Naming) Words {
 	outcomes := subject(v.Follow, "fails over", "fail over")
 	if v.Broken > 0 {
 		outcomes += fmt.Sprintf(", %d with a broken replica may not", v.Broken)
@@ -203,7 +204,8 @@ func volumesWords(v preflight.Volumes) Words {
 
 	parts := []string{outcomes}
 	for _, g := range v.TakenAlong[:min(len(v.TakenAlong), maxGroups)] {
-		parts = append(parts, fmt.Sprintf("group %s leaves %s, where it has its newest data", cmp.Or(g.Name, g.ID), g.Site))
+		parts = append(parts, fmt.Sprintf("group %s leaves %s, where it has its newest data",
+			cmp.Or(g.Name, g.ID), n.SiteName(g.Site)))
 	}
 	if more := len(v.TakenAlong) - maxGroups; more > 0 {
 		parts = append(parts, fmt.Sprintf("so do %d more", more))

@@ -25,7 +25,7 @@ func TestNoMessageRoundsALagToNothing(t *testing.T) {
 		replicationWords(replicating, fsm.Planned).Message,
 		replicationWords(unmeasured, fsm.Forced).Message,
 		replicationWords(broken, fsm.Forced).Message,
-		Loss(preflight.Loss{Writes: replicating.Lag}),
+		Loss(preflight.Loss{Writes: replicating.Lag}, IDs{}),
 		LagBound(0),
 	} {
 		if !strings.Contains(message, "100ms") {

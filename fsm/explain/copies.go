@@ -69,25 +69,27 @@ func suspects(c preflight.Copies, mode fsm.Mode) string {
 }
 
 // Stray says which sites accept writes to a volume that someone has switched.
-func Stray(s preflight.Stray) string {
+func Stray(s preflight.Stray, n Naming) string {
 	switch {
 	case s.Twice:
-		return fmt.Sprintf("is writable at both %s and %s", s.Site, s.OpenAt)
+		return fmt.Sprintf("is writable at both %s and %s", n.SiteName(s.Site), n.SiteName(s.OpenAt))
 	case s.OpenAt == "":
-		return "is not writable at " + s.Site
+		return "is not writable at " + n.SiteName(s.Site)
 	}
-	return fmt.Sprintf("is writable at %s, not at %s", s.OpenAt, s.Site)
+	return fmt.Sprintf("is writable at %s, not at %s", n.SiteName(s.OpenAt), n.SiteName(s.Site))
 }
 
 // Suspect says what a finding means for a volume that works at a site.
-func Suspect(f fsm.Suspect, site string) string {
+func Suspect(f fsm.Suspect, site string, n Naming) string {
+	at := n.SiteName(f.Site)
 	switch {
 	case f.Differs && f.Site == site:
-		return fmt.Sprintf("a forced failover has promoted its replica at %s, which differed from it: check its data", f.Site)
+		return fmt.Sprintf("a forced failover has promoted its replica at %s, which differed from it: check its data", at)
 	case f.Differs:
-		return fmt.Sprintf("its replica at %s differs from it: %s", f.Site, f.Problem)
+		return fmt.Sprintf("its replica at %s differs from it: %s", at, f.Problem)
 	case f.Site == site:
-		return fmt.Sprintf("a forced failover has promoted its replica at %s, which drill %s had found faulty: check its data", f.Site, f.Drill)
+		return fmt.Sprintf("a forced failover has promoted its replica at %s, which drill %s had found faulty: check its data",
+			at, f.Drill)
 	}
-	return fmt.Sprintf("drill %s has found its replica at %s faulty, and that has passed no drill since", f.Drill, f.Site)
+	return fmt.Sprintf("drill %s has found its replica at %s faulty, and that has passed no drill since", f.Drill, at)
 }

@@ -10,7 +10,7 @@ import (
 
 // Exposure says why a volume is not protected. The cause fits all volumes of the cluster that have the
 // same one at the same site. The detail is about this volume, and may be empty.
-func Exposure(e preflight.Exposure) (cause, detail string) {
+func Exposure(e preflight.Exposure, n Naming) (cause, detail string) {
 	limit := "the RPO target of " + Span(e.MaxLoss)
 	pointLimit := limit
 	if e.MaxLoss == 0 {
@@ -23,10 +23,10 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.Unreplicated:      "the volume is not replicated",
 		preflight.LeftBehind:        "a failover has left the data at SITE, out of reach",
 		preflight.FailoverPending:   "the failover is pending, because SITE could not promote the replica",
-		preflight.BlockedByFailover: "the volume is blocked at site SITE",
+		preflight.BlockedByFailover: "the volume is blocked at " + n.SitePhrase(e.Site),
 		preflight.Switched:          "the volume was promoted or demoted manually, at the storage",
 		preflight.NotReprotected:    "SITE has not been reprotected since the failover",
-		preflight.TargetLost:        "the target SITE is unreachable",
+		preflight.TargetLost:        "the target " + n.SiteLabel(e.Site) + " is unreachable",
 		preflight.NoFailover:        "a failover to SITE cannot work now",
 		preflight.ReplicaFaulty:     "a drill has found the replica at SITE missing or faulty",
 		preflight.ReplicaDiffers:    "the replica at SITE differs from the volume",
@@ -51,16 +51,17 @@ func Exposure(e preflight.Exposure) (cause, detail string) {
 		preflight.NoData:            "the volume has no data on the storage, for example because it is still being created",
 	}[e.Cause]
 
-	detail = cmp.Or(Error(e.Obstacle), e.Report)
+	detail = cmp.Or(NamedError(e.Obstacle, n), e.Report)
 	if e.Cause == preflight.BlockedByFailover {
 		detail = BlockCauses(strings.Split(e.Report, ","))
 	}
 	if e.Lag >= 0 && (e.Cause == preflight.Lagging || e.Cause == preflight.PointLagging || e.Cause == preflight.SourceLost) {
-		detail = "a forced failover loses " + Loss(preflight.Loss{Writes: e.Lag, SourceLost: e.Cause == preflight.SourceLost})
+		detail = "a forced failover loses " + Loss(preflight.Loss{Writes: e.Lag, SourceLost: e.Cause == preflight.SourceLost}, n)
 	}
 	if e.Group.ID != "" {
-		detail = strings.TrimSuffix(fmt.Sprintf("group %s is active at %s: %s", cmp.Or(e.Group.Name, e.Group.ID), e.Group.Site, detail), ": ")
+		detail = fmt.Sprintf("group %s is active at %s: %s", cmp.Or(e.Group.Name, e.Group.ID), n.SiteName(e.Group.Site), detail)
+		detail = strings.TrimSuffix(detail, ": ")
 	}
 
-	return strings.ReplaceAll(cause, "SITE", e.Site), detail
+	return strings.ReplaceAll(cause, "SITE", n.SiteName(e.Site)), detail
 }

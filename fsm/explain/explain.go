@@ -15,16 +15,19 @@ import (
 )
 
 // Error returns the sentence for the refusal or the preflight's reason in err, or else the
-// text of err. It returns an empty string for nil.
-func Error(err error) string {
+// text of err. It returns an empty string for nil. It shows sites by their IDs.
+func Error(err error) string { return NamedError(err, IDs{}) }
+
+// NamedError is [Error] with the names of a cluster's sites.
+func NamedError(err error, n Naming) string {
 	if err == nil {
 		return ""
 	}
 	if r, ok := errors.AsType[*fsm.Refusal](err); ok {
-		return Refusal(r)
+		return NamedRefusal(r, n)
 	}
 	if e, ok := errors.AsType[*preflight.ReachError](err); ok {
-		return unreached(e)
+		return unreached(e, n)
 	}
 	if o, ok := errors.AsType[preflight.Blocker](err); ok {
 		return blockerSentence(o)
@@ -32,8 +35,11 @@ func Error(err error) string {
 	return err.Error()
 }
 
-// Refusal returns the sentence for a refusal, or an empty string for nil.
-func Refusal(r *fsm.Refusal) string {
+// Refusal returns the sentence for a refusal, or an empty string for nil. It shows sites by their IDs.
+func Refusal(r *fsm.Refusal) string { return NamedRefusal(r, IDs{}) }
+
+// NamedRefusal is [Refusal] with the names of a cluster's sites.
+func NamedRefusal(r *fsm.Refusal, n Naming) string {
 	if r == nil {
 		return ""
 	}
@@ -52,19 +58,39 @@ func Refusal(r *fsm.Refusal) string {
 	// Replace each {name} with its fact. A name in double quotes becomes a quoted string.
 	text := named.ReplaceAllStringFunc(sentence, func(name string) string {
 		if inner, quoted := strings.CutPrefix(name, `"`); quoted {
-			return strconv.Quote(fact(r, strings.Trim(inner, `{}"`)))
+			return strconv.Quote(namedFact(r, strings.Trim(inner, `{}"`), n))
 		}
-		return fact(r, strings.Trim(name, "{}"))
+		return namedFact(r, strings.Trim(name, "{}"), n)
 	})
 
 	if r.Cause != nil {
-		text += ": " + Refusal(r.Cause)
+		text += ": " + NamedRefusal(r.Cause, n)
 	}
 	return text
 }
 
 // named matches the name of a fact in a sentence, with its double quotes.
 var named = regexp.MustCompile(`"\{[^}]+\}"|\{[^}]+\}`)
+
+// namedFact returns a fact. If the sentence marks it as a site, as in {value label}, it returns the site's name.
+func namedFact(r *fsm.Refusal, name string, n Naming) string {
+	site, form, _ := strings.Cut(name, " ")
+	switch form {
+	case "label":
+		return n.SiteLabel(fact(r, site))
+	case "name":
+		return n.SiteName(fact(r, site))
+	case "phrase":
+		return n.SitePhrase(fact(r, site))
+	case "labels":
+		var labelled fsm.Refusal
+		for _, id := range r.Allowed {
+			labelled.Allowed = append(labelled.Allowed, n.SiteLabel(id))
+		}
+		return fact(&labelled, site)
+	}
+	return fact(r, name)
+}
 
 func fact(r *fsm.Refusal, name string) string {
 	switch name {

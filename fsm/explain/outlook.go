@@ -10,17 +10,17 @@ import (
 )
 
 // Site returns the sentence for the state of a site.
-func Site(s preflight.Site) string {
+func Site(s preflight.Site, n Naming) string {
 	return fmt.Sprintf(map[preflight.SiteState]string{
-		preflight.SiteWorking:   "site %s is active",
-		preflight.SiteFailing:   "site %s is active, but no member can work with it",
-		preflight.SiteLost:      "site %s is lost: no member reaches it",
-		preflight.SiteFollowing: "site %s is replicating from the active site",
-		preflight.SiteStandby:   "site %s is reachable, and the active site is lost",
-		preflight.SiteBehind:    "site %s is not replicating from the active site",
-		preflight.SiteAway:      "site %s is unreachable",
-		preflight.SiteUnknown:   "no member can tell the state of site %s",
-	}[s.State], s.ID)
+		preflight.SiteWorking:   "%s is active",
+		preflight.SiteFailing:   "%s is active, but no member can work with it",
+		preflight.SiteLost:      "%s is lost: no member reaches it",
+		preflight.SiteFollowing: "%s is replicating from the active site",
+		preflight.SiteStandby:   "%s is reachable, and the active site is lost",
+		preflight.SiteBehind:    "%s is not replicating from the active site",
+		preflight.SiteAway:      "%s is unreachable",
+		preflight.SiteUnknown:   "no member can tell the state of %s",
+	}[s.State], n.SitePhrase(s.ID))
 }
 
 // blockerSentence returns the blocker's own text, unless that text is only a keyword.
@@ -51,7 +51,7 @@ func Unready(err error, target preflight.Measurement) string {
 }
 
 // Loss returns the words that follow "a forced failover loses".
-func Loss(l preflight.Loss) string {
+func Loss(l preflight.Loss, n Naming) string {
 	parts := []string{"an unknown amount of writes"}
 	if l.Writes >= 0 {
 		parts[0] = "the writes of the last " + ShownLag(l.Writes)
@@ -74,7 +74,7 @@ func Loss(l preflight.Loss) string {
 	}
 
 	if l.Newer != "" {
-		parts[len(parts)-1] += "; " + l.Newer + " has newer data"
+		parts[len(parts)-1] += "; " + n.SiteName(l.Newer) + " has newer data"
 	}
 	return strings.Join(parts, ", and ")
 }

@@ -12,15 +12,16 @@ import (
 )
 
 // PointGap says what is wrong with the recovery points of an instance at a site.
-func PointGap(gap fsm.PointGap, site string) string {
+func PointGap(gap fsm.PointGap, site string, n Naming) string {
 	const torn = "the disks can recover to different moments, because "
+	name := n.SiteName(site)
 	return map[fsm.PointGap]string{
 		fsm.GapDriver:        torn + "the driver takes no recovery points",
 		fsm.GapSplit:         torn + "they are in several clusters, or active at several sites",
 		fsm.GapTooMany:       torn + fmt.Sprint("a recovery point has at most ", fsm.MaxPointDisks, " disks"),
-		fsm.GapNoPoint:       torn + site + " has no usable recovery point",
-		fsm.GapPartial:       torn + "the newest recovery point at " + site + " lacks a disk",
-		preflight.GapOverdue: "new recovery points have stopped arriving at " + site,
+		fsm.GapNoPoint:       torn + name + " has no usable recovery point",
+		fsm.GapPartial:       torn + "the newest recovery point at " + name + " lacks a disk",
+		preflight.GapOverdue: "new recovery points have stopped arriving at " + name,
 	}[gap]
 }
 

@@ -11,21 +11,23 @@ import (
 )
 
 // Breach says how a site fails its cluster.
-func Breach(p preflight.Compliance, b fsm.Breach) string {
+func Breach(p preflight.Compliance, b fsm.Breach, n Naming) string {
+	target := n.SiteName(p.Target)
 	switch {
 	case b == fsm.BreachFailed:
-		return fmt.Sprintf("drill %s of %s has failed", p.Failed, p.Target)
+		return fmt.Sprintf("drill %s of %s has failed", p.Failed, target)
 	case b == fsm.BreachOverdue && p.Passed == "":
-		return fmt.Sprintf("no drill of %s has passed, although one is scheduled every %s", p.Target, Span(p.Every))
+		return fmt.Sprintf("no drill of %s has passed, although one is scheduled every %s", target, Span(p.Every))
 	case b == fsm.BreachOverdue:
-		return fmt.Sprintf("no drill of %s has passed since %s, although one is scheduled every %s", p.Target, day(p.PassedAt), Span(p.Every))
+		return fmt.Sprintf("no drill of %s has passed since %s, although one is scheduled every %s",
+			target, day(p.PassedAt), Span(p.Every))
 	case p.Lag < 0 && p.BrokenReplicas > 0:
 		return fmt.Sprintf("%s has %s, so a failover may lose more than the RPO target of %s",
-			p.Target, Count(p.BrokenReplicas, "broken replica"), Span(p.MaxLoss))
+			target, Count(p.BrokenReplicas, "broken replica"), Span(p.MaxLoss))
 	case p.Lag < 0:
-		return fmt.Sprintf("%s is not replicating, so a failover may lose more than the RPO target of %s", p.Target, Span(p.MaxLoss))
+		return fmt.Sprintf("%s is not replicating, so a failover may lose more than the RPO target of %s", target, Span(p.MaxLoss))
 	}
-	return fmt.Sprintf("%s is %s behind, more than the RPO target of %s", p.Target, Lag(p.Lag), Span(p.MaxLoss))
+	return fmt.Sprintf("%s is %s behind, more than the RPO target of %s", target, Lag(p.Lag), Span(p.MaxLoss))
 }
 
 // DrillCoverage says how many of today's volumes a drill has tested.
@@ -60,10 +62,10 @@ func Span(d time.Duration) string {
 
 func day(t fsm.Time) string { return t.Time().Format("2006-01-02 15:04 UTC") }
 
-func promise(p preflight.Compliance) Words {
+func promise(p preflight.Compliance, n Naming) Words {
 	var parts []string
 	for _, b := range p.Breaches {
-		parts = append(parts, Breach(p, b))
+		parts = append(parts, Breach(p, b, n))
 	}
 	switch {
 	case len(parts) > 0:

@@ -9,8 +9,9 @@ import (
 
 // unreached advises a forced failover only if the old site is the reason. Otherwise that would
 // fail as well, or strand the same members.
-func unreached(e *preflight.ReachError) string {
-	site, why := e.Site, answered(e.Answers)
+func unreached(e *preflight.ReachError, n Naming) string {
+	site := n.SiteLabel(e.Site)
+	why := answered(e.Answers, n)
 	switch e.Gap {
 	case preflight.Unconfirmed:
 		return fmt.Sprintf("no member confirmed that it reaches site %q", site)
@@ -28,14 +29,14 @@ func unreached(e *preflight.ReachError) string {
 const maxReasons = 3
 
 // answered returns a parenthesis that lists each reason once, with the nodes that gave it.
-func answered(answers []preflight.Answer) string {
+func answered(answers []preflight.Answer, n Naming) string {
 	if len(answers) == 0 {
 		return ""
 	}
 	var order []string
 	by := map[string][]preflight.Answer{}
 	for _, a := range answers {
-		reason := Error(a.Err) // without the address that was asked
+		reason := NamedError(a.Err, n) // without the address that was asked
 		if by[reason] == nil {
 			order = append(order, reason)
 		}

@@ -54,42 +54,44 @@ func listOf(names []string, count int, noun string) string {
 }
 
 // SetupProblem says what is wrong at a site, and what follows from it.
-func SetupProblem(f preflight.SetupFault, activeSite string) string {
+func SetupProblem(f preflight.SetupFault, activeSite string, n Naming) string {
+	site := n.SitePhrase(f.BackendID)
+	active := "the active site " + n.SiteLabel(f.BackendID)
 	switch f.Code {
 	case preflight.SetupPoolFull:
 		if f.BackendID == activeSite {
-			return fmt.Sprintf("the active site %s is full, so instances cannot write: %s", f.BackendID, f.Message)
+			return fmt.Sprintf("%s is full, so instances cannot write: %s", active, f.Message)
 		}
-		return fmt.Sprintf("site %s is full, so it can neither replicate nor take over: %s", f.BackendID, f.Message)
+		return fmt.Sprintf("%s is full, so it can neither replicate nor take over: %s", site, f.Message)
 	case preflight.SetupPoolNearlyFull:
-		return fmt.Sprintf("site %s is nearly full: %s", f.BackendID, f.Message)
+		return fmt.Sprintf("%s is nearly full: %s", site, f.Message)
 	case preflight.SetupJournalGrowth:
-		return fmt.Sprintf("unreplicated writes are filling site %s: %s", f.BackendID, f.Message)
+		return fmt.Sprintf("unreplicated writes are filling %s: %s", site, f.Message)
 	case preflight.SetupUnreadable:
-		return fmt.Sprintf("site %s cannot read some replicas, so a forced failover leaves their volumes pending: %s", f.BackendID, f.Message)
+		return fmt.Sprintf("%s cannot read some replicas, so a forced failover leaves their volumes pending: %s", site, f.Message)
 	case preflight.SetupMirrorStalled:
-		return fmt.Sprintf("the mirror daemon at site %s has stalled: %s", f.BackendID, f.Message)
+		return fmt.Sprintf("the mirror daemon at %s has stalled: %s", site, f.Message)
 	}
 
 	stopsReceiving := f.Code != preflight.SetupSchedule // a slow schedule only delays what the site sends
 	if f.BackendID == activeSite && stopsReceiving {
-		return fmt.Sprintf("replication is misconfigured at the active site %s, so nothing may replicate back after a failover: %s", f.BackendID, f.Message)
+		return fmt.Sprintf("replication is misconfigured at %s, so nothing may replicate back after a failover: %s", active, f.Message)
 	}
-	return fmt.Sprintf("replication is misconfigured at site %s: %s", f.BackendID, f.Message)
+	return fmt.Sprintf("replication is misconfigured at %s: %s", site, f.Message)
 }
 
 // SetupFault is like [SetupProblem], and adds the driver's remedy.
-func SetupFault(f preflight.SetupFault, activeSite string) string {
+func SetupFault(f preflight.SetupFault, activeSite string, n Naming) string {
 	if f.Remedy == "" {
-		return SetupProblem(f, activeSite)
+		return SetupProblem(f, activeSite, n)
 	}
-	return SetupProblem(f, activeSite) + "; to fix it: " + f.Remedy
+	return SetupProblem(f, activeSite, n) + "; to fix it: " + f.Remedy
 }
 
-func setup(s preflight.Setup) Words {
+func setup(s preflight.Setup, n Naming) Words {
 	var faults []string
 	for _, f := range s.Faults {
-		faults = append(faults, SetupFault(f, s.From))
+		faults = append(faults, SetupFault(f, s.From, n))
 	}
 	return Words{Value: strconv.Itoa(len(faults)), Threshold: "0 faults", Message: strings.Join(faults, "; ")}
 }

@@ -10,6 +10,8 @@ import "github.com/lockstep-storage/lockstep/fsm"
 //	{1}                      the first of its arguments
 //	{1 volume}               a number of volumes
 //	{2 causes}               why a volume is blocked
+//	{1 label} {value label}  a site, as [Naming.SiteLabel] shows it; likewise with name and phrase
+//	{allowed labels}         the allowed values are sites; likewise with any
 //	{3...}                   the third argument and all after it, as a list of Python
 //
 // Double quotes around a name escape the fact like %q. Sentences that begin with a capital
@@ -60,46 +62,46 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.NoServiceLeft:         `"{1}" has no service left`,
 
 	// Storage and its sites.
-	fsm.StorageAhead:         `the storage of "{value}" is ahead of the Raft log: site "{1}" has seen epoch {2} claim {3}, the Raft log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
-	fsm.StorageOfAnotherLog:  `the storage of "{value}" was used by another deployment, by a node that was recovered elsewhere, or before this deployment lost its log: site "{1}" has seen epoch {2} claim {3}, the Raft log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
+	fsm.StorageAhead:         `the storage of "{value}" is ahead of the Raft log: site "{1 label}" has seen epoch {2} claim {3}, the Raft log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
+	fsm.StorageOfAnotherLog:  `the storage of "{value}" was used by another deployment, by a node that was recovered elsewhere, or before this deployment lost its log: site "{1 label}" has seen epoch {2} claim {3}, the Raft log has committed epoch {4} claim {5}; find out why, then, when no failover is under way, type: lockstep cluster adopt {value}`,
 	fsm.StorageNotAhead:      `the storage of "{value}" is not ahead of the Raft log: there is nothing to adopt`,
-	fsm.StorageReportedAnew:  `the storage of "{1}" has sent a newer report: epoch {2} claim {3}, active site "{4}"; look again`,
+	fsm.StorageReportedAnew:  `the storage of "{1}" has sent a newer report: epoch {2} claim {3}, active site "{4 label}"; look again`,
 	fsm.StorageOfAnotherSite: `{value} found storage {1} at site "{2}", but that is site "{3}" of cluster "{4}": correct the cluster or the sites of this backend in the configuration of {5} and restart it`,
 	fsm.StorageMisplaced:     `{value} found storage {1} at site "{2}", where cluster "{3}" has storage {4}; it is that of site "{5}" of cluster "{6}": correct the cluster or the sites of this backend in the configuration of {7} and restart it`,
 	fsm.SiteOfAnotherStorage: `{value} found storage {1} at site "{2}", but cluster "{3}" has storage {4} there: correct the sites in the configuration of {5} and restart it, or, if the storage was replaced for all members, when no failover is under way, type: lockstep cluster site forget {3} {2}`,
-	fsm.SiteNotBound:         `cluster "{1}" has no bound site "{value}": it has {allowed}`,
-	fsm.SiteInUse:            `site "{value}" of "{1}" is in use by {2}: fail over to another site first, or give every member the new storage and restart it; then forget the site`,
-	fsm.AsideDiffers:         `site "{1}" of "{2}" has set other data aside than you were shown, or none; to look again, type: lockstep cluster show {2}`,
-	fsm.ConsentOutdated:      `{1} has failed over in the meantime, and is active at {2}; read the plan again`,
+	fsm.SiteNotBound:         `cluster "{1}" has no bound site "{value label}": it has {allowed labels}`,
+	fsm.SiteInUse:            `site "{value label}" of "{1}" is in use by {2}: fail over to another site first, or give every member the new storage and restart it; then forget the site`,
+	fsm.AsideDiffers:         `site "{1 label}" of "{2}" has set other data aside than you were shown, or none; to look again, type: lockstep cluster show {2}`,
+	fsm.ConsentOutdated:      `{1} has failed over in the meantime, and is active at {2 name}; read the plan again`,
 	fsm.SiteIdentityInvalid:  `the identity of site "{1}" must have 1 to {2} bytes of printable characters`,
-	fsm.SiteEpochInvalid:     `site "{1}" of "{2}" reports epoch {value}, and the Raft log has committed epoch {3}: a storage can be at most {4} epochs ahead`,
+	fsm.SiteEpochInvalid:     `site "{1 label}" of "{2}" reports epoch {value}, and the Raft log has committed epoch {3}: a storage can be at most {4} epochs ahead`,
 	fsm.SitesNotSorted:       "sites must be sorted by backend_id and named once",
 
 	// Old sites.
-	fsm.SiteNotOwed:     `"{1}" no longer owes this report on site "{2}"`,
-	fsm.SiteNotClosed:   `site "{value}" of "{1}" is not demoted yet (its recorded state is {2}), and may accept writes: the cluster demotes it as soon as a member can; to see whether it has, type: lockstep cluster show {1}`,
-	fsm.SiteUnprotected: `site "{value}" of "{1}" is closed (demoted) after a failover, and is not replicating; to discard its unreplicated writes, type: lockstep reprotect {1} {value}`,
-	fsm.SiteResyncing:   `site "{value}" of "{1}" is resyncing, and has not caught up with the active site yet; to wait for that, type: lockstep reprotect {1} {value} --wait`,
-	fsm.SiteForgotten:   `site "{value}" of "{1}" was forgotten, and no storage there replicates from the active site: connect its new storage and restart the members; they demote the site, and then show the next step: lockstep cluster show {1}`,
-	fsm.SiteActive:      `site "{value}" of "{1}" is the active one: other sites replicate from it`,
-	fsm.SiteProtected:   `no failover has left site "{value}" of "{1}": there is nothing to resynchronise`,
+	fsm.SiteNotOwed:     `"{1}" no longer owes this report on site "{2 label}"`,
+	fsm.SiteNotClosed:   `site "{value label}" of "{1}" is not demoted yet (its recorded state is {2}), and may accept writes: the cluster demotes it as soon as a member can; to see whether it has, type: lockstep cluster show {1}`,
+	fsm.SiteUnprotected: `site "{value label}" of "{1}" is closed (demoted) after a failover, and is not replicating; to discard its unreplicated writes, type: lockstep reprotect {1} {value label}`,
+	fsm.SiteResyncing:   `site "{value label}" of "{1}" is resyncing, and has not caught up with the active site yet; to wait for that, type: lockstep reprotect {1} {value label} --wait`,
+	fsm.SiteForgotten:   `site "{value label}" of "{1}" was forgotten, and no storage there replicates from the active site: connect its new storage and restart the members; they demote the site, and then show the next step: lockstep cluster show {1}`,
+	fsm.SiteActive:      `site "{value label}" of "{1}" is the active one: other sites replicate from it`,
+	fsm.SiteProtected:   `no failover has left site "{value label}" of "{1}": there is nothing to resynchronise`,
 	fsm.SitesProtected:  `no site of "{value}" is known to have data of its own: --wait waits for one that is unreachable; to see them, type: lockstep cluster show {value}`,
-	fsm.OldSiteNotNamed: `"{1}" has {2} former primaries: name one of {allowed}`,
+	fsm.OldSiteNotNamed: `"{1}" has {2} former primaries: name one of {allowed labels}`,
 
 	// Failovers.
 	fsm.FailoverNotFound:        `failover "{value}" could not be found`,
-	fsm.FailoverUnfinished:      `failover {1} of "{value}" to "{2}" is {3}: wait for it to end`,
-	fsm.FailoverAbortable:       `failover {1} of "{value}" to "{2}" is {3}: wait for it to end, or abort it (lockstep history failovers abort {1})`,
+	fsm.FailoverUnfinished:      `failover {1} of "{value}" to "{2 label}" is {3}: wait for it to end`,
+	fsm.FailoverAbortable:       `failover {1} of "{value}" to "{2 label}" is {3}: wait for it to end, or abort it (lockstep history failovers abort {1})`,
 	fsm.FailoverDiffers:         "failover {value} was requested with other parameters",
 	fsm.FailoverIDInvalid:       "a failover needs an id of 1 to 64 characters",
 	fsm.FailoverEnded:           "failover {value} is already {1}",
-	fsm.FailoverMayHavePromoted: `failover {value} is {1} and cannot be aborted: "{2}" may be promoted already. Wait for it to end`,
+	fsm.FailoverMayHavePromoted: `failover {value} is {1} and cannot be aborted: "{2 label}" may be promoted already. Wait for it to end`,
 	fsm.FailoverMovedOn:         "failover {1} has moved on since this was decided",
 	fsm.PlannedUnsupported:      `the storage driver of "{1}" cannot close the active site first, so a planned failover could lose data; to accept that, use mode "forced"`,
 	fsm.GroupUnsupported:        `the storage driver of "{1}" cannot fail over a group alone: fail over the whole cluster`,
 	fsm.ModeInvalid:             `mode "{value}" must be "forced" or "planned"`,
 	fsm.TargetNotNamed:          `cluster "{1}" has {2} replication targets: name one`,
-	fsm.TargetUnknown:           `backend_id "{value}" is not a site of "{1}": it has {allowed}`,
+	fsm.TargetUnknown:           `backend_id "{value label}" is not a site of "{1}": it has {allowed labels}`,
 
 	// Reports and decisions about a failover that come too late.
 	fsm.DecisionOvertaken:    "the leader decided this on outdated state",
@@ -119,9 +121,9 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.RequestExpired:    "the request has expired, because no majority confirmed it within {1} s: ask again if you still want it",
 	fsm.RequestDelayed:    "the request took too long to reach the leader: ask again",
 	fsm.NoMemberBegan:     "no live member could begin ({1})",
-	fsm.NoMemberWorks:     `no live member can promote "{1}": {2}`,
-	fsm.NoMemberHasTarget: `no live member is configured with "{1}"`,
-	fsm.NoMemberBelongs:   `no member can promote "{1}"`,
+	fsm.NoMemberWorks:     `no live member can promote "{1 label}": {2}`,
+	fsm.NoMemberHasTarget: `no live member is configured with "{1 label}"`,
+	fsm.NoMemberBelongs:   `no member can promote "{1 label}"`,
 	fsm.NoAnswer:          "no answer",
 	fsm.NoAnswerBefore:    "no answer before failover {1} was requested",
 
@@ -136,8 +138,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.VolumeHasSnapshots:     "the volume has snapshots: delete them first",
 	fsm.VolumeWithinReach:      "volume {value} is within reach: delete or unmanage it",
 	fsm.VolumeLost:             "volume {value} is out of reach until its cluster fails back",
-	fsm.VolumeLeft:             `volume {1} is at site "{value}", which is out of reach: fail back to "{value}" first, or forget the volume if that site will not come back: lockstep volume forget {1} {value}`,
-	fsm.VolumeLeftElsewhere:    `volume {1} was left at site "{2}", not at "{value}"`,
+	fsm.VolumeLeft:             `volume {1} is at site "{value label}", which is out of reach: fail back to "{value label}" first, or forget the volume if that site will not come back: lockstep volume forget {1} {value label}`,
+	fsm.VolumeLeftElsewhere:    `volume {1} was left at site "{2 label}", not at "{value label}"`,
 	fsm.VolumeOfAnotherCluster: `volume {value} does not belong to "{1}"`,
 	fsm.VolumeManaged:          "Invalid volume: Unable to manage existing volume. The volume is already managed",
 	fsm.VolumeBeingAdopted:     "volume-{value} is being adopted as volume {1}: wait until that volume is available, or delete it",
@@ -146,7 +148,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.SmallerThanSnapshot:    "Volume size '{value}'GB cannot be smaller than the snapshot size {1}GB. They must be >= original snapshot size.",
 	fsm.SmallerThanSource:      "Volume size '{value}'GB cannot be smaller than original volume size  {1}GB. They must be >= original volume size.",
 	fsm.SourceNotAvailable:     "Invalid volume: Originating source volume status must be one of 'available, in-use' values",
-	fsm.CopyAtAnotherSite:      `Invalid volume: volume {value} is at site "{1}", and its copy would be at "{2}"`,
+	fsm.CopyAtAnotherSite:      `Invalid volume: volume {value} is at site "{1 label}", and its copy would be at "{2 label}"`,
 	fsm.MetadataNotFound:       "Metadata item was not found",
 	fsm.VolumeNotCreated:       "volume {value} was never created on the storage: delete it, and create another",
 	fsm.SeveralSources:         "a volume has one source: name an image, a snapshot, a backup or a volume",
@@ -275,15 +277,15 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ReleaseFailed:        "releasing it failed",
 	fsm.RetypeFailed:         "the change of its type failed",
 	fsm.OperationAbandoned:   "the last service that could finish it was removed, or a backup was restored in the middle",
-	fsm.VolumeUnreplicated:   `it is not replicated, so it stays at site "{value}", which is out of reach until the cluster returns there`,
-	fsm.VolumeNotPromoted:    `failover {1} did not promote it, so it stays at site "{value}", which is out of reach until the cluster returns there`,
+	fsm.VolumeUnreplicated:   `it is not replicated, so it stays at site "{value label}", which is out of reach until the cluster returns there`,
+	fsm.VolumeNotPromoted:    `failover {1} did not promote it, so it stays at site "{value label}", which is out of reach until the cluster returns there`,
 	fsm.StatusSet:            "an administrator set this status",
 	fsm.DataNotRestored:      "the storage does not have its data: it was deleted after the backup that was restored, or its creation had failed",
-	fsm.VolumeElsewhere:      `its newest data are at site "{value}", which is out of reach until a failover to it`,
-	fsm.VolumeNotOpened:      `the driver could not open it at site "{value}"; to try again, type: lockstep failover {1} {value} --mode forced`,
-	fsm.VolumePending:        `its failover is pending until site "{value}" can promote its replica, and "lockstep failover {1} {value}" completes it`,
-	fsm.GroupedVolumePending: `its failover is pending until site "{value}" can promote its replica, and "lockstep failover {1} {value} --group {2}" completes it`,
-	fsm.SnapshotAbsent:       `site "{value}" does not have it: it had not been replicated before a failover, or was deleted after the backup that was restored`,
+	fsm.VolumeElsewhere:      `its newest data are at site "{value label}", which is out of reach until a failover to it`,
+	fsm.VolumeNotOpened:      `the driver could not open it at site "{value label}"; to try again, type: lockstep failover {1} {value label} --mode forced`,
+	fsm.VolumePending:        `its failover is pending until site "{value label}" can promote its replica, and "lockstep failover {1} {value label}" completes it`,
+	fsm.GroupedVolumePending: `its failover is pending until site "{value label}" can promote its replica, and "lockstep failover {1} {value label} --group {2}" completes it`,
+	fsm.SnapshotAbsent:       `site "{value label}" does not have it: it had not been replicated before a failover, or was deleted after the backup that was restored`,
 	fsm.FailureUnknown:       "an operation failed before log format 2 was finalized, which keeps the reason: search the logs of all nodes for its id",
 	fsm.ReimageFailed:        "replacing its data by an image failed",
 	fsm.UploadFailed:         "its upload as an image failed",
@@ -315,7 +317,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.BackupUnreadable: "the backup is damaged, or has a newer log format than the deployment uses",
 	fsm.BackupOfAnother:  `the backup is of deployment "{value}", not of "{1}": two deployments must not work on the same storage`,
 	fsm.BackupAhead:      "the backup reaches to entry {1}, and the log of this deployment only to entry {2}: it is of an earlier deployment, which you can bootstrap again: stop all agents, empty their data directories, and type: lockstep state restore FILE CONFIG",
-	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the backup that was restored: since then the cluster has switched sites, and site "{1}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
+	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the backup that was restored: since then the cluster has switched sites, and site "{1 label}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
 
 	// Moving in and out.
 	// Clients before 0.5.0 recognise the next two refusals by the words "is moving".
@@ -357,7 +359,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.AutoNotFound:      "policy {value} does not exist",
 	fsm.TooManyPolicies:   "a deployment may have {1} policies: give the clusters of a site one together",
 	fsm.ClusterHasPolicy:  "cluster {value} is in policy {1} already: name each cluster once, in one policy",
-	fsm.AutoWithoutTarget: "cluster {1} does not replicate to {value}: leave it out, or take a site from `lockstep cluster show {1}`",
+	fsm.AutoWithoutTarget: "cluster {1} does not replicate to {value name}: leave it out, or take a site from `lockstep cluster show {1}`",
 	fsm.AutoAtWork:        "policy {value} has begun to fence its site: its run must end or be cancelled first; type: lockstep history runs show {1}",
 	fsm.AutoWithdrawn:     "policy {1} has withdrawn it before the fence: {2}",
 	fsm.AutoFenceLapsed:   "the fence may be more than {1 minute} old, so the hosts may be on again: check that, and fail over by hand",
@@ -383,7 +385,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	// Copies.
 	fsm.VolumeUnconfirmed: "volume {value} is closed since a state restore or a quorum recovery, until its owner and its attachments are confirmed: an operator can type: lockstep state confirm",
 	fsm.VolumeConfirmed:   "volume {value} needs no confirmation: to list those that do, type: lockstep state confirm",
-	fsm.ActiveSiteUnknown: `"{value}" may have failed over since the restored backup, in which site "{1}" was active, and its storage does not tell: find the active site with the storage system's tools, then type: lockstep cluster adopt {value} --site SITE`,
+	fsm.ActiveSiteUnknown: `"{value}" may have failed over since the restored backup, in which site "{1 label}" was active, and its storage does not tell: find the active site with the storage system's tools, then type: lockstep cluster adopt {value} --site SITE`,
 	fsm.ActiveSiteInvalid: `"{value}" is no site of "{1}"`,
 	fsm.NodeKeyUnknown:    `no certificate of node "{value}" is on record: name its file, as in: lockstep node revoke {value} --cert FILE`,
 	fsm.VolumeNotSurveyed: "the record of volume {value} has yet to be compared with the storage: try again soon, or ask an operator",
@@ -391,26 +393,26 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.CannotVerify:      "no member of cluster {value} has a driver that can verify replicas",
 	fsm.VerificationOff:   "verification is turned off for cluster {value}; to turn it on, type: lockstep cluster verification set {value} --on",
 	fsm.NoReplicaToVerify: "volume {value} has no replica in cluster {1} that could be verified; to see why, type: lockstep protection --search {value}",
-	fsm.ReplicaDiffers: "the replica of volume {2} at {value} differs from the volume, and the driver cannot repair it in a failover: " +
+	fsm.ReplicaDiffers: "the replica of volume {2} at {value name} differs from the volume, and the driver cannot repair it in a failover: " +
 		"copy it again at the storage, then type: lockstep cluster verification start {1} {2} --wait",
-	fsm.SnapshotChanged: "its data changed in the failover to {value}, because replication had damaged its replica: check what is restored from it",
+	fsm.SnapshotChanged: "its data changed in the failover to {value name}, because replication had damaged its replica: check what is restored from it",
 
-	fsm.SnapshotUncompared: "the forced failover to {value} has promoted it before its replica was compared, and replication may have damaged it: " +
+	fsm.SnapshotUncompared: "the forced failover to {value name} has promoted it before its replica was compared, and replication may have damaged it: " +
 		"delete it, or accept it by resetting its status to available",
-	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value} --wait",
-	fsm.LostWritesGivenUp: "an operator has given up what only site {value} of {1} had, and it is being discarded",
-	fsm.RescueUnderWay:    "a new volume is being filled with what only site {value} of {1} has: try again when it is available",
+	fsm.ReplicaSuspect:    "drill {3} has found the replica of volume {2} at {value name} faulty, and the driver cannot fix it: copy it again at the storage, then type: lockstep drill {1} {value label} --wait",
+	fsm.LostWritesGivenUp: "an operator has given up what only {value phrase} of {1} had, and it is being discarded",
+	fsm.RescueUnderWay:    "a new volume is being filled with what only {value phrase} of {1} has: try again when it is available",
 	fsm.DefaultTypeWithoutTarget: "no backend of the default type {value} has a replication target: " +
 		"add a target, or choose another type with: lockstep volume type default TYPE",
 	fsm.DefaultTypeCopyExists: "the volume type {value} exists already; to make it the default, type: lockstep volume type default {value}",
 	fsm.ScheduleCopyExists: "the replicated type needs a backup schedule {value}, and that name is in use: " +
 		"create a type and its schedule yourself, and type: lockstep volume type default TYPE",
-	fsm.MoveStrands: "volume {value} exists only at {1}, so a planned move would leave it behind: " +
+	fsm.MoveStrands: "volume {value} exists only at {1 name}, so a planned move would leave it behind: " +
 		"delete it, or retype it to a type that replicates or opts out of protection; " +
 		"to list all such volumes, type: lockstep protection {2} --cause unreplicated",
 	fsm.SiteBeingLeft: "the storage is about to move to another site, which would leave an unreplicated volume behind: " +
 		"choose a replicated volume type, or try again after the move",
-	fsm.VolumeBlocked: "volume {value} is blocked at site {1}, because {2 causes}; " +
+	fsm.VolumeBlocked: "volume {value} is blocked at {1 phrase}, because {2 causes}; " +
 		"an operator can type: lockstep volume accept {value}",
 	fsm.VolumeNotBlocked: "volume {value} is not blocked; to see its status, type: lockstep volume show {value}",
 	fsm.VolumeOfTwoProjects: "volume {value} may have data of both its former and its present owner, so neither can get it: " +
@@ -420,9 +422,9 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.BlockedVolumeInGroup: "volume {value} cannot return to its former owner while it is in group {1}; " +
 		"to remove it, type: cinder --os-volume-api-version 3.13 group-update --remove-volumes {value} {1}",
 	fsm.BlockNotAsShown: `the request must name what it accepts for volume {value}: the causes "{1}", and the project "{2}"`,
-	fsm.SiteHasIntactCopy: "site {value} has the only intact copy of the blocked volume {2}, which a resync would overwrite: " +
+	fsm.SiteHasIntactCopy: "{value phrase} has the only intact copy of the blocked volume {2}, which a resync would overwrite: " +
 		"rescue that copy with \"lockstep lost-writes list {1}\" if you need it, then delete the volume, or type: lockstep volume accept {2}",
-	fsm.SnapshotBlocked:       "a failover to {value} has promoted a damaged replica of it, which may have data that a former owner had erased: delete it",
+	fsm.SnapshotBlocked:       "a failover to {value name} has promoted a damaged replica of it, which may have data that a former owner had erased: delete it",
 	fsm.SettlingFailed:        "it could not be brought back to its site",
 	fsm.VolumeNotTransferred:  "the storage has yet to give volume {value} to its new project: try again soon, or ask an operator",
 	fsm.StorageTransferFailed: "the storage has not given it to its new project, so it cannot be attached; the call is repeated every minute",
@@ -431,7 +433,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	// Recovery points.
 	fsm.CannotTakePoints: "the driver of {value} takes no recovery points; to see why, type: lockstep points status {value}",
 	fsm.PointNotFound:    `{1} has no recovery point "{value}"; type: lockstep points list {1}`,
-	fsm.PointNotAtSite:   "site {1} does not have all data of the recovery point {value}; to choose another, type: lockstep points list {2}",
+	fsm.PointNotAtSite:   "{1 phrase} does not have all data of the recovery point {value}; to choose another, type: lockstep points list {2}",
 	fsm.PointLacksVolume: "the recovery point {1} does not fit volume {value}, which was added, transferred, migrated or given another key since; " +
 		"to choose another, type: lockstep points list {2}",
 	fsm.PointNotKept: "the recovery point {value} holds no kept writes, and expires by itself; " +
@@ -450,9 +452,9 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.DrillOpen:           `drill {1} of "{value}" must end first; type: lockstep history drills show {1}`,
 	fsm.DrillUnsupported:    `the driver of "{value}" cannot make copies for a drill: ask its vendor for the capability drill, or test with a planned failover`,
 	fsm.DrillWithoutTarget:  `"{value}" has no replication target: configure one for its backend first`,
-	fsm.DrillTargetInvalid:  `a drill of {1} needs a site that has replicas: name {any}, not "{value}"`,
+	fsm.DrillTargetInvalid:  `a drill of {1} needs a site that has replicas: name {any labels}, not "{value label}"`,
 	fsm.DrillGroupUnknown:   `{1} has no group "{value}": take its id from: openstack volume group list`,
-	fsm.DrillOfAnOldSite:    "a failover has left site {value}, and the site is not replicating yet; type: lockstep reprotect {1}",
+	fsm.DrillOfAnOldSite:    "a failover has left {value phrase}, and the site is not replicating yet; type: lockstep reprotect {1}",
 	fsm.DrillWhileFrozen:    `"{value}" is frozen, and a drill would change its storage; type: lockstep cluster thaw {value}`,
 	fsm.DrillTooLarge:       "a drill can copy at most {2 volume}, not {1}: use --sample, --project or --group",
 	fsm.DrillVolumesFailed:  "{1 replica} did not pass, first {2}: {3}",

@@ -49,7 +49,7 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	checks := s.plan(fsm.Forced).Checks
 	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
 	for _, want := range []string{"1 of 5 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without", "1 job would fail"} {
-		if said := explain.Finding(c.Finding, fsm.Forced).Message; c.Result != preflight.Warning || !strings.Contains(said, want) {
+		if said := explain.Finding(c.Finding, fsm.Forced, explain.IDs{}).Message; c.Result != preflight.Warning || !strings.Contains(said, want) {
 			t.Errorf("%s: %q lacks %q", c.Result, said, want)
 		}
 	}
@@ -210,7 +210,7 @@ func TestAVolumeFromACatalogFallsBackOnItsSource(t *testing.T) {
 
 	checks := s.plan(fsm.Forced).Checks
 	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
-	said := explain.Finding(c.Finding, fsm.Forced).Message
+	said := explain.Finding(c.Finding, fsm.Forced, explain.IDs{}).Message
 	if c.Result == preflight.Warning || !strings.Contains(said, "new stays, and has backup operators") {
 		t.Errorf("%s: %s", c.Result, said)
 	}

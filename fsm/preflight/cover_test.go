@@ -16,7 +16,7 @@ func (s *scene) wantCover(id, want string) {
 	cl, _ := s.state.Cluster(cluster)
 	v, _ := s.state.Volume(id)
 	e := preflight.NewCover(s.state, s.state, &cl, s.Evidence).Best(&v)
-	words, detail := explain.Exposure(e)
+	words, detail := explain.Exposure(e, explain.IDs{})
 	if got := "(" + string(e.Cause) + ") " + e.Site + ": " + words + ": " + detail; !strings.HasPrefix(got, want) || (words == "") != (e.Cause == "") {
 		s.t.Errorf("got %q, want %q", got, want)
 	}

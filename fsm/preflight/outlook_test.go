@@ -75,7 +75,7 @@ func TestLossOfAForcedFailover(t *testing.T) {
 		s.create(fsm.Volume{ID: "new", Replicated: true})
 		spoil(s)
 		_, target := s.survey()
-		if got := explain.Loss(target.Loss()); got != want {
+		if got := explain.Loss(target.Loss(), explain.IDs{}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -76,7 +76,7 @@ func linesOf(t *testing.T, p preflight.Plan) string {
 	t.Helper()
 	var lines strings.Builder
 	for _, c := range p.Checks {
-		w := explain.Finding(c.Finding, p.Mode)
+		w := explain.Finding(c.Finding, p.Mode, explain.IDs{})
 		if w.Value == "" || w.Threshold == "" || w.Message == "" {
 			t.Errorf("package explain lacks words for the check %s: %+v", c.Name, w)
 		}

@@ -79,7 +79,7 @@ func TestThePlanOfACompletionCountsVolumesThatAreStillUnreadable(t *testing.T) {
 	volumesCheck := func() string {
 		checks := preflight.NewPlan(s.state, preflight.Try(s.state, request), s.Evidence).Checks
 		last := checks[len(checks)-1]
-		return string(last.Result) + ": " + explain.Finding(last.Finding, fsm.Forced).Message
+		return string(last.Result) + ": " + explain.Finding(last.Finding, fsm.Forced, explain.IDs{}).Message
 	}
 
 	s.Measured = []preflight.Measurement{{BackendID: "default", At: s.Now, Unreadable: []string{"sick"}}}

@@ -45,7 +45,7 @@ func (s *scene) wantCheck(mode fsm.Mode, name string, want preflight.Result, phr
 			got = c
 		}
 	}
-	message := explain.Finding(got.Finding, mode).Message
+	message := explain.Finding(got.Finding, mode, explain.IDs{}).Message
 	if got.Result != want {
 		s.t.Errorf("%s: got %q (%s), want %q", name, got.Result, message, want)
 	}

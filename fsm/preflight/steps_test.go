@@ -17,7 +17,7 @@ func TestPlanSaysWhetherMembersCanRunTheSteps(t *testing.T) {
 		t.Helper()
 		p := s.plan(fsm.Planned)
 		last := p.Checks[len(p.Checks)-1]
-		if got := explain.Finding(last.Finding, p.Mode).Message; last.Result != result || !strings.Contains(got, want) || p.To != "site-b" {
+		if got := explain.Finding(last.Finding, p.Mode, explain.IDs{}).Message; last.Result != result || !strings.Contains(got, want) || p.To != "site-b" {
 			t.Errorf("to %q: got %s, %q, want %s, %q", p.To, last.Result, got, result, want)
 		}
 	}

@@ -24,8 +24,8 @@ func TestAForcedFailoverWarnsOfDamageSinceTheLastVerification(t *testing.T) {
 	s.wantCheck(fsm.Planned, "copies", preflight.Passed)
 	s.lose()
 	s.wantCheck(fsm.Forced, "copies", preflight.Warning, "may have damaged up to 1 replica", "2026-01-01 03:00:00 UTC", "rescue")
-	if _, target := s.survey(); !strings.Contains(explain.Loss(target.Loss()), "up to 1 replica that replication has damaged") {
-		t.Errorf("a forced failover loses %s", explain.Loss(target.Loss()))
+	if _, target := s.survey(); !strings.Contains(explain.Loss(target.Loss(), explain.IDs{}), "up to 1 replica that replication has damaged") {
+		t.Errorf("a forced failover loses %s", explain.Loss(target.Loss(), explain.IDs{}))
 	}
 }
 

@@ -45,7 +45,7 @@ func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protec
 	for v, e := range c.volumes(0) {
 		verdict := verdictOf(e.Cause)
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
-			t.addVolume(clusterOf(v), e)
+			t.addVolume(c.State, clusterOf(v), e)
 		}
 	}
 
@@ -78,7 +78,7 @@ func (c *Census) storageWarnings() []string {
 		for _, fault := range c.Covers[name].SetupFaults() {
 			faults = append(faults, client.SetupFault(fault))
 		}
-		for _, step := range advice.SetupSteps(name, cl.ActiveBackendID, faults) {
+		for _, step := range advice.SetupSteps(name, cl.ActiveBackendID, faults, explain.NamingOf(c.State, name)) {
 			if step.Action != "" {
 				step.Problem += "; to fix it: " + step.Action
 			}
@@ -170,10 +170,10 @@ func (t tally) of(c client.Cause) *talliedCause {
 
 // addVolume counts a volume under its cause. It builds the cause's message only for the volume with the longest lag
 // so far, because that costs more than evaluating the volume.
-func (t tally) addVolume(cluster string, e preflight.Exposure) {
+func (t tally) addVolume(state *fsm.State, cluster string, e preflight.Exposure) {
 	shared := t[kind{string(e.Cause), verdictOf(e.Cause), cluster, e.Site}]
 	if shared == nil || shared.Message == "" || e.Lag > shared.longestLag {
-		cause := causeOf(cluster, e)
+		cause := causeOf(state, cluster, e)
 		shared = t.of(cause)
 		shared.Cause = cause
 		shared.longestLag = e.Lag

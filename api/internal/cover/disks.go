@@ -168,14 +168,14 @@ func (c *Census) novaDiskCauses(cl *fsm.Cluster, v *fsm.Volume, e preflight.Expo
 	case e.Cause == preflight.LeftBehind:
 		cause.Code = client.CauseDisksLeftBehind
 		cause.Site = e.Site
-		cause.Message = "a failover has left the disks at " + e.Site
+		cause.Message = "a failover has left the disks at " + explain.NamingOf(c.State, cl.Name).SiteName(e.Site)
 		cause.Detail = owner.Problem
 	case e.Cause == preflight.FailoverPending, e.Cause == preflight.BlockedByFailover, e.Cause == preflight.RollingBack,
 		owner.Stage == fsm.DisksReplicated && problem == "":
 		if !atRisk(verdictOf(e.Cause)) {
 			return nil
 		}
-		cause = causeOf(cl.Name, e)
+		cause = causeOf(c.State, cl.Name, e)
 		subject := "disk " + explain.VolumeName(v) + " (" + v.ID + ")"
 		if cause.Detail != "" {
 			subject += ": "

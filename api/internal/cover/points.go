@@ -95,17 +95,18 @@ func siteCover(state *fsm.State, sets []fsm.PointSet, site string, now time.Time
 			counts.OldestAt = p.At.Time()
 		}
 		if judged.Gap != "" && !judged.Waiting {
-			addGap(&counts, set.ID, &judged)
+			addGap(&counts, set.ID, &judged, explain.NamingOf(state, set.Cluster))
 		}
 	}
 	return counts
 }
 
-func addGap(counts *client.SiteCover, set string, judged *preflight.SetCover) {
+func addGap(counts *client.SiteCover, set string, judged *preflight.SetCover, naming explain.Naming) {
 	at := slices.IndexFunc(counts.Gaps, func(gap client.PointGap) bool { return gap.Code == string(judged.Gap) })
 	if at < 0 {
 		at = len(counts.Gaps)
-		counts.Gaps = append(counts.Gaps, client.PointGap{Code: string(judged.Gap), Message: explain.PointGap(judged.Gap, counts.BackendID)})
+		message := explain.PointGap(judged.Gap, counts.BackendID, naming)
+		counts.Gaps = append(counts.Gaps, client.PointGap{Code: string(judged.Gap), Message: message})
 	}
 	gap := &counts.Gaps[at]
 	gap.Count++
@@ -183,7 +184,7 @@ func (c *Census) pointCauses(t serverMove, ofDisks []client.Cause) []client.Caus
 	}
 	return []client.Cause{{
 		Code: "points_" + string(judged.Gap), Verdict: client.Unprotected, Cluster: t.cluster, Site: t.target,
-		Message: explain.PointGap(judged.Gap, t.target), Detail: judged.Problem,
+		Message: explain.PointGap(judged.Gap, t.target, explain.NamingOf(c.State, t.cluster)), Detail: judged.Problem,
 	}}
 }
 

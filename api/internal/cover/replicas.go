@@ -64,7 +64,7 @@ func (c *Census) replica(v *fsm.Volume, site string) client.Replica {
 		Verification: string(verified.Result), VerifiedAt: verified.VerifiedAt.Time(), ChangesComparedAt: comparedAt.Time(),
 	}
 	if r.Verdict != client.Protected {
-		r.Cause = c.named(causeOf(cluster, e))
+		r.Cause = c.named(causeOf(c.State, cluster, e))
 	}
 	if !e.RecoveryPoint.IsZero() {
 		r.RecoveryPoint = e.RecoveryPoint.UTC()

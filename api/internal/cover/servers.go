@@ -257,7 +257,7 @@ func (c *Census) diskCauses(move serverMove, disks []disk) (all []client.Cause) 
 			e.Cause = preflight.Unreplicated
 		}
 		if v.Disk == nil && atRisk(verdictOf(e.Cause)) {
-			all = append(all, causeOf(move.cluster, e))
+			all = append(all, causeOf(c.State, move.cluster, e))
 		}
 
 		if d.stale {

@@ -81,7 +81,7 @@ func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtectio
 	if row.Verdict == client.Protected {
 		row.Target = e.Site
 	} else {
-		row.Cause = c.named(causeOf(row.Cluster, e))
+		row.Cause = c.named(causeOf(c.State, row.Cluster, e))
 	}
 	row.PrimaryName = c.State.PrimaryName(cl.Name)
 	return row
@@ -118,13 +118,11 @@ func verdictOf(cause preflight.Cause) string {
 // named returns a cause with the name of its cluster's primary site.
 func (c *Census) named(cause client.Cause) client.Cause {
 	cause.PrimaryName = c.State.PrimaryName(cause.Cluster)
-	cause.Message = cause.NameSites(cause.Message)
-	cause.Detail = cause.NameSites(cause.Detail)
 	return cause
 }
 
-func causeOf(cluster string, e preflight.Exposure) client.Cause {
-	message, detail := explain.Exposure(e)
+func causeOf(state *fsm.State, cluster string, e preflight.Exposure) client.Cause {
+	message, detail := explain.Exposure(e, explain.NamingOf(state, cluster))
 	cause := client.Cause{Code: string(e.Cause), Verdict: verdictOf(e.Cause), Cluster: cluster, Site: e.Site, Message: message, Detail: detail}
 	if e.Cause == preflight.FailoverPending {
 		cause.Group = e.Group.ID

@@ -60,13 +60,14 @@ func autoSummaries(state *fsm.State, leader string) []client.AutoPolicy {
 // currentAutoView is [AutoView] with the fields that depend on the rest of the state or on the current time.
 func currentAutoView(state *fsm.State, p *fsm.AutoPolicy) client.AutoPolicy {
 	v := AutoView(p)
+	v.Naming = commonNaming(state, v.Clusters)
+	v.Command = explain.ByHand(p.Terms, v.Naming)
 	v.Site = state.SiteToFence(&p.Terms)
 	v.WaitsFor = retriedFault(state, p.Run)
 	v.Failover = policyFailover(state, p)
 	if v.State == string(fsm.AutoWaiting) {
 		v.TimeoutIn = restOfTimeout(p).Truncate(time.Second).String()
 	}
-	namePolicy(commonNaming(state, v.Clusters), &v)
 	return v
 }
 
@@ -88,7 +89,7 @@ func retriedFault(state *fsm.State, runID string) string {
 	if !waiting {
 		return ""
 	}
-	return "step " + step.Name + ": " + explain.Refusal(step.Fault)
+	return "step " + step.Name + ": " + explain.NamedRefusal(step.Fault, web.NamingOf(state, run.Cluster))
 }
 
 // AutoView returns a policy as /v1 shows it.
@@ -96,7 +97,7 @@ func AutoView(p *fsm.AutoPolicy) client.AutoPolicy {
 	t := p.Terms
 	v := client.AutoPolicy{
 		Clusters: t.Clusters, Target: t.Target, Mode: string(t.Mode), After: t.After.String(), Servers: t.Servers, Enable: t.Enable,
-		Name: p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run, Command: explain.ByHand(t),
+		Name: p.Name, ChangedBy: p.ChangedBy, PausedUntil: p.PausedUntil.Time(), Run: p.Run,
 		Tolerate: formatTolerance(&t), Disarmed: p.Disarmed, AcceptedClusters: t.AcceptedClusters, UndrilledClusters: t.UndrilledClusters,
 	}
 
@@ -179,7 +180,7 @@ func (h *Handlers) scopeFailures(x *web.Exchange, p *fsm.AutoPolicy, asked *clie
 	var causes []string
 	if x.State.SiteToFence(&p.Terms) == "" && preflight.StoresFenceScope(x.State) {
 		ambiguous := preflight.CheckResult{Fault: preflight.SiteAmbiguous, Cluster: first.Name}
-		causes = append(causes, explain.PolicyCheck(p, ambiguous))
+		causes = append(causes, explain.PolicyCheck(p, ambiguous, web.NamingOf(x.State, first.Name)))
 	}
 	if asked.AcceptDowntime { //mutant:armed-without-consent
 		return causes
@@ -213,7 +214,7 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 
 	var causes []string
 	for _, r := range preflight.ArmingFailures(t.State, p, &preflight.PolicyInputs{Now: t.now, Nodes: Nodes(peers), Live: t.live}) {
-		causes = append(causes, explain.PolicyCheck(p, r))
+		causes = append(causes, explain.PolicyCheck(p, r, commonNaming(t.State, p.Terms.Clusters)))
 	}
 	causes = slices.Compact(causes) // some are about the whole site
 	causes = append(causes, otherCauses...)

@@ -118,7 +118,8 @@ func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) memberView {
 			Site:  client.Site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID},
 			Error: svc.Reported.Error, At: timeOf(svc.Reported.At),
 		},
-		State: preflight.ConditionOf(t.State, cl, svc, t.live), Error: web.ProblemOf(t.State, cl, svc),
+		State: preflight.ConditionOf(t.State, cl, svc, t.live),
+		Error: explain.NamedRefusal(preflight.ProblemOf(t.State, cl, svc), web.NamingOf(t.State, cl.Name)),
 	}
 	if svc.Reported.At != 0 {
 		m.Age = max(t.now.Sub(svc.Reported.At.Time()), 0).Round(time.Second).String()
@@ -146,10 +147,12 @@ func (t viewContext) groupsElsewhere(cl *fsm.Cluster) []client.GroupSite {
 }
 
 func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
+	naming := web.NamingOf(t.State, cl.Name)
 	v := clusterView{
+		Naming: naming, Error: explain.NamedRefusal(t.AheadReason(cl.Name), naming),
 		Name: cl.Name, Binary: fsm.Binary, Single: cl.Single, Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID,
 		ReplicationStatus: cl.ReplicationStatus, Frozen: cl.Frozen, Disabled: cl.Disabled, DisabledReason: cl.DisabledReason,
-		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held, Error: explain.Refusal(t.AheadReason(cl.Name)),
+		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held,
 		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
 	}
 
@@ -211,7 +214,6 @@ func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
 		v.Members = append(v.Members, t.member(cl, &svc))
 	}
 
-	v.nameSites(web.NamingOf(t.State, cl.Name))
 	return v
 }
 
@@ -285,7 +287,8 @@ func (h *Handlers) adoptCluster(x *web.Exchange) error {
 	// The caller may choose the active site only if the storage does not report it, and then must do so.
 	if x.State.AwaitsSiteName(name) && asked.Site == "" {
 		sites := x.State.BackendIDs(name)
-		return web.FieldFault("site", "", "the storage does not tell its active site, so site must name it: "+strings.Join(sites, " or "), sites...)
+		choices := strings.Join(web.NamingOf(x.State, name).SiteLabels(sites), " or ")
+		return web.FieldFault("site", "", "the storage does not tell its active site, so site must name it: "+choices, sites...)
 	}
 	if asked.Site != "" && asked.Site != active.BackendID && !x.State.AwaitsSiteName(name) {
 		return web.FieldFault("site", asked.Site, "site may differ from the one on record only if the storage does not tell it: leave it out", active.BackendID)

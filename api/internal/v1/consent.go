@@ -20,7 +20,7 @@ func situationOf(cl *fsm.Cluster, sites []client.Outlook) string {
 func (t viewContext) currentSites(x *web.Exchange, name string) (*fsm.Cluster, []client.Outlook) {
 	cl, _ := t.Cluster(name)
 	evidence := x.Evidence(name, t.live)
-	sites := outlookOf(&cl, preflight.Survey(t.State, x.Private(), &cl, evidence))
+	sites := outlookOf(t.State, &cl, preflight.Survey(t.State, x.Private(), &cl, evidence))
 	noteSilence(sites, t.State, &cl, evidence)
 	return &cl, sites
 }

@@ -19,7 +19,7 @@ func (t viewContext) groupReplication(cl *fsm.Cluster) (all []client.GroupReplic
 	for _, r := range preflight.GroupReplications(t.State, cl, t.measured(cl.Name)) {
 		all = append(all, client.GroupReplication{
 			Group: client.GroupSite(r.Group), BackendID: r.BackendID, Health: string(r.Health), Lag: explain.Lag(r.LossLag()), Error: r.Error,
-			Replicas: t.replicaCounts(r.Replicas),
+			Replicas: t.replicaCounts(r.Replicas), Naming: web.NamingOf(t.State, cl.Name),
 		})
 	}
 	return all
@@ -32,9 +32,13 @@ func (t viewContext) strays(cluster string) *client.Strays {
 		return nil
 	}
 	all, settling := &client.Strays{Count: count}, t.Settling()
+	naming := web.NamingOf(t.State, cluster)
 	for _, s := range named {
 		v, _ := t.Volume(s.VolumeID)
-		one := client.Stray{ID: v.ID, Name: explain.VolumeName(&v), Site: s.Site, OpenAt: s.OpenAt, Twice: s.Twice, Message: explain.Stray(s), Settling: settling[v.ID]}
+		one := client.Stray{
+			ID: v.ID, Name: explain.VolumeName(&v), Site: s.Site, OpenAt: s.OpenAt, Twice: s.Twice,
+			Message: explain.Stray(s, naming), Settling: settling[v.ID],
+		}
 		if why := t.VolumeProblem(v.ID); why != nil && why.Reason == fsm.SettlingFailed {
 			one.Error = explain.Refusal(why)
 		}
@@ -44,13 +48,13 @@ func (t viewContext) strays(cluster string) *client.Strays {
 }
 
 // doubts returns what is wrong with the copies of a volume.
-func doubts(x *web.Exchange, v *fsm.Volume) (all []string) {
+func doubts(x *web.Exchange, v *fsm.Volume, naming client.Naming) (all []string) {
 	if s, switched := x.Stray(v); switched {
-		all = append(all, "someone has switched it at the storage: it "+explain.Stray(s))
+		all = append(all, "someone has switched it at the storage: it "+explain.Stray(s, naming))
 	}
 	for _, f := range x.State.SuspectsOf(v.ID) {
 		if v.Replicated || f.Site == v.Site {
-			all = append(all, explain.Suspect(f, v.Site))
+			all = append(all, explain.Suspect(f, v.Site, naming))
 		}
 	}
 	return all

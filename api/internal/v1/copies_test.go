@@ -38,7 +38,7 @@ func TestSwitchedVolumeIsShownEverywhereAndNotConnected(t *testing.T) {
 	}))
 	const cluster = "/v1/clusters/" + apitest.ClusterAA
 	for path, want := range map[string]string{
-		cluster: "is writable at site-b, not at default", "/v1/volumes/" + ledger: "someone has switched it",
+		cluster: "is writable at site-b, not at the primary site", "/v1/volumes/" + ledger: "someone has switched it",
 		"/ui": "lockstep cluster settle", "/metrics": `lockstep_cluster_stray_volumes{cluster="mycluster@aa"} 1`,
 	} {
 		if got := c.Do(http.MethodGet, path, nil); !strings.Contains(string(got.Body), want) {

@@ -37,7 +37,7 @@ func deletedBackupOf(x *web.Exchange, b *fsm.VolumeBackup) client.DeletedBackup 
 		Status: string(b.Status), DataAt: b.DataAt.Time(), DeletedAt: b.DeletedAt.Time(), VolumeName: visibleVolumeName(x, b.VolumeID),
 	}
 	if fault := x.State.BackupFault(b.ID); fault != nil {
-		row.Problem = tell(x, fault)
+		row.Problem = tell(x, fault, sharedNaming(x.State))
 	}
 	return row
 }

@@ -68,10 +68,10 @@ func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
 	switch {
 	case lost:
 		row.State = "out-of-reach"
-		row.Reason = tell(x, x.State.VolumeProblem(id))
+		row.Reason = tell(x, x.State.VolumeProblem(id), web.NamingOf(x.State, row.Cluster))
 	case v.Status == fsm.StatusErrorDeleting:
 		row.State = "purge-failed"
-		row.Reason = tell(x, x.State.VolumeProblem(id))
+		row.Reason = tell(x, x.State.VolumeProblem(id), web.NamingOf(x.State, row.Cluster))
 	case v.Status == fsm.StatusDeleting:
 		row.State = "purging"
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -12,13 +13,14 @@ import (
 )
 
 // drillView returns a drill as lists show it, without its volumes.
-func drillView(r *fsm.Run) *client.Drill {
+func drillView(r *fsm.Run, naming client.Naming) *client.Drill {
 	d, totals := r.Drill, r.Drill.Totals()
 	v := &client.Drill{
 		Asked: client.DrillOptions{Project: d.Asked.Project, Group: d.Asked.Group, Sample: d.Asked.Sample, Keep: explain.Span(d.Asked.Keep)},
 		From:  r.From, Scheduled: d.Scheduled, MaxLoss: explain.Span(d.MaxLoss), Passed: r.Passed(),
-		Chosen: d.Chosen, Tested: totals.Tested, Failed: totals.Failed, KeptUntil: r.KeptUntil().Time(), CleanUpError: explain.Refusal(r.CleanUpError()),
-		Operator: d.Operator, Oldest: explain.Lag(totals.Oldest), Abridged: d.Abridged != nil, Alike: d.Alike,
+		Chosen: d.Chosen, Tested: totals.Tested, Failed: totals.Failed, KeptUntil: r.KeptUntil().Time(),
+		CleanUpError: explain.NamedRefusal(r.CleanUpError(), naming),
+		Operator:     d.Operator, Oldest: explain.Lag(totals.Oldest), Abridged: d.Abridged != nil, Alike: d.Alike,
 	}
 
 	if d.Drillable.Total > 0 { // a later attempt may have tested volumes that are gone since
@@ -109,13 +111,14 @@ func (t viewContext) promise(cl *fsm.Cluster) *client.Promise {
 		MaxLoss: explain.Span(cl.Promise.MaxLoss), DrillEvery: explain.Span(cl.Promise.Every), Sample: cl.Promise.Sample,
 		SetBy: cl.Promise.SetBy, SetAt: cl.Promise.SetAt.Time(), Sites: []client.Standing{},
 	}
+	naming := web.NamingOf(t.State, cl.Name)
 	for _, p := range preflight.CheckCompliance(t.State, cl, t.measured(cl.Name)) {
 		site := client.Standing{BackendID: p.Target, Passed: p.Passed, PassedAt: p.PassedAt.Time(), Failed: p.Failed, NextAt: p.DueAt.Time()}
 		if r, ok := t.Run(p.Passed); ok {
 			site.Caveat = advice.Caveat(t.audience().view(&r).Drill)
 		}
 		for _, b := range p.Breaches {
-			site.Breaches = append(site.Breaches, client.Breach{Kind: string(b), Message: explain.Breach(p, b)})
+			site.Breaches = append(site.Breaches, client.Breach{Kind: string(b), Message: explain.Breach(p, b, naming)})
 		}
 		v.Sites = append(v.Sites, site)
 	}

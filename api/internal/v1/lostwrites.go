@@ -230,8 +230,9 @@ type copyRescue struct {
 func prepareRescue(x *web.Exchange, id string, asked client.RescueRequest, copies map[string]LostCopy) (copyRescue, error) {
 	found, isListed := copies[asked.Reference]
 	if !isListed {
-		message := fmt.Sprintf("site %s has no lost copy %q; type: lockstep lost-writes list %s",
-			siteInPath(x), web.Cut(asked.Reference), x.Param("name"))
+		site := web.NamingOf(x.State, x.Param("name")).SitePhrase(siteInPath(x))
+		message := fmt.Sprintf("%s has no lost copy %q; type: lockstep lost-writes list %s",
+			site, web.Cut(asked.Reference), x.Param("name"))
 		missing := notFound("reference", asked.Reference, message)
 		return copyRescue{}, web.WithCause(missing, web.Cause{Subject: client.SubjectLostCopy})
 	}

@@ -22,7 +22,6 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	}
 
 	state := x.Known()
-	notReady = sharedNaming(state).NameSites(notReady)
 	for cl := range state.Clusters() {
 		if !cl.Single {
 			clusters++

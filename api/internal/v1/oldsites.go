@@ -27,9 +27,10 @@ type oldSiteView struct {
 
 func oldSitesOf(state *fsm.State, cluster string) []oldSiteView {
 	all := []oldSiteView{}
+	naming := web.NamingOf(state, cluster)
 	for old := range state.OldSites(cluster) {
 		all = append(all, oldSiteView{
-			BackendID: old.BackendID, State: old.State, Message: meaningOf(old), Owner: old.Owner, LeftAt: timeOf(old.LeftAt),
+			BackendID: old.BackendID, State: old.State, Message: meaningOf(old, naming), Owner: old.Owner, LeftAt: timeOf(old.LeftAt),
 			AskedBy: old.AskedBy, Remaining: old.Remaining, Note: old.Note, DamageRisk: damageRiskOf(old.DamageRisk),
 		})
 	}
@@ -40,23 +41,25 @@ func damageRiskOf(risk fsm.DamageRisk) client.DamageRisk {
 	return client.DamageRisk{Volumes: risk.Volumes, VerifiedAt: risk.VerifiedAt.Time()}
 }
 
-func meaningOf(old fsm.OldSite) string {
+func meaningOf(old fsm.OldSite, naming client.Naming) string {
+	site := naming.SitePhrase(old.BackendID)
 	switch old.State {
 	case fsm.OldSiteOpen:
-		return fmt.Sprintf("site %s is back and still writable: the cluster demotes it if its driver can", old.BackendID)
+		return site + " is back and still writable: the cluster demotes it if its driver can"
 	case fsm.OldSiteClosed:
-		return fmt.Sprintf("site %[1]s is demoted and not replicating; see its unreplicated writes with lockstep lost-writes list %[2]s; to discard them, type: lockstep reprotect %[2]s %[1]s", old.BackendID, old.Cluster)
+		return fmt.Sprintf("%s is demoted and not replicating; see its unreplicated writes with lockstep lost-writes list %s; "+
+			"to discard them, type: lockstep reprotect %[2]s %s", site, old.Cluster, naming.SiteLabel(old.BackendID))
 	case fsm.OldSiteResyncing:
-		text := fmt.Sprintf("site %s is resyncing", old.BackendID)
+		text := site + " is resyncing"
 		if old.Remaining > 0 {
 			text += fmt.Sprintf(", volumes left: %d", old.Remaining)
 		}
 		return text + noteOf(old)
 	case fsm.OldSiteForgotten:
-		return fmt.Sprintf("site %s was forgotten: to use it again, connect its new storage and restart the members", old.BackendID)
+		return site + " was forgotten: to use it again, connect its new storage and restart the members"
 	case fsm.OldSiteUnreachable, fsm.OldSiteProtected:
 	}
-	return fmt.Sprintf("site %s is not demoted yet, so it may still accept writes", old.BackendID) + noteOf(old)
+	return site + " is not demoted yet, so it may still accept writes" + noteOf(old)
 }
 
 func noteOf(old fsm.OldSite) string {

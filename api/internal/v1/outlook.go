@@ -27,8 +27,7 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 	return func(v *clusterView, cl *fsm.Cluster) {
 		evidence := x.Evidence(cl.Name, t.live)
 		sites := preflight.Survey(t.State, private, cl, evidence)
-		v.Outlook = outlookOf(cl, sites)
-		nameOutlooks(v.Naming, v.Outlook)
+		v.Outlook = outlookOf(t.State, cl, sites)
 
 		v.Coverage = coverage(cl, sites)
 		v.LastFinished = lastFinished(t.State, cl)
@@ -101,20 +100,21 @@ func (t viewContext) staleDisks() map[string]int {
 	return count
 }
 
-func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook) {
+func outlookOf(state *fsm.State, cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook) {
+	naming := web.NamingOf(state, cl.Name)
 	for _, o := range sites {
 		v := client.Outlook{
-			BackendID: o.ID, InUse: o.ID == cl.ActiveBackendID, State: string(o.State), Message: explain.Site(o.Site), Error: o.Error,
-			Planned: prospectOf(o.Planned), Forced: prospectOf(o.Forced),
+			BackendID: o.ID, InUse: o.ID == cl.ActiveBackendID, State: string(o.State), Message: explain.Site(o.Site, naming),
+			Error: o.Error, Planned: prospectOf(o.Planned, naming), Forced: prospectOf(o.Forced, naming),
 		}
 		if !v.InUse {
-			v.Readiness = readinessOf(o.NotReady())
+			v.Readiness = readinessOf(o.NotReady(), naming)
 		}
 		if v.Forced.Possible {
 			l := o.Loss()
 			v.Loss = client.Loss{
 				Lag: explain.Lag(l.Writes), At: l.At, Stay: l.Unreplicated, Uncopied: l.Uncopied, Newer: l.Newer,
-				Excluded: l.Excluded, Message: explain.Loss(l),
+				Excluded: l.Excluded, Message: explain.Loss(l, naming),
 			}
 		}
 		all = append(all, v)
@@ -122,17 +122,17 @@ func outlookOf(cl *fsm.Cluster, sites []preflight.Outlook) (all []client.Outlook
 	return all
 }
 
-func readinessOf(problem preflight.Problem) client.Readiness {
+func readinessOf(problem preflight.Problem, naming client.Naming) client.Readiness {
 	if problem.Err == nil {
 		return client.Readiness{State: client.TargetReady}
 	}
-	r := client.Readiness{State: client.TargetNotReady, Code: problem.Code, Message: explain.Error(problem.Err)}
+	r := client.Readiness{State: client.TargetNotReady, Code: problem.Code, Message: explain.NamedError(problem.Err, naming)}
 	if problem.Inconclusive() {
 		r.State = client.TargetUnknown
 	}
 	return r
 }
 
-func prospectOf(blocker error) client.Prospect {
-	return client.Prospect{Possible: blocker == nil, WhyNot: explain.Error(blocker)}
+func prospectOf(blocker error, naming client.Naming) client.Prospect {
+	return client.Prospect{Possible: blocker == nil, WhyNot: explain.NamedError(blocker, naming)}
 }

@@ -60,12 +60,13 @@ func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (planView, error
 
 	p := before.Plan(Nodes(peers), t.live)
 	v := planView{
+		Naming:  web.NamingOf(t.State, p.Cluster),
 		Version: p.Version, Cluster: p.Cluster, Group: p.Group, From: p.From, Target: p.To, Mode: p.Mode,
 		Possible: p.Possible, Completes: p.Completes, MadeAt: &t.now, Expected: t.expected(p.RequestFailover),
 	}
 
 	for _, c := range p.Checks {
-		w := explain.Finding(c.Finding, p.Mode)
+		w := explain.Finding(c.Finding, p.Mode, v.Naming)
 		shown := checkView{Name: c.Name, Result: c.Result, Value: w.Value, Threshold: w.Threshold, Message: w.Message}
 		if found, ok := c.Finding.(preflight.Volumes); ok && found.Unreplicated > 0 {
 			shown.Message += "; " + describeUnreplicated(t.State, &v, found.Unreplicated)
@@ -144,7 +145,6 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 	}
 
 	p.AttachedClients = writersOf(x.State, before.Request(), p.Servers).Count
-	p.nameSites(web.NamingOf(x.State, p.Cluster))
 	return x.JSON(http.StatusOK, p)
 }
 

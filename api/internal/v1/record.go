@@ -102,9 +102,10 @@ type failoverView struct {
 }
 
 func (t viewContext) failover(f *fsm.Failover) failoverView {
+	naming := web.NamingOf(t.State, f.Cluster)
 	v := failoverView{
 		ID: f.ID, Cluster: f.Cluster, Group: f.Group, Target: f.Target, From: f.From, Mode: f.Mode, Phase: f.Phase, Attempt: f.Attempt,
-		Executor: f.Executor, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.Refusal(f.Error),
+		Executor: f.Executor, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.NamedRefusal(f.Error, naming),
 		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
 		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
@@ -112,6 +113,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 	}
 
+	v.Naming = naming
 	v.Blocked = blockedBy(f)
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID
@@ -122,31 +124,31 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 
 	v.Results.Disks = disksLeftBehind(t.State, f)
 	for _, failed := range f.NamedFailed {
-		v.Results.Volumes = append(v.Results.Volumes, client.FailedVolume{ID: failed.ID, Reason: failed.Reason})
+		reason := failed.NamedReason(naming.SiteName(fsm.DefaultBackendID))
+		v.Results.Volumes = append(v.Results.Volumes, client.FailedVolume{ID: failed.ID, Reason: reason})
 	}
 
 	for _, a := range f.Attempts {
 		v.Attempts = append(v.Attempts, failoverAttempt{
 			Number: a.Number, Executor: a.Executor, AssignedAt: timeOf(a.AssignedAt), ClaimedAt: timeOf(a.ClaimedAt),
-			ClaimIndex: a.ClaimIndex, EndedAt: timeOf(a.EndedAt), End: a.End, Error: explain.Refusal(a.Error),
+			ClaimIndex: a.ClaimIndex, EndedAt: timeOf(a.EndedAt), End: a.End, Error: explain.NamedRefusal(a.Error, naming),
 		})
 	}
 	for _, m := range f.Members {
-		v.Members = append(v.Members, t.follower(&m))
+		v.Members = append(v.Members, t.follower(&m, naming))
 	}
 
-	v.nameSites(web.NamingOf(t.State, f.Cluster))
 	return v
 }
 
-func (t viewContext) follower(m *fsm.Member) failoverMember {
+func (t viewContext) follower(m *fsm.Member, naming client.Naming) failoverMember {
 	svc, _ := t.Service(m.Host)
 	v := failoverMember{
-		Host: m.Host, State: m.State, Error: explain.Refusal(m.Error), At: timeOf(m.At), Up: t.isUp(m.Host),
+		Host: m.Host, State: m.State, Error: explain.NamedRefusal(m.Error, naming), At: timeOf(m.At), Up: t.isUp(m.Host),
 		Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID, Reports: []memberReport{},
 	}
 	for _, r := range m.Reports {
-		v.Reports = append(v.Reports, memberReport{State: r.State, At: timeOf(r.At), Error: explain.Refusal(r.Error)})
+		v.Reports = append(v.Reports, memberReport{State: r.State, At: timeOf(r.At), Error: explain.NamedRefusal(r.Error, naming)})
 	}
 	return v
 }

@@ -44,7 +44,7 @@ func (h *Handlers) rescueEach(x *web.Exchange, references []string, copies map[s
 	for _, reference := range references {
 		outcome, err := h.rescueOnce(x, b, reference)
 		if err != nil {
-			fault := web.FaultOf(err)
+			fault := x.Fault(err)
 			if slices.Contains([]fsm.Code{fsm.ErrNoLeader, fsm.ErrNotLeader, fsm.ErrInternal}, fault.Code) {
 				return nil, err
 			}

@@ -16,16 +16,17 @@ import (
 
 // runView returns a run as lists show it, without its servers.
 func runView(state *fsm.State, r *fsm.Run) client.Run {
+	naming := web.NamingOf(state, r.Cluster)
 	v := client.Run{
-		ID: r.ID, Cluster: r.Cluster, Kind: string(r.Kind), State: string(r.State), Error: explain.Refusal(runError(r)),
+		ID: r.ID, Cluster: r.Cluster, Kind: string(r.Kind), State: string(r.State), Error: explain.NamedRefusal(runError(r), naming),
 		Failover: r.Failover, Target: r.Target, Mode: string(r.Mode), Asked: client.RunOptions(r.Options),
 		Reason: r.Reason, RequestedBy: r.RequestedBy, CancelledBy: r.CancelledBy,
 		RequestedAt: r.RequestedAt.Time(), FinishedAt: r.FinishedAt.Time(), Index: r.Index,
-		FencedHosts: r.Fenced, Counts: map[string]int{},
+		FencedHosts: r.Fenced, Counts: map[string]int{}, Naming: naming,
 	}
 
 	if isDrill(r) {
-		v.Drill = drillView(r)
+		v.Drill = drillView(r, naming)
 	}
 	if r.Auto != nil {
 		v.Policy, v.Evidence = r.Auto.Policy, autoChecks(r.Auto.Checks)
@@ -35,14 +36,13 @@ func runView(state *fsm.State, r *fsm.Run) client.Run {
 	}
 
 	for _, st := range r.Steps {
-		v.Steps = append(v.Steps, stepView(r, &st))
+		v.Steps = append(v.Steps, stepView(r, &st, naming))
 	}
 	for i := range r.Servers {
 		v.Counts[string(r.Servers[i].State)]++
 	}
 
 	v.Progress = progressOf(r)
-	nameRun(web.NamingOf(state, r.Cluster), &v)
 	return v
 }
 
@@ -107,15 +107,16 @@ func withServerName(r *fsm.Run, why *fsm.Refusal) *fsm.Refusal {
 	return &named
 }
 
-func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
+func stepView(r *fsm.Run, st *fsm.Step, naming client.Naming) client.RunStep {
 	v := client.RunStep{
 		Name: st.Name, Stage: string(st.Kind), State: string(st.State), Executor: st.Host, Attempt: st.Attempt,
-		Message: cmp.Or(explain.Refusal(withServerName(r, st.Error)), st.Message), RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
+		Message:   cmp.Or(explain.NamedRefusal(withServerName(r, st.Error), naming), st.Message),
+		RetriedBy: st.RetriedBy, SkippedBy: st.SkippedBy,
 		StartedAt: st.StartedAt.Time(), FinishedAt: st.FinishedAt.Time(),
 	}
 	v.Retries = st.Retries
 	if r.Outcome == "" {
-		v.WaitsFor = explain.Refusal(withServerName(r, st.Fault))
+		v.WaitsFor = explain.NamedRefusal(withServerName(r, st.Fault), naming)
 	}
 
 	switch begins := st.State == fsm.StepDue || st.State == fsm.StepAssigned; {
@@ -131,7 +132,7 @@ func stepView(r *fsm.Run, st *fsm.Step) client.RunStep {
 	for _, a := range st.Attempts {
 		v.Attempts = append(v.Attempts, client.StepAttempt{
 			Number: a.Number, Executor: a.Host, AssignedAt: a.AssignedAt.Time(), ClaimedAt: a.ClaimedAt.Time(),
-			EndedAt: a.EndedAt.Time(), End: string(a.End), Error: explain.Refusal(withServerName(r, a.Error)),
+			EndedAt: a.EndedAt.Time(), End: string(a.End), Error: explain.NamedRefusal(withServerName(r, a.Error), naming),
 		})
 	}
 	return v
@@ -158,7 +159,6 @@ func withServers(state *fsm.State, r *fsm.Run) client.Run {
 	v := runView(state, r)
 	if isDrill(r) {
 		addFindings(v.Drill, r.Drill)
-		nameFindings(v.Naming, v.Drill)
 	}
 	for _, s := range r.Servers {
 		v.Servers = append(v.Servers, serverView(&s))

@@ -164,7 +164,7 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 	c.Value = fmt.Sprintf("%d of %d recoverable", p.Count(instances.Follows), len(p.Servers)-p.Count(instances.Current))
 	shown := serverPlan(x.State, q, p)
 	withoutConsent := writersOf(x.State, r, shown).Refusal()
-	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover)); {
+	switch err, caveats := p.Refusal(), caveatsOf(p, x.State.PlannedSteps(r.RequestFailover), shown.Naming); {
 	case err != nil:
 		c.Message = err.Error()
 	case withoutConsent != nil && !r.Attached:
@@ -191,7 +191,7 @@ func writersOf(state *fsm.State, r preflight.Request, plan *client.ServerPlan) f
 }
 
 // caveatsOf names what keeps a plan from passing, although no server is blocked.
-func caveatsOf(p instances.Plan, steps []fsm.Step) (all []string) {
+func caveatsOf(p instances.Plan, steps []fsm.Step, naming client.Naming) (all []string) {
 	if slices.ContainsFunc(p.Servers, instances.Verdict.Deletes) {
 		all = append(all, "instances that are marked for it, or that their owners have deleted, are deleted to release their volumes")
 	}
@@ -202,7 +202,8 @@ func caveatsOf(p instances.Plan, steps []fsm.Step) (all []string) {
 		all = append(all, fmt.Sprintf("%d unknown", n))
 	}
 	if len(p.AssumedLost) > 0 && !slices.ContainsFunc(steps, func(st fsm.Step) bool { return st.Kind == fsm.StepFence }) {
-		all = append(all, "if the hosts of "+p.From+" or their storage are lost, power the hosts off and use --hosts-off")
+		from := naming.SiteName(p.From)
+		all = append(all, "if the hosts of "+from+" or their storage are lost, power the hosts off and use --hosts-off")
 	}
 	for _, w := range p.Warnings {
 		all = append(all, w.Message)
@@ -212,6 +213,7 @@ func caveatsOf(p instances.Plan, steps []fsm.Step) (all []string) {
 
 func serverPlan(state *fsm.State, q instances.Question, p instances.Plan) *client.ServerPlan {
 	shown := &client.ServerPlan{
+		Naming:  web.NamingOf(state, q.Cluster),
 		Cluster: q.Cluster, Target: q.Target, Mode: client.Planned, Servers: []client.PlannedServer{},
 		DownHosts: p.DownHosts, UnknownHosts: p.UnknownHosts, UnknownLeave: p.UnknownLeave, Others: p.Others,
 		From: p.From, With: p.With, AssumedLost: p.AssumedLost, Warnings: notes(p.Warnings),
@@ -232,7 +234,6 @@ func serverPlan(state *fsm.State, q instances.Question, p instances.Plan) *clien
 			Doubts: notes(v.Doubts), NewHost: v.NewHost,
 		})
 	}
-	nameServerPlan(web.NamingOf(state, q.Cluster), shown)
 	return shown
 }
 

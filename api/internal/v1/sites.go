@@ -31,18 +31,20 @@ type siteView struct {
 }
 
 // asideOf returns what a site has set aside, and what to do about it.
-func asideOf(s fsm.Site) client.Aside {
+func asideOf(s fsm.Site, naming client.Naming) client.Aside {
 	is := s.Seen.Aside
 	if is.Copies == 0 {
 		return client.Aside{}
 	}
-	next := fmt.Sprintf("rescue what you need from lockstep lost-writes list %[1]s, then type: lockstep reprotect %[1]s %[2]s", s.Cluster, s.BackendID)
+	next := fmt.Sprintf("rescue what you need from lockstep lost-writes list %[1]s, then type: lockstep reprotect %[1]s %[2]s",
+		s.Cluster, naming.SiteLabel(s.BackendID))
 	if s.Discard {
 		next = "they are being discarded"
 	}
 	return client.Aside{
 		Copies: is.Copies, Mark: is.Mark, Where: is.Note, Discarding: s.Discard,
-		Message: fmt.Sprintf("site %s has quarantined data that no other site has (copies: %d, %s): %s", s.BackendID, is.Copies, is.Note, next),
+		Message: fmt.Sprintf("%s has quarantined data that no other site has (copies: %d, %s): %s",
+			naming.SitePhrase(s.BackendID), is.Copies, is.Note, next),
 	}
 }
 
@@ -59,7 +61,8 @@ func sitesOf(state *fsm.State, cl *fsm.Cluster) []siteView {
 		}
 		all = append(all, siteView{
 			BackendID: s.BackendID, Identity: s.Identity, Epoch: s.Seen.Epoch, Claim: s.Seen.Claim,
-			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: timeOf(s.SeenAt), SeenBy: s.Reporter, BoundBy: s.BoundBy, Aside: asideOf(s),
+			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: timeOf(s.SeenAt), SeenBy: s.Reporter, BoundBy: s.BoundBy,
+			Aside: asideOf(s, web.NamingOf(state, cl.Name)),
 		})
 	}
 	return all

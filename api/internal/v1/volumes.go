@@ -28,16 +28,17 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		return err
 	}
 
-	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Reason: tell(x, x.State.VolumeProblem(id)), Snapshots: []client.SnapshotProblem{}}
-	view.Doubts = doubts(x, &v)
-	nameIn(web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)), &view.Reason)
+	naming := web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host))
+	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Snapshots: []client.SnapshotProblem{}}
+	view.Reason = tell(x, x.State.VolumeProblem(id), naming)
+	view.Doubts = doubts(x, &v, naming)
 
 	for p := range x.State.SnapshotProblems(id) {
 		if len(view.Snapshots) == web.MaxLimit {
 			break
 		}
 		view.Snapshots = append(view.Snapshots, client.SnapshotProblem{
-			ID: p.Snapshot.ID, Name: p.Snapshot.Name, Status: string(p.Snapshot.Status), Reason: tell(x, p.Why),
+			ID: p.Snapshot.ID, Name: p.Snapshot.Name, Status: string(p.Snapshot.Status), Reason: tell(x, p.Why, naming),
 		})
 	}
 	return x.JSON(http.StatusOK, view)
@@ -50,11 +51,11 @@ func noVolume(id string) error {
 
 // tell returns the sentence for a problem. What a driver said may name hosts, paths or
 // secrets, so only a caller who operates the deployment learns it.
-func tell(x *web.Exchange, why *fsm.Refusal) string {
+func tell(x *web.Exchange, why *fsm.Refusal, naming client.Naming) string {
 	if x.Admin || why == nil || why.Cause == nil || why.Cause.Reason != fsm.DriverError { //mutant:driver-speaks-to-users
-		return explain.Refusal(why)
+		return explain.NamedRefusal(why, naming)
 	}
 	known := *why
 	known.Cause = nil
-	return explain.Refusal(&known) + ": an operator can see what the storage driver said"
+	return explain.NamedRefusal(&known, naming) + ": an operator can see what the storage driver said"
 }

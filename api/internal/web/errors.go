@@ -102,7 +102,9 @@ func StatusOf(code fsm.Code) int {
 }
 
 // FaultOf returns what the client may learn about err.
-func FaultOf(err error) Fault {
+func FaultOf(err error) Fault { return namedFault(err, explain.IDs{}) }
+
+func namedFault(err error, naming explain.Naming) Fault {
 	if f, ok := errors.AsType[*Fault](err); ok {
 		return *f
 	}
@@ -114,7 +116,7 @@ func FaultOf(err error) Fault {
 	}
 	if r, ok := errors.AsType[*fsm.Refusal](err); ok {
 		return Fault{
-			Code: r.Code, Message: explain.Refusal(r), Field: r.Field, Value: r.Value, Allowed: r.Allowed,
+			Code: r.Code, Message: explain.NamedRefusal(r, naming), Field: r.Field, Value: r.Value, Allowed: r.Allowed,
 			Cause: Cause{Subject: subjectOfRefusal(r)},
 		}
 	}

@@ -21,14 +21,10 @@ func (x *Exchange) Expiry() (left time.Duration, expires bool) {
 	return fsm.RequestLifetime + time.Second, expires
 }
 
-// Fault is like [FaultOf]. If a failover or run may begin although its request got no answer from a
-// leader, the fault says until when.
+// Fault is like [FaultOf], with the names of [Exchange.Naming]. If a failover or run may begin although its request
+// got no answer from a leader, the fault says until when.
 func (x *Exchange) Fault(err error) Fault {
-	f := FaultOf(err)
-	if x.naming != nil {
-		f.Message = x.naming.NameSites(f.Message)
-	}
-
+	f := namedFault(err, x.Naming())
 	if !x.begins || f.Cause != (Cause{Subject: client.SubjectUnanswered}) {
 		return f
 	}

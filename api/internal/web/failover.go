@@ -79,9 +79,10 @@ func (p *Preflight) vetoes() []error {
 func (p *Preflight) Commit(on string) error {
 	if r := p.request; r.Starts() {
 		if vetoes := p.vetoes(); len(vetoes) > 0 {
+			why := explain.NamedError(vetoes[0], p.x.Naming())
 			return &Fault{
 				Code: fsm.ErrConflict, Field: "backend_id", Value: r.To,
-				Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", r.Mode, r.Cluster, explain.Error(vetoes[0])),
+				Message: fmt.Sprintf("%s failover of %q refused, nothing was drained: %s", r.Mode, r.Cluster, why),
 			}
 		}
 		p.prepare()
@@ -113,9 +114,9 @@ func (p *Preflight) WithOtherVetoes(refused error) error {
 	if p.request.Refused == nil {
 		return refused
 	}
-	fault := FaultOf(refused)
+	fault := namedFault(refused, p.x.Naming())
 	for _, veto := range p.vetoes()[1:] {
-		fault.Message += "; also, " + explain.Error(veto)
+		fault.Message += "; also, " + explain.NamedError(veto, p.x.Naming())
 	}
 	return &fault
 }

@@ -3,6 +3,7 @@ package web
 import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // NamingOf returns the names of a cluster's sites.
@@ -15,4 +16,12 @@ func NamingOf(state *fsm.State, cluster string) client.Naming {
 func (x *Exchange) SiteID(cluster, site string) string {
 	x.naming = new(NamingOf(x.State, cluster))
 	return x.naming.SiteID(site)
+}
+
+// Naming returns how the request's errors refer to sites: by their IDs, until [Exchange.SiteID] has been called.
+func (x *Exchange) Naming() explain.Naming {
+	if x.naming == nil {
+		return explain.IDs{}
+	}
+	return *x.naming
 }

@@ -15,11 +15,8 @@ import (
 
 // ReplicationFaults returns a step for each setup fault of a cluster, and for each site with broken replicas.
 func ReplicationFaults(cl client.Cluster) []Step {
-	steps := SetupSteps(cl.Name, cl.ActiveBackendID, cl.SetupFaults)
-	for i, s := range steps { // they quote the driver
-		steps[i].Problem = cl.NameSites(s.Problem)
-		steps[i].Action = cl.NameSites(s.Action)
-	}
+	steps := SetupSteps(cl.Name, cl.ActiveBackendID, cl.SetupFaults, cl.Naming)
+
 	// A link that fails as a whole has a step of its own.
 	for _, r := range cl.Replication {
 		if r.Healthy {
@@ -35,25 +32,25 @@ func ReplicationFaults(cl client.Cluster) []Step {
 }
 
 // SetupSteps returns a step for each setup fault. Several faults of Nova's pool share one, because a new pool has them all.
-func SetupSteps(cluster, activeSite string, faults []client.SetupFault) (steps []Step) {
+func SetupSteps(cluster, activeSite string, faults []client.SetupFault, naming explain.Naming) (steps []Step) {
 	isOfNovaPool := func(f client.SetupFault) bool { return f.Code == "nova_pool" }
 	ofNovaPool := filter(faults, isOfNovaPool)
 	isShared := len(ofNovaPool) > 1
 	for _, f := range faults {
 		if !isShared || !isOfNovaPool(f) {
-			problem := explain.SetupProblem(preflight.SetupFault(f), activeSite)
+			problem := explain.SetupProblem(preflight.SetupFault(f), activeSite, naming)
 			steps = append(steps, Step{Level: Warn, Problem: cluster + ": " + problem, Action: f.Remedy})
 		}
 	}
 	if isShared {
 		problem := fmt.Sprintf("%s: Nova's pool has %d problems, such as: %s", cluster, len(ofNovaPool), ofNovaPool[0].Message)
-		steps = append(steps, Step{Level: Warn, Problem: problem, Action: joinRemedies(ofNovaPool)})
+		steps = append(steps, Step{Level: Warn, Problem: problem, Action: joinRemedies(ofNovaPool, naming)})
 	}
 	return steps
 }
 
 // joinRemedies gives each remedy once, with the sites that need it.
-func joinRemedies(faults []client.SetupFault) (text string) {
+func joinRemedies(faults []client.SetupFault, naming explain.Naming) (text string) {
 	var remedies []string
 	sites := map[string]string{}
 	for _, f := range faults {
@@ -61,7 +58,7 @@ func joinRemedies(faults []client.SetupFault) (text string) {
 		if !slices.Contains(remedies, remedy) {
 			remedies = append(remedies, remedy)
 		}
-		sites[remedy] = join(" and ", sites[remedy], f.BackendID)
+		sites[remedy] = join(" and ", sites[remedy], naming.SiteName(f.BackendID))
 	}
 	for _, remedy := range remedies {
 		text = join("; ", text, "at "+sites[remedy]+", "+remedy)

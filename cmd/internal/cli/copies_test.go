@@ -41,7 +41,7 @@ func TestWritesOfASwitchByHandAreSettledAndRescued(t *testing.T) {
 	home, other := filepath.Join(dir, "site-a/volumes"), filepath.Join(dir, "site-b/volumes")
 	must(os.WriteFile(filepath.Join(other, db), []byte("by hand"), 0o600))
 
-	says("db is writable at both default and site-b", "status")
+	says("db is writable at both the primary site and site-b", "status")
 	says("lockstep cluster settle prod@files", "volume list")
 	says("settled 1 volume", "cluster settle prod@files --yes --wait")
 	says(" db ", "lost-writes list prod@files")

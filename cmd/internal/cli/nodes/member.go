@@ -47,9 +47,8 @@ func memberList(ctx context.Context, a *term.App, c *client.Client) error {
 				s.State = client.StateUnknown // only a leader knows, and Cinder's API has no word for that
 			}
 			cluster := cmp.Or(s.Cluster, s.Host)
-			reason := namings[cluster].NameSites(s.DisabledReason)
 			t.Add(s.Host, s.Cluster, namings.ActiveSite(cluster, s.ActiveBackendID), s.ReplicationStatus,
-				term.WithReason(s.Status, reason), s.State, term.YesNo(s.Frozen))
+				term.WithReason(s.Status, s.DisabledReason), s.State, term.YesNo(s.Frozen))
 		}
 		w.Table(t)
 	})

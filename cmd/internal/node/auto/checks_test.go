@@ -278,7 +278,7 @@ func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
 	} {
 		w := newWorld(t, first)
 		story(w)
-		if got := explain.PolicyCheck(w.policy(), preflight.EvaluatePolicy(w.state, w.policy(), w.inputs(w.a)).Results[0]); !strings.Contains(got, says) {
+		if got := explain.PolicyCheck(w.policy(), preflight.EvaluatePolicy(w.state, w.policy(), w.inputs(w.a)).Results[0], explain.IDs{}); !strings.Contains(got, says) {
 			t.Errorf("want %q, got %q", says, got)
 		}
 	}

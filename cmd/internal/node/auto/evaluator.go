@@ -1,6 +1,7 @@
 package auto
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -64,9 +65,11 @@ func (e *Evaluator) Next(
 		return nil, newLeader
 	}
 
-	// Most evaluations are never committed, so the messages are made last.
+	// Most evaluations are never committed, so the messages are made last. They keep the name that the
+	// primary site has now.
 	for i, result := range evaluation.Results {
-		cmd.Verdict.Checks[i].Message = fmt.Sprintf("%.1024s", explain.PolicyCheck(p, result))
+		naming := explain.NamingOf(private, cmp.Or(result.Cluster, p.Terms.Clusters[0]))
+		cmd.Verdict.Checks[i].Message = fmt.Sprintf("%.1024s", explain.PolicyCheck(p, result, naming))
 	}
 	return cmd, newLeader
 }

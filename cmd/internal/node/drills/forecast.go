@@ -162,6 +162,7 @@ func missingSteps(state *fsm.State, cluster string) (warnings []string) {
 // stayingVolumes gives the reason for each staying volume, and adds the drilled volumes that would not fail over.
 func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers {
 	all := stragglers{}
+	naming := explain.NamingOf(state, a.run.Cluster)
 	for _, id := range staying {
 		v, _ := state.Volume(id)
 		site, _ := state.LostAt(id)
@@ -169,7 +170,8 @@ func (a *attempt) stayingVolumes(state *fsm.State, staying []string) stragglers 
 		if v.Replicated {
 			why = "it has missed a failover"
 		}
-		all[id] = fsm.Straggler{ID: id, Name: short(explain.VolumeName(&v)), Why: short(why + ", so it stays at " + site)}
+		why += ", so it stays at " + naming.SiteName(site)
+		all[id] = fsm.Straggler{ID: id, Name: short(explain.VolumeName(&v)), Why: short(why)}
 	}
 	for _, v := range a.run.Drill.Volumes {
 		if !v.Follows {

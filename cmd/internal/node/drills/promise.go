@@ -55,7 +55,7 @@ func breachChanges(host string, cl *fsm.Cluster, result preflight.Compliance) (c
 			Host: host, BackendID: result.Target, Breach: breach, Broken: slices.Contains(result.Breaches, breach),
 		}
 		if report.Broken {
-			report.Reason = short(explain.Breach(result, breach))
+			report.Reason = short(explain.Breach(result, breach, explain.IDs{}))
 		}
 		if report.Broken != cl.Breached(result.Target, breach) {
 			cmds = append(cmds, report)

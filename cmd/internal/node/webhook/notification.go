@@ -151,7 +151,7 @@ func payload(e *fsm.Event) any {
 		return promisePayload{targetPayload{e.Number, e.Cluster, e.BackendID, e.Reason}, e.Breach}
 	case e.Auto != nil:
 		t := e.Auto.Terms
-		return autoPayload{e.Number, e.Auto.Name, t.Mode, t.Clusters, t.Target, e.Auto.Checks, explain.ByHand(t)}
+		return autoPayload{e.Number, e.Auto.Name, t.Mode, t.Clusters, t.Target, e.Auto.Checks, explain.ByHand(t, explain.IDs{})}
 	case e.Run != nil:
 		return newRunPayload(e.Number, e.Run)
 	case e.Kind == fsm.KindTarget:

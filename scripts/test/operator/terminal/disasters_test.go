@@ -180,7 +180,7 @@ func (d *deployment) loseTheTarget(from, to string) {
 		name: "The operator asks what is wrong.", command: d.screen.advised("type:"),
 		when: func(now truth) bool { return now.cluster.ActiveBackendID == from },
 		shows: func(now truth) []string {
-			return []string{now.cluster.NameSites(`no member reaches site "` + to + `"`), "make it reachable"}
+			return []string{`no member reaches site "` + now.cluster.SiteLabel(to) + `"`, "make it reachable"}
 		},
 	})
 	back()

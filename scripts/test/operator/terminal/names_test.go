@@ -74,6 +74,9 @@ var (
 	bareDefault    = regexp.MustCompile(`[^\n]{0,80}(^|[^/\w-])default\b[^\n]{0,40}`)
 	englishDefault = regexp.MustCompile(`(?i)by default|default (volume )?type|default-replicated|\(default:`)
 
+	// driverError begins the file driver's error about a path. Screens quote it, and a driver knows only IDs.
+	driverError = regexp.MustCompile(`site default: \w+ /`)
+
 	// storedRecord is the part of a report that repeats the stored facts.
 	storedRecord = regexp.MustCompile("(?s)```json.*?```")
 	htmlTag      = regexp.MustCompile(`<[^>]*>`)
@@ -83,6 +86,7 @@ var (
 func (r reader) check(where, text string) {
 	r.Helper()
 	text = englishDefault.ReplaceAllString(storedRecord.ReplaceAllString(text, ""), "")
+	text = driverError.ReplaceAllString(text, "/")
 	for _, found := range bareDefault.FindAllString(text, -1) {
 		if _, known := r.reported.LoadOrStore(found, true); !known {
 			r.Errorf("%s shows: %s", where, found)
