@@ -40,7 +40,7 @@ func (s *State) doubtfulVolumes(cluster, target string) []doubtfulVolume {
 
 	var doubtful []doubtfulVolume
 	for _, id := range slices.Compact(ids) {
-		if v, _ := s.Volume(id); v.clusterName() == cluster && v.Replicated && !v.unmade() {
+		if v, _ := s.Volume(id); v.ClusterName() == cluster && v.Replicated && !v.unmade() {
 			doubtful = append(doubtful, doubtfulVolume{id: id, site: v.Site})
 		}
 	}
@@ -94,7 +94,7 @@ func (s *State) blockMovedVolumes(before []doubtfulVolume, mode Mode, m Meta) (b
 
 		// Nothing replicates to a former primary until an operator reprotects it.
 		_, wasBlocked := s.Divergence(was.id, was.site)
-		left, _ := deref(s.oldSite(v.clusterName(), was.site))
+		left, _ := deref(s.oldSite(v.ClusterName(), was.site))
 		if isKept := left.State == OldSiteClosed || left.needsDemotion(); isKept && !wasBlocked {
 			d.IntactAt = was.site
 		}

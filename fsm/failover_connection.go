@@ -13,7 +13,7 @@ func (s *State) ExportedToReaders(a *Attachment) (info string, ok bool) {
 
 // mayBePromotedElsewhere reports whether the site that the state has for a volume may be a former primary.
 func (s *State) mayBePromotedElsewhere(v *Volume) bool {
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	if !ok || !v.Replicated {
 		return false
 	}

@@ -42,7 +42,7 @@ func (s *State) PendingVolumes(cluster string) []Volume {
 	var pending []Volume
 	for _, id := range candidates {
 		v, ok := s.Volume(id)
-		if ok && v.PendingAt != "" && v.clusterName() == cluster {
+		if ok && v.PendingAt != "" && v.ClusterName() == cluster {
 			pending = append(pending, v)
 		}
 	}

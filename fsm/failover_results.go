@@ -143,7 +143,7 @@ func (c SettleResults) apply(s *State, m Meta) error {
 			break
 		}
 		// A driver may report volumes that are deleted, or belong to another cluster.
-		if v, ok := s.stored(id); ok && v.clusterName() == c.Cluster {
+		if v, ok := s.stored(id); ok && v.ClusterName() == c.Cluster {
 			s.store(pack(new(s.merged(&v))))
 		}
 		st.results.Delete(id)

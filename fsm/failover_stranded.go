@@ -72,7 +72,7 @@ func (s *State) WasSuperseded(v *Volume) bool {
 	if !d.Causes.Has(CauseSuperseded) {
 		return false
 	}
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	last, isRecorded := s.switchOf(cl.Name, cl.SiteEpoch)
 	return v.Blocked != 0 || (isRecorded && d.Index < last.ClaimIndex)
 }

@@ -42,8 +42,8 @@ func (s *State) VolumeProblem(id string) *Refusal {
 
 // pendingReason says what kept a volume from its promotion, and which request completes it.
 func (s *State) pendingReason(v *Volume) *Refusal {
-	why := refuseField(ErrConflict, VolumePending, "site", v.PendingAt, v.clusterName())
-	if cl, _ := s.Cluster(v.clusterName()); cl.ActiveBackendID != v.PendingAt {
+	why := refuseField(ErrConflict, VolumePending, "site", v.PendingAt, v.ClusterName())
+	if cl, _ := s.Cluster(v.ClusterName()); cl.ActiveBackendID != v.PendingAt {
 		why = refuseField(ErrConflict, GroupedVolumePending, "site", v.PendingAt, cl.Name, v.GroupID)
 	}
 	return why.because(driverError(v.ReplicationExtendedStatus))
@@ -52,8 +52,8 @@ func (s *State) pendingReason(v *Volume) *Refusal {
 // notPromoted says which failover left a volume behind, and what its driver said.
 func (s *State) notPromoted(v *Volume, epoch uint64) *Refusal {
 	site, _ := s.lostAt(v)
-	f, ok := s.switchOf(v.clusterName(), epoch)
-	cl, known := s.clusters.Get(v.clusterName())
+	f, ok := s.switchOf(v.ClusterName(), epoch)
+	cl, known := s.clusters.Get(v.ClusterName())
 	switch {
 	case s.has(recordsSites) && known && site == cl.siteOf(s.replicaGroup(v)).backend:
 		return refuseField(ErrConflict, VolumeNotOpened, "site", site, cl.Name)
@@ -126,6 +126,6 @@ func (s *State) statusProblem(volume, snapshot string, status VolumeStatus, nomi
 // surveyedSince reports whether a recovery or an adoption may have begun a [Survey] since a volume was created.
 func (s *State) surveyedSince(v *Volume) bool {
 	last, _ := s.Recovered()
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	return s.has(recordsSites) && (last.Index > s.createdIn(v.Index) || cl.AdoptedAt > v.CreatedAt)
 }

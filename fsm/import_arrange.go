@@ -154,7 +154,7 @@ func (a arrangement) completeVolume(v *Volume) {
 	v.Nominal = v.Status.busy() || v.Status.failed()
 	v.ReplicationStatus = ""
 	if !v.Replicated && !v.Uncreated {
-		v.BackendID = cmp.Or(v.BackendID, a.activeSite(v.clusterName()))
+		v.BackendID = cmp.Or(v.BackendID, a.activeSite(v.ClusterName()))
 	}
 }
 
@@ -183,7 +183,7 @@ func (a arrangement) completeAttachment(at *Attachment) {
 	var epoch uint64
 	if v.Replicated {
 		g, _ := deref(a.find(RecordGroup, v.GroupID).Group, true)
-		site = cmp.Or(site, g.Switch.BackendID, a.activeSite(v.clusterName()))
+		site = cmp.Or(site, g.Switch.BackendID, a.activeSite(v.ClusterName()))
 		epoch = firstEpoch
 	}
 	site = cmp.Or(at.Site, site)

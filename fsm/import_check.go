@@ -129,7 +129,7 @@ func (s *State) PreviewCheck(cluster, after string, limit int) (CheckBatch, erro
 func (s *State) batchAfter(cl *Cluster, after string, limit int) CheckBatch {
 	b := CheckBatch{Site: cl.ActiveBackendID, Report: ReportChecked{After: after, Last: after, Done: true}}
 	s.byCluster.Ascend(&record{cluster: cl.Name, id: after + "\x00"}, func(r *record) bool {
-		if r.clusterName() != cl.Name {
+		if r.ClusterName() != cl.Name {
 			return false
 		}
 		if limit <= 0 {

@@ -185,7 +185,7 @@ func (c recordCounts) checkReferences(r Record) error {
 		return c.requireAll(RecordGroup, r.GroupSnapshot.GroupID)
 	case r.Volume != nil:
 		return cmp.Or(
-			c.requireIfSet(RecordBackend, r.Volume.clusterName()),
+			c.requireIfSet(RecordBackend, r.Volume.ClusterName()),
 			c.requireIfSet(typeName, r.Volume.VolumeType),
 			c.requireIfSet(RecordGroup, r.Volume.GroupID),
 		)
@@ -244,7 +244,7 @@ func (c recordCounts) addRecord(r Record) (err error) {
 
 // addVolume rejects the second of two volumes with the same data: deleting one would destroy the other.
 func (c recordCounts) addVolume(v *Volume) error {
-	err := c.countUpTo("storage_name", tree.ChildKey(v.clusterName(), cmp.Or(v.NameID, v.ID)), 1)
+	err := c.countUpTo("storage_name", tree.ChildKey(v.ClusterName(), cmp.Or(v.NameID, v.ID)), 1)
 	if v.GroupID == "" {
 		return err
 	}

@@ -122,10 +122,10 @@ func (c DeleteAttachments) applyOld(s *State, m Meta) error {
 
 // oldOwnerFor is [State.ownerFor] of df4a9ef, which did not ask whether a member can work.
 func (s *State) oldOwnerFor(v *Volume, asked string) string {
-	if svc, ok := s.services.Get(asked); ok && svc.ClusterName() == v.clusterName() {
+	if svc, ok := s.services.Get(asked); ok && svc.ClusterName() == v.ClusterName() {
 		return asked
 	}
-	return s.memberOr(v.clusterName(), v.Host)
+	return s.memberOr(v.ClusterName(), v.Host)
 }
 
 // projectOf returns the project of a new attachment. For df4a9ef it was that of the request.

@@ -83,7 +83,7 @@ func (s *State) uncertainInHistory(cluster string) (sites []string) {
 
 // leftInHistory returns the site at which a replicated volume has missed a switch.
 func (s *State) leftInHistory(seen *Volume) string {
-	f, ok := s.switchOf(seen.clusterName(), seen.FailedEpoch)
+	f, ok := s.switchOf(seen.ClusterName(), seen.FailedEpoch)
 	if !ok {
 		return DefaultBackendID
 	}

@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"cmp"
 	"iter"
 	"reflect"
 	"slices"
@@ -20,7 +19,7 @@ func (h *history) checkIndexes() {
 	h.checkPointSetsAround()
 	disksIn := map[string]uint64{}
 	for v := range h.s.Disks() {
-		disksIn[cmp.Or(v.Cluster, v.Host)]++
+		disksIn[v.ClusterName()]++
 	}
 	for cl := range h.s.Clusters() {
 		equal(h, "disks in "+cl.Name, h.s.DisksIn(cl.Name), disksIn[cl.Name])

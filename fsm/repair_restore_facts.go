@@ -145,7 +145,7 @@ func (r *restoration) keepVolume(v *Volume) {
 		v.markDataLost()
 		r.markRevived(ofVolume, v.ID)
 	default: // only a survey can tell whether the storage has the volume
-		r.uncertainClusters.Set(v.clusterName(), struct{}{})
+		r.uncertainClusters.Set(v.ClusterName(), struct{}{})
 		if v.busy() {
 			v.abandonOperationStatus()
 		}

@@ -73,7 +73,7 @@ func (r *restoration) keepHome(v, present *Volume) {
 	}
 
 	// A group has only volumes of its own cluster, so a volume that has migrated away leaves it.
-	if g, ok := r.groups.Get(v.GroupID); ok && g.Cluster != v.clusterName() {
+	if g, ok := r.groups.Get(v.GroupID); ok && g.Cluster != v.ClusterName() {
 		r.volumesOfGroup.Delete(tree.ChildKey(v.GroupID, v.ID))
 		v.GroupID = ""
 	}

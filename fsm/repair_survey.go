@@ -204,7 +204,7 @@ func (c ReportFound) correctedGroup(s *State, cl *Cluster, found GroupFound, m M
 // correctedVolume returns the corrected record of a volume. An operation that is owed decides by itself.
 func (c ReportFound) correctedVolume(s *State, cl *Cluster, found VolumeFound) (_ *Volume, changed bool) {
 	v, _, err := s.editVolume(found.ID)
-	if err != nil || v.clusterName() != cl.Name || v.busy() || v.unadopted() {
+	if err != nil || v.ClusterName() != cl.Name || v.busy() || v.unadopted() {
 		return nil, false
 	}
 

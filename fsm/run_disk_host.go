@@ -21,7 +21,7 @@ func (s *State) MayUseDisks(host, server string) bool {
 // isDiskHostCurrent reports whether the record of a disk can be trusted to name its host. No member tracks
 // the disks during a run, so the run's own record of the server must then agree.
 func (s *State) isDiskHostCurrent(v *Volume) bool {
-	r, _ := s.OpenRun(v.clusterName())
+	r, _ := s.OpenRun(v.ClusterName())
 	if r.State != RunRunning { //mutant:disk-host-trusted-during-a-run
 		return true
 	}

@@ -53,7 +53,7 @@ func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage
 			return s.hasDisksIn(instance, clusters)
 		}
 		v, exists := s.volumes.Get(id)
-		return exists && v.replicated && slices.Contains(clusters, v.clusterName())
+		return exists && v.replicated && slices.Contains(clusters, v.ClusterName())
 	}
 
 	diskHosts, hasDisks := s.diskWriters(clusters, backendID)
@@ -83,7 +83,7 @@ func (s *State) GuardCoverage(clusters []string, backendID string) GuardCoverage
 // have any such disk.
 func (s *State) diskWriters(clusters []string, backendID string) (hosts []string, hasDisks bool) {
 	for v := range s.Disks() {
-		if !v.Replicated || !slices.Contains(clusters, v.clusterName()) {
+		if !v.Replicated || !slices.Contains(clusters, v.ClusterName()) {
 			continue
 		}
 		hasDisks = true
@@ -159,7 +159,7 @@ func (s *State) ExemptVolumes() map[string][]string {
 
 		// The volume is exempt if its cluster cannot fail over, or if it is at the host's own site. Many
 		// attachments share that answer, so it is cached.
-		at := placement{v.clusterName(), a.Site, g.Site}
+		at := placement{v.ClusterName(), a.Site, g.Site}
 		if _, decided := staysWithHost[at]; !decided {
 			staysWithHost[at] = len(s.Targets(at.cluster)) == 0 || s.PhysicalSite(at.cluster, at.backendID) == g.Site
 		}

@@ -49,5 +49,5 @@ func (s *State) appendExemptDisks(exempt []string, g *Guard) []string {
 
 // hasDisksIn reports whether one of some clusters has the records of an instance's disks.
 func (s *State) hasDisksIn(instance string, clusters []string) bool {
-	return slices.ContainsFunc(s.DisksOf(instance), func(v Volume) bool { return slices.Contains(clusters, v.clusterName()) })
+	return slices.ContainsFunc(s.DisksOf(instance), func(v Volume) bool { return slices.Contains(clusters, v.ClusterName()) })
 }

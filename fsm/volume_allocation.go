@@ -65,7 +65,7 @@ func (s *State) portionOf(r *record) portion {
 		return portion{}
 	}
 	growth, _ := s.growing.Get(r.id)
-	p := portion{Volumes: 1, GiB: r.size + growth, Pending: growth, cluster: r.clusterName()}
+	p := portion{Volumes: 1, GiB: r.size + growth, Pending: growth, cluster: r.ClusterName()}
 	if r.status == StatusCreating && !more.nominal {
 		p.Pending = p.GiB
 	}

@@ -92,7 +92,7 @@ func (s *State) connect(a *Attachment, v *Volume) { a.Site, a.SiteEpoch = s.reac
 
 // reach returns where servers reach a volume, and the epoch that led there.
 func (s *State) reach(v *Volume) (site string, epoch uint64) {
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	switch {
 	case !ok:
 		return "", 0

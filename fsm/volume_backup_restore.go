@@ -65,7 +65,7 @@ func (s *State) prepareCreateFromBackup(v *Volume, backup string) error {
 }
 
 func (s *State) checkRestore(v *Volume, backup string) error {
-	if err := s.CheckRestoreInto(v.clusterName(), v.Size, backup); err != nil {
+	if err := s.CheckRestoreInto(v.ClusterName(), v.Size, backup); err != nil {
 		return err
 	}
 	b, _ := s.VolumeBackup(backup)

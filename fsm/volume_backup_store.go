@@ -93,7 +93,7 @@ func (s *State) storesOf(cluster string) ([]BackupStore, error) {
 // If the member can use none, the backup waits for the most preferred one. If some stores are in the
 // requested zone, it chooses only among those.
 func (s *State) storeFor(v *Volume, zone, host string) (BackupStore, error) {
-	stores, err := s.storesOf(v.clusterName())
+	stores, err := s.storesOf(v.ClusterName())
 	if err != nil {
 		return BackupStore{}, err
 	}

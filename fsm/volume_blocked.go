@@ -16,7 +16,7 @@ func (s *State) BlockedVolumes(cluster string) iter.Seq[Divergence] {
 	return func(yield func(Divergence) bool) {
 		for d := range tree.Values(s.divergences) {
 			v, _ := s.Volume(d.VolumeID)
-			if v.Blocked != 0 && v.Site == d.Site && v.clusterName() == cluster && v.HasTenantData() && !yield(d) {
+			if v.Blocked != 0 && v.Site == d.Site && v.ClusterName() == cluster && v.HasTenantData() && !yield(d) {
 				return
 			}
 		}
@@ -150,7 +150,7 @@ func (c AcceptVolume) check(s *State, v *Volume, d *Divergence) error {
 	case v.Blocked == 0:
 		return refuseField(ErrConflict, VolumeNotBlocked, "volume_id", v.ID)
 	case d.Mixed:
-		return refuseField(ErrConflict, VolumeOfTwoProjects, "volume_id", v.ID, v.clusterName())
+		return refuseField(ErrConflict, VolumeOfTwoProjects, "volume_id", v.ID, v.ClusterName())
 	case offered: //mutant:accepted-volume-still-on-offer
 		return refuseField(ErrConflict, BlockedVolumeOffered, "volume_id", v.ID, offer.ID)
 	case !slices.Equal(c.Causes, d.Causes.Names()):

@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"cmp"
 	"fmt"
 	"testing"
 
@@ -94,7 +93,7 @@ func (h *history) checkAllocation() {
 	}
 	for _, v := range everyVolume(h.s) {
 		for key, sum := range want {
-			if !v.Uncreated && key[0] == cmp.Or(v.Cluster, v.Host) && (key[1] == "" || key[1] == v.PoolName()) {
+			if !v.Uncreated && key[0] == v.ClusterName() && (key[1] == "" || key[1] == v.PoolName()) {
 				want[key] = fsm.Allocation{Volumes: sum.Volumes + 1, GiB: sum.GiB + v.Size + growth[v.ID]}
 			}
 		}

@@ -38,7 +38,7 @@ func (c CreateVolume) apply(s *State, m Meta) error {
 		return err
 	}
 
-	op := &Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}
+	op := &Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.ClusterName(), Image: c.Image, Job: Job{BackupID: c.BackupID}}
 	copiesData := v.SnapshotID != "" || v.SourceVolumeID != "" || c.BackupID != ""
 	if !copiesData {
 		op.Untyped = c.Untyped
@@ -130,7 +130,7 @@ func (s *State) admitVolume(v *Volume, m Meta) error {
 		return err
 	}
 
-	cl, _ := s.clusters.Get(v.clusterName())
+	cl, _ := s.clusters.Get(v.ClusterName())
 	if err := cl.enabled(); err != nil {
 		return err
 	}
@@ -363,13 +363,13 @@ func (c ExtendVolume) apply(s *State, m Meta) error {
 	if err := s.checkQuota(record, Usage{Gigabytes: growth}); err != nil {
 		return err
 	}
-	if cl, ok := s.clusters.Get(record.clusterName()); ok {
+	if cl, ok := s.clusters.Get(record.ClusterName()); ok {
 		if err := cl.enabled(); err != nil {
 			return err
 		}
 	}
-	if !c.Room.hasCapacity(s, record.clusterName(), growth) {
-		return poolsFilled(record.clusterName())
+	if !c.Room.hasCapacity(s, record.ClusterName(), growth) {
+		return poolsFilled(record.ClusterName())
 	}
 
 	op := &Operation{Kind: OpExtendVolume, Size: c.Size, Reserved: Usage{Gigabytes: growth}, Host: s.ownerFor(record, c.Host)}

@@ -32,7 +32,7 @@ func (r comparedReplica) compare(other comparedReplica) int {
 // AtRisk reports whether replication can damage the changed data of a volume. In a cluster with such volumes,
 // that includes those which the driver has not compared yet.
 func (s *State) AtRisk(v *Volume) bool {
-	return s.ClusterVerification(v.clusterName()).AtRisk && s.MayBeAtRisk(v.ID)
+	return s.ClusterVerification(v.ClusterName()).AtRisk && s.MayBeAtRisk(v.ID)
 }
 
 // MayBeAtRisk is false once the driver has compared a volume, and has reported no risk.
@@ -44,7 +44,7 @@ func (s *State) MayBeAtRisk(volume string) bool {
 // ChangesComparedAt returns a time until which all changes that had reached a replica were found equal, or were
 // repaired. It returns 0 if no such time is known. Until the first full pass, it covers only the changes since status.Since.
 func (s *State) ChangesComparedAt(v *Volume, status VerificationStatus) Time {
-	record := s.ClusterVerification(v.clusterName()).Changes
+	record := s.ClusterVerification(v.ClusterName()).Changes
 	if record == nil || status.Since > record.Covers { //mutant:new-replica-counts-as-compared
 		return 0
 	}

@@ -24,7 +24,7 @@ func (s *State) equalSites(v *Volume, snapshot string) []string {
 	}
 
 	// After a forced failover, a reprotect may copy the snapshot to the other sites again.
-	cluster := s.ClusterVerification(v.clusterName())
+	cluster := s.ClusterVerification(v.ClusterName())
 	return slices.DeleteFunc(slices.Clone(record.Sites), func(site string) bool {
 		return record.Index < cluster.ForcedIn && site != cluster.ForcedTo
 	})

@@ -95,7 +95,7 @@ func (s *State) AwaitsCheck(v *Volume) bool {
 	if v.Disk == nil || !v.Follows() {
 		return false
 	}
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	return v.Disk.SiteEpoch != cl.SiteEpoch
 }
 
@@ -286,7 +286,7 @@ func (s *State) clusterOfDiskReport(host string, epoch uint64, instance string) 
 	if !s.admitsLook(host, epoch) {
 		return nil, overtaken()
 	}
-	if known := s.DisksOf(instance); len(known) > 0 && known[0].clusterName() != cl.Name {
+	if known := s.DisksOf(instance); len(known) > 0 && known[0].ClusterName() != cl.Name {
 		return nil, refuseField(ErrExists, VolumeExists, "id", known[0].ID)
 	}
 	return cl, nil

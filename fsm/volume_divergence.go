@@ -141,7 +141,7 @@ func (s *State) noteChange(v *Volume, causes DivergenceCauses, m Meta) {
 		return
 	}
 	seen, _ := s.derive(v)
-	for _, site := range s.BackendIDs(v.clusterName()) {
+	for _, site := range s.BackendIDs(v.ClusterName()) {
 		if site == seen.Site {
 			continue
 		}
@@ -180,7 +180,7 @@ func (s *State) noteFormerReplica(v *Volume, m Meta) {
 // noteFirstCopy records that a volume with data has begun to replicate. A driver with the capability
 // Ancestry promotes no incomplete first copy, and needs no record.
 func (s *State) noteFirstCopy(v *Volume, m Meta) {
-	if can, _ := s.Abilities(v.clusterName()); !can.Ancestry {
+	if can, _ := s.Abilities(v.ClusterName()); !can.Ancestry {
 		s.noteChange(v, CauseFirstCopy, m)
 	}
 }
@@ -198,7 +198,7 @@ func (s *State) noteFilled(v *Volume, op *Operation, m Meta) {
 
 	// The replica of a clone shares the blocks of its source's replica. Where replication can leave erased
 	// data in those, the clone is as unsafe as its source.
-	if !v.Replicated || !s.ClusterVerification(v.clusterName()).AtRisk {
+	if !v.Replicated || !s.ClusterVerification(v.ClusterName()).AtRisk {
 		return
 	}
 	for _, inherited := range s.DivergencesOf(source) {

@@ -87,7 +87,7 @@ func (s *State) endSurveyedDoubts(cl *Cluster, unreached []string) {
 	for _, d := range slices.Collect(s.Doubts()) {
 		v, _ := s.Volume(d.VolumeID)
 		switch {
-		case v.clusterName() != cl.Name, slices.Contains(unreached, v.Site):
+		case v.ClusterName() != cl.Name, slices.Contains(unreached, v.Site):
 		case v.Uncreated && len(unreached) == 0:
 			s.doubts.Delete(v.ID)
 		case can.Owners:

@@ -79,7 +79,7 @@ func (c KeepExport) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if v.clusterName() != cluster {
+	if v.ClusterName() != cluster {
 		return overtaken()
 	}
 

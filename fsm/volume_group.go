@@ -312,7 +312,7 @@ func (c EditGroup) checkMoves(s *State, g *Group) error {
 			return s.refuseMigrating(&v)
 		case adds && v.GroupID != "":
 			return refuseField(ErrConflict, VolumeInAnotherGroup, "add_volumes", id, v.GroupID)
-		case adds && v.clusterName() != g.Cluster:
+		case adds && v.ClusterName() != g.Cluster:
 			return refuseField(ErrConflict, VolumeOfAnotherCluster, "add_volumes", id, g.Cluster)
 		case !adds && v.GroupID != g.ID:
 			return refuseField(ErrConflict, VolumeNotInGroup, "remove_volumes", id, g.ID)
@@ -356,8 +356,8 @@ func (s *State) joinGroup(v *Volume) error {
 		return noGroup(v.GroupID)
 	case g.Status == GroupDeleting || g.Status == GroupErrorDeleting || g.Status.changing():
 		return groupRefusal(g, GroupTakesNoVolumes, g.Status)
-	case g.Cluster != v.clusterName():
-		return refuseField(ErrConflict, GroupOfAnotherCluster, "group_id", g.ID, g.Cluster, v.clusterName())
+	case g.Cluster != v.ClusterName():
+		return refuseField(ErrConflict, GroupOfAnotherCluster, "group_id", g.ID, g.Cluster, v.ClusterName())
 	case len(s.GroupVolumes(g.ID)) >= maxGroupVolumes:
 		return refuseField(ErrTooLarge, GroupFull, "group_id", g.ID, maxGroupVolumes)
 	}

@@ -93,7 +93,7 @@ func (c UploadVolume) Check(s *State) error {
 	if v.Status != StatusAvailable && (v.Status != StatusInUse || !c.Force) {
 		return statusRefusal(v.Status, StatusAvailable)
 	}
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	return cmp.Or(s.Supports(c), v.refuseUnadopted(), s.refuseMigrating(&v), s.serves(&cl))
 }
 

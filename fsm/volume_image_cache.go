@@ -65,7 +65,7 @@ func (c CreateVolume) fillCache(s *State, v *Volume, limit ImageCache, m Meta) {
 	exceedsCache := limit.GiB > 0 && entry.Size > limit.GiB
 	overfillsPool := func(choice Choice) bool {
 		isVolumesPool := choice.Host == v.Host && choice.Room.Pool == v.Pool
-		return isVolumesPool && !choice.Room.hasCapacity(s, v.clusterName(), entry.Size)
+		return isVolumesPool && !choice.Room.hasCapacity(s, v.ClusterName(), entry.Size)
 	}
 	if exceedsCache || slices.ContainsFunc(c.Choices, overfillsPool) {
 		return
@@ -73,7 +73,7 @@ func (c CreateVolume) fillCache(s *State, v *Volume, limit ImageCache, m Meta) {
 	if cmp.Or(entry.checkNew(), s.placeVolume(&entry, m)) != nil {
 		return
 	}
-	s.evictFromCache(v.clusterName(), limit, entry.Size, m)
+	s.evictFromCache(v.ClusterName(), limit, entry.Size, m)
 
 	entry.Role = RoleCache
 	entry.Cached = c.Image.cacheKey()
@@ -82,7 +82,7 @@ func (c CreateVolume) fillCache(s *State, v *Volume, limit ImageCache, m Meta) {
 	s.addVolume(&entry)
 
 	// The creation of the volume itself is operation 0 of this log entry.
-	fill := &Operation{Kind: OpCreateVolume, VolumeID: entry.ID, Host: v.Host, Cluster: v.clusterName(), Image: c.Image}
+	fill := &Operation{Kind: OpCreateVolume, VolumeID: entry.ID, Host: v.Host, Cluster: v.ClusterName(), Image: c.Image}
 	s.oweNth(fill, 1, m)
 }
 
@@ -108,7 +108,7 @@ func (s *State) cacheEntries(cluster string) (entries []Volume) {
 	s.internal.Scan(func(id string, _ struct{}) bool {
 		v, _ := s.stored(id)
 		_, lost := s.lostAt(&v)
-		if v.Role == RoleCache && v.clusterName() == cluster && !lost {
+		if v.Role == RoleCache && v.ClusterName() == cluster && !lost {
 			entries = append(entries, v)
 		}
 		return true

@@ -78,7 +78,7 @@ func (c DeleteRemains) apply(s *State, m Meta) error {
 
 	v.Role = RoleRemains
 	v.Cached = ""
-	op := &Operation{Kind: OpDeleteVolume, VolumeID: v.ID, Cluster: v.clusterName(), Host: s.ownerFor(v, "")}
+	op := &Operation{Kind: OpDeleteVolume, VolumeID: v.ID, Cluster: v.ClusterName(), Host: s.ownerFor(v, "")}
 	s.oweAs(v, StatusDeleting, op, m)
 	return nil
 }
@@ -90,7 +90,7 @@ func (s *State) mayDeleteRemains(v *Volume) bool {
 		return false
 	}
 
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	_, lost := s.lostAt(v)
 	if lost || s.serves(&cl) != nil || s.ownerFor(v, "") == "" {
 		return false // no member can reach the volume

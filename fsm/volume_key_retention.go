@@ -92,7 +92,7 @@ func (s *State) retireKey(v *Volume, cause KeyRetirement, at Time) {
 	seen, _ := s.derive(v)
 	k := &RetiredKey{
 		RecordID: v.ID, KeyID: v.KeyID, Cause: cause, At: at,
-		Cluster: v.clusterName(), Site: seen.Site, StorageID: cmp.Or(v.NameID, v.ID), VolumeType: v.VolumeType,
+		Cluster: v.ClusterName(), Site: seen.Site, StorageID: cmp.Or(v.NameID, v.ID), VolumeType: v.VolumeType,
 	}
 	if s.has(ordersRetiredKeys) {
 		cl, _ := s.Cluster(k.Cluster)

@@ -44,7 +44,7 @@ func (c ManageVolume) apply(s *State, m Meta) error {
 	}
 
 	// A compute host formats an encrypted volume that has no header, which would erase plain data.
-	op := &Operation{Kind: OpManageVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName()}
+	op := &Operation{Kind: OpManageVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.ClusterName()}
 	t, _ := s.TypeNamed(v.VolumeType)
 	op.ChecksHeader = v.KeyID != "" && t.Encryption.hasHeader() && s.has(checksHeaders)
 	if can, _ := s.Abilities(op.Cluster); op.ChecksHeader && !can.Blocks {

@@ -71,7 +71,7 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 	t, known := s.TypeNamed(cmp.Or(volumeType, v.VolumeType, DefaultTypeName))
 	_, alreadyMigrating := s.migrations.Get(v.ID)
 	snapshots, _ := s.snapshotsIn(v.ID)
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 
 	switch {
 	case !known:
@@ -144,15 +144,15 @@ func (c MigrateVolume) newCopy(s *State, v *Volume, m Meta) (*Volume, error) {
 	if err := cmp.Or(dest.checkNew(), s.admitVolume(dest, m)); err != nil {
 		return nil, err
 	}
-	if dest.Replicated && len(s.Targets(dest.clusterName())) == 0 {
-		return nil, refuseField(ErrConflict, NoReplicationTarget, "new_type", dest.VolumeType, dest.clusterName())
+	if dest.Replicated && len(s.Targets(dest.ClusterName())) == 0 {
+		return nil, refuseField(ErrConflict, NoReplicationTarget, "new_type", dest.VolumeType, dest.ClusterName())
 	}
 	dest.Role = RoleCopy
 	dest.MigrationStatus = copyStatusPrefix + v.ID
-	return dest, s.CheckMigrates(dest.clusterName())
+	return dest, s.CheckMigrates(dest.ClusterName())
 }
 
 func (s *State) migrationEndOf(v *Volume) MigrationEnd {
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	return MigrationEnd{Cluster: cl.Name, SiteEpoch: cl.SiteEpoch}
 }

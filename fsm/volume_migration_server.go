@@ -36,7 +36,7 @@ func (s *State) checkSwap(v *Volume, t *VolumeType) error {
 		return refuseField(ErrConflict, NovaCannotMigrate, "volume_id", v.ID)
 	}
 	if _, stale := s.Stale(a); stale { // Nova would copy from the former primary
-		return refuseField(ErrConflict, MigrationOfAStaleServer, "volume_id", v.ID, v.clusterName())
+		return refuseField(ErrConflict, MigrationOfAStaleServer, "volume_id", v.ID, v.ClusterName())
 	}
 	return nil
 }

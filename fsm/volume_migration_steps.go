@@ -82,7 +82,7 @@ func (s *State) startMigrationOperation(mg *Migration, kind OperationKind, volum
 	op := &Operation{
 		Kind:     kind,
 		VolumeID: volume,
-		Cluster:  v.clusterName(),
+		Cluster:  v.ClusterName(),
 		Host:     s.ownerFor(&v, ""),
 		Job:      Job{Migration: mg.VolumeID, Bandwidth: mg.Bandwidth},
 	}

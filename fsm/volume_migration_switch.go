@@ -16,7 +16,7 @@ func (mg *Migration) switchStorage(s *State, m Meta) {
 	other.takeStorage(&source)
 	s.passSchedules(&source, v)
 	s.setCreationZone(v, s.creationZone(&source))
-	if v.clusterName() != source.clusterName() || !source.Replicated {
+	if v.ClusterName() != source.ClusterName() || !source.Replicated {
 		s.skipFailoverMessages(v, m.At)
 	}
 	v.MigrationStatus = migrated
@@ -94,7 +94,7 @@ func (mg *Migration) finish(s *State, m Meta) {
 	}
 
 	// The migration has waited for the replica at only one target, and with a problem for none.
-	if mg.Switched && (mg.Problem != nil || len(s.BackendIDs(v.clusterName())) > 2) {
+	if mg.Switched && (mg.Problem != nil || len(s.BackendIDs(v.ClusterName())) > 2) {
 		s.noteChange(v, CauseFirstCopy, m)
 	}
 

@@ -206,9 +206,9 @@ func (s *State) begin(v *Volume, op *Operation, m Meta) error {
 
 // admitOperation fills in the volume and the cluster of an operation, or returns why it cannot begin now.
 func (s *State) admitOperation(v *Volume, op *Operation) error {
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	if !ok || op.Host == "" {
-		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
+		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.ClusterName())
 	}
 	if err := s.serves(cl); err != nil {
 		return err
@@ -249,7 +249,7 @@ func (s *State) ownerFor(v *Volume, asked string) string {
 	if !s.has(prefersAbleMembers) {
 		return s.oldOwnerFor(v, asked)
 	}
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	if !ok {
 		return ""
 	}

@@ -36,7 +36,7 @@ func (s *State) lostAt(v *Volume) (site string, lost bool) {
 // suggests would fail.
 func (s *State) refuseLost(v *Volume) error {
 	site, lost := s.lostAt(v)
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	if !lost || !ok { //mutant:lost-volume-deleted
 		return nil
 	}
@@ -58,7 +58,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 	if err != nil {
 		return err
 	}
-	if cl, ok := s.clusters.Get(v.clusterName()); ok {
+	if cl, ok := s.clusters.Get(v.ClusterName()); ok {
 		if err := s.serves(cl); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (s *State) pendingAt(v *Volume) string {
 
 // activeSiteOf returns the site of a volume's group, or else that of its cluster.
 func (s *State) activeSiteOf(v *Volume) string {
-	cl, _ := s.Cluster(v.clusterName())
+	cl, _ := s.Cluster(v.ClusterName())
 	return cl.siteOf(s.replicaGroup(v)).backend
 }
 
@@ -135,9 +135,9 @@ func (s *State) activeSiteOf(v *Volume) string {
 func (s *State) noteMissed(r *record) {
 	switch {
 	case r.replicated && r.backend != "":
-		s.missed.Set(tree.ChildKey(r.clusterName(), r.id), r.backend)
+		s.missed.Set(tree.ChildKey(r.ClusterName(), r.id), r.backend)
 	case s.missed.Len() > 0:
-		s.missed.Delete(tree.ChildKey(r.clusterName(), r.id))
+		s.missed.Delete(tree.ChildKey(r.ClusterName(), r.id))
 	}
 }
 
@@ -166,7 +166,7 @@ func (s *State) countMissed(cluster string) (n uint64) {
 
 // bound returns the key of a volume in boundVolumes, the index of the volumes that only one site stores.
 func (r *record) bound(id string) string {
-	return tree.ChildKey(tree.ChildKey(r.clusterName(), r.backend), id)
+	return tree.ChildKey(tree.ChildKey(r.ClusterName(), r.backend), id)
 }
 
 // noteBound adds a volume to boundVolumes if only one site stores it.

@@ -73,8 +73,8 @@ func (s *State) changeHands(id string, to owner, m Meta) {
 
 // tellOwner has the storage keep a volume's new owner. Only the storage knows it once all nodes are lost.
 func (s *State) tellOwner(v *Volume, m Meta) {
-	if can, _ := s.Abilities(v.clusterName()); can.Owners {
-		s.owe(&Operation{Kind: OpRecordOwner, VolumeID: v.ID, Cluster: v.clusterName(), Host: s.ownerFor(v, "")}, m)
+	if can, _ := s.Abilities(v.ClusterName()); can.Owners {
+		s.owe(&Operation{Kind: OpRecordOwner, VolumeID: v.ID, Cluster: v.ClusterName(), Host: s.ownerFor(v, "")}, m)
 	}
 }
 

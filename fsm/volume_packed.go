@@ -228,11 +228,12 @@ func (r *record) rare() *rareFields {
 	return r.optional.rare
 }
 
-func (r *record) clusterName() string { return clusterNameOf(r.cluster, r.host) }
+func (r *record) ClusterName() string { return clusterNameOf(r.cluster, r.host) }
 
 // before orders records by cluster and id.
 func (r *record) before(other *record) bool {
-	if mine, theirs := r.clusterName(), other.clusterName(); mine != theirs {
+	mine := r.ClusterName()
+	if theirs := other.ClusterName(); mine != theirs {
 		return mine < theirs
 	}
 	return r.id < other.id

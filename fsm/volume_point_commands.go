@@ -129,7 +129,7 @@ func (s *State) IsLeftOver(h *PointHistory, p *Point) bool {
 func (s *State) disksForPoint(cluster string, volumes []string) (disks []PointDisk, ok bool) {
 	for _, id := range sortedSet(slices.Clone(volumes)) {
 		v, _ := s.Volume(id)
-		if v.clusterName() != cluster || !v.CanTakePoint() {
+		if v.ClusterName() != cluster || !v.CanTakePoint() {
 			return nil, false
 		}
 		disks = append(disks, pointDiskOf(&v))

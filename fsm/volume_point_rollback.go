@@ -305,7 +305,7 @@ func (s *State) checkPointSource(v *Volume, from PointSource) error {
 
 		d, covered := p.Disk(from.VolumeID)
 		source, isStored := s.pointVolume(d)
-		fits := v.Size >= d.Size && (v.KeyID == "") == (d.KeyID == "") && v.clusterName() == h.Cluster
+		fits := v.Size >= d.Size && (v.KeyID == "") == (d.KeyID == "") && v.ClusterName() == h.Cluster
 		switch {
 		case !covered || !isStored || !fits || v.ProjectID != d.ProjectID: //mutant:point-copied-for-another-project
 			return refuseField(ErrConflict, PointLacksVolume, "volume_id", from.VolumeID, p.ID, h.Set)

@@ -154,7 +154,7 @@ func (s *State) diskUses(attachments iter.Seq[Attachment], disks iter.Seq[Volume
 			return
 		}
 		use.volume = v.ID
-		use.cluster = v.clusterName()
+		use.cluster = v.ClusterName()
 		use.site = v.Site
 		use.group = v.ReplicaGroup
 		use.choice = v.recoveryChoice()

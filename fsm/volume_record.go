@@ -162,7 +162,9 @@ func (v *Volume) deletion() OperationKind {
 	return OpDeleteVolume
 }
 
-func (v *Volume) clusterName() string { return clusterNameOf(v.Cluster, v.Host) }
+// ClusterName returns the volume's cluster, or its host if that is in no cluster. It is empty if the volume was
+// never placed.
+func (v *Volume) ClusterName() string { return clusterNameOf(v.Cluster, v.Host) }
 
 // Volume returns a volume as the last committed switch leaves it. The volume is in error
 // if it is unreplicated and its site is not active, or if its promotion failed. Its
@@ -180,7 +182,7 @@ func (s *State) Volume(id string) (Volume, bool) {
 // derive returns v with the fields that its cluster determines. It also reports whether
 // the switch has put v out of reach.
 func (s *State) derive(v *Volume) (out Volume, lost bool) {
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	if !ok {
 		return s.merged(v), false
 	}
@@ -256,7 +258,7 @@ func (s *State) volumesOf(cluster string, wanted func(*Volume) bool) iter.Seq[Vo
 		}
 		var v Volume // allocated once
 		s.byCluster.Ascend(&record{cluster: cluster}, func(r *record) bool {
-			if r.clusterName() != cluster {
+			if r.ClusterName() != cluster {
 				return false
 			}
 			if v = r.unpack(); !wanted(&v) {
@@ -290,11 +292,11 @@ func (s *State) indexVolume(v *Volume, r *record) {
 		s.retained.Set(v.expiryKey(), v.ID)
 	case v.Disk != nil:
 		s.disks.Set(v.diskKey(), v.ID)
-		add(s.disksIn, v.clusterName(), 1)
+		add(s.disksIn, v.ClusterName(), 1)
 	case v.Role != "":
 		s.internal.Set(v.ID, struct{}{})
 	}
-	add(s.volumesIn, v.clusterName(), 1)
+	add(s.volumesIn, v.ClusterName(), 1)
 	s.noteBound(v.ID, r)
 	s.noteMissed(r)
 	s.noteAdoption(v)
@@ -350,7 +352,7 @@ func (s *State) removeVolume(v *Volume) {
 		s.byCluster.Delete(old)
 		s.allocate(-1, s.portionOf(old))
 		s.indexes.replace(old, nil)
-		s.missed.Delete(tree.ChildKey(v.clusterName(), v.ID))
+		s.missed.Delete(tree.ChildKey(v.ClusterName(), v.ID))
 		s.boundVolumes.Delete(old.bound(v.ID))
 	}
 
@@ -362,9 +364,9 @@ func (s *State) removeVolume(v *Volume) {
 	}
 	if v.Disk != nil {
 		s.disks.Delete(v.diskKey())
-		add(s.disksIn, v.clusterName(), -1)
+		add(s.disksIn, v.ClusterName(), -1)
 	}
-	add(s.volumesIn, v.clusterName(), -1)
+	add(s.volumesIn, v.ClusterName(), -1)
 }
 
 // add changes a count, and drops it when it is zero.
@@ -421,13 +423,13 @@ func (st VolumeStatus) healthy() bool {
 
 func (s *State) clusterOfVolume(id string) (string, bool) {
 	if r, ok := s.volumes.Get(id); ok {
-		return r.clusterName(), true
+		return r.ClusterName(), true
 	}
 	return "", false
 }
 
 // ZoneOf returns the zone of the site that has a volume, as [State.Volume] returned it.
-func (s *State) ZoneOf(v *Volume) string { return s.Zone(v.clusterName(), v.Site) }
+func (s *State) ZoneOf(v *Volume) string { return s.Zone(v.ClusterName(), v.Site) }
 
 // Follows reports whether a volume, as [State.Volume] returns it, must be open at its site and have
 // a replica at each other one.

@@ -11,7 +11,7 @@ func (s *State) applyReplicaAnswer(v *Volume, hasReplica *bool) {
 	case v.Role == RoleCache: // each site keeps its own cache
 	case s.replicaGroup(v) != nil: // the replica is created when the group's replication is enabled
 	default:
-		v.Replicated = *hasReplica && s.hasTargets(v.clusterName())
+		v.Replicated = *hasReplica && s.hasTargets(v.ClusterName())
 	}
 }
 
@@ -59,7 +59,7 @@ func (s *State) keepConnections(v *Volume, oldSite string, oldEpoch uint64) {
 }
 
 func (c CorrectReplication) check(s *State, v *Volume) error {
-	cl, placed := s.clusters.Get(v.clusterName())
+	cl, placed := s.clusters.Get(v.ClusterName())
 	group, grouped := s.groups.Get(v.GroupID)
 	_, lost := s.derive(v)
 	switch {

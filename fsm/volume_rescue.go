@@ -39,7 +39,7 @@ func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	if b, fromBackup := s.backups.Get(c.BackupID); fromBackup {
 		s.passSchedules(s.originalOf(&v, b), &v)
 	}
-	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.clusterName(), Lost: c.From, Point: c.Point, Job: Job{BackupID: c.BackupID}}, m)
+	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.ClusterName(), Lost: c.From, Point: c.Point, Job: Job{BackupID: c.BackupID}}, m)
 	return nil
 }
 
@@ -68,8 +68,8 @@ func (c RescueVolume) takeSource(s *State, v *Volume) error {
 		}
 		return s.prepareCreateFromBackup(v, c.BackupID)
 	}
-	if s.givenUp(v.clusterName(), c.From.Site) { //mutant:rescue-beside-a-resync
-		return refuseField(ErrConflict, LostWritesGivenUp, "backend_id", c.From.Site, v.clusterName())
+	if s.givenUp(v.ClusterName(), c.From.Site) { //mutant:rescue-beside-a-resync
+		return refuseField(ErrConflict, LostWritesGivenUp, "backend_id", c.From.Site, v.ClusterName())
 	}
 	return checkName("backend_id", c.From.Site)
 }

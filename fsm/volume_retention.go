@@ -38,7 +38,7 @@ func (s *State) isRetained(volume string) bool {
 // expiryKey orders the retained volumes of a cluster by expiry. Those without one come last.
 func (v *Volume) expiryKey() string {
 	expiry := uint64(v.Retention.ExpiresAt) - 1 //nolint:gosec // zero wraps to the greatest value
-	return tree.ChildKey(v.clusterName(), tree.ChildKey(tree.IndexKey(expiry), v.ID))
+	return tree.ChildKey(v.ClusterName(), tree.ChildKey(tree.IndexKey(expiry), v.ID))
 }
 
 // RetainedVolumes yields the retained volumes, by cluster and then by expiry.
@@ -198,7 +198,7 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	if i := slices.IndexFunc(volumes, s.isBusy); i >= 0 {
 		return refuseField(ErrConflict, VolumeBeingPurged, "volume_id", volumes[i])
 	}
-	if err := s.refuseStranding(v.clusterName(), v.VolumeType); err != nil && !v.Replicated {
+	if err := s.refuseStranding(v.ClusterName(), v.VolumeType); err != nil && !v.Replicated {
 		return err
 	}
 

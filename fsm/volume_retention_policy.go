@@ -194,13 +194,13 @@ func (s *State) zoneChanged(v *Volume) bool {
 func (s *State) HomeZone(cluster string) string { return s.Zone(cluster, DefaultBackendID) }
 
 func (s *State) creationZone(v *Volume) string {
-	return cmp.Or(v.CreatedZone, s.HomeZone(v.clusterName()))
+	return cmp.Or(v.CreatedZone, s.HomeZone(v.ClusterName()))
 }
 
 // setCreationZone stores the zone only if it is not the usual one, which keeps most records small.
 func (s *State) setCreationZone(v *Volume, zone string) {
 	v.CreatedZone = ""
-	if s.has(retainsVolumes) && zone != s.HomeZone(v.clusterName()) {
+	if s.has(retainsVolumes) && zone != s.HomeZone(v.ClusterName()) {
 		v.CreatedZone = intern(zone)
 	}
 }

@@ -81,9 +81,9 @@ func (s *State) checkPurge(v *Volume) error {
 	if err := s.refuseLost(v); err != nil {
 		return err
 	}
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	if !ok || s.ownerFor(v, "") == "" {
-		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
+		return refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.ClusterName())
 	}
 	snapshots, err := s.cascade(DeleteVolume{ID: v.ID, Cascade: true})
 	return cmp.Or(err, s.serves(cl), s.refuseHeld("volume_id", append(snapshots, v.ID)...))
@@ -99,7 +99,7 @@ func (s *State) beginPurge(v *Volume, n int, m Meta) {
 		Kind:      v.deletion(),
 		VolumeID:  v.ID,
 		Snapshots: s.VolumeSnapshots(v.ID),
-		Cluster:   v.clusterName(),
+		Cluster:   v.ClusterName(),
 		Host:      s.ownerFor(v, ""),
 	}, n, m)
 }

@@ -31,10 +31,10 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if s.hasType(v, &t) {
 		return refuseField(ErrConflict, VolumeTypeUnchanged, "new_type", c.Type, v.ID, t.Name)
 	}
-	if t.Replicated() && len(s.Targets(v.clusterName())) == 0 {
-		return refuseField(ErrConflict, NoReplicationTarget, "new_type", c.Type, v.clusterName())
+	if t.Replicated() && len(s.Targets(v.ClusterName())) == 0 {
+		return refuseField(ErrConflict, NoReplicationTarget, "new_type", c.Type, v.ClusterName())
 	}
-	if err := s.refuseStranding(v.clusterName(), t.Name); err != nil && !t.Replicated() {
+	if err := s.refuseStranding(v.ClusterName(), t.Name); err != nil && !t.Replicated() {
 		return err
 	}
 
@@ -57,7 +57,7 @@ func (c RetypeVolume) apply(s *State, m Meta) error {
 	if err != nil {
 		return err
 	}
-	if cl, ok := s.clusters.Get(v.clusterName()); ok {
+	if cl, ok := s.clusters.Get(v.ClusterName()); ok {
 		if err := cl.enabled(); err != nil {
 			return err
 		}

@@ -22,7 +22,7 @@ func (c SettleVolumes) apply(s *State, m Meta) error {
 	}
 	owed := s.Settling()
 	for i, id := range c.Volumes {
-		if v, _ := s.Volume(id); v.clusterName() == c.Cluster && v.Follows() && !owed[id] {
+		if v, _ := s.Volume(id); v.ClusterName() == c.Cluster && v.Follows() && !owed[id] {
 			op := &Operation{Kind: OpSettleVolume, VolumeID: id, Cluster: c.Cluster, Host: s.ownerFor(&v, "")}
 			s.noteEnd(op, nil, m) // the failure of an earlier request is over
 			s.oweNth(op, i, m)

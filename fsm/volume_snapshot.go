@@ -157,10 +157,10 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 		return nil, nil, statusRefusal(seen.Status, StatusAvailable)
 	}
 
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	host := s.ownerFor(&v, c.Host)
 	if !ok || host == "" {
-		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.clusterName())
+		return nil, nil, refuseField(ErrConflict, NoServiceLeft, "volume_id", v.ID, v.ClusterName())
 	}
 	err := cmp.Or(
 		s.unlessReplayingOldLog(v.refuseUnadopted()),
@@ -249,10 +249,10 @@ func (s *State) snapshotRemoval(id, asked string) (*Operation, error) {
 	if v.reverting() {
 		return nil, refuseField(ErrConflict, SourceBeingCopied, "snapshot_id", s.LatestSnapshot(v.ID))
 	}
-	cl, ok := s.clusters.Get(v.clusterName())
+	cl, ok := s.clusters.Get(v.ClusterName())
 	host := s.ownerFor(&v, asked)
 	if !ok || host == "" {
-		return nil, refuseField(ErrConflict, NoServiceLeft, "snapshot_id", id, v.clusterName())
+		return nil, refuseField(ErrConflict, NoServiceLeft, "snapshot_id", id, v.ClusterName())
 	}
 
 	op := &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name}

@@ -35,8 +35,8 @@ func (s *State) checkOriginal(v *Volume, from string) error {
 	if err := s.RefuseUnconfirmedOwner(from); err != nil {
 		return err
 	}
-	if source.clusterName() != v.clusterName() {
-		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.clusterName())
+	if source.ClusterName() != v.ClusterName() {
+		return refuseField(ErrConflict, VolumeOfAnotherCluster, "source_volid", from, v.ClusterName())
 	}
 	if v.KeyID+source.KeyID != "" && !s.EncryptionOf(v.VolumeType).Like(s.EncryptionOf(source.VolumeType)) {
 		return refuseField(ErrConflict, EncryptionDiffers, "source_volid", from)

@@ -88,7 +88,7 @@ type stagedResult struct {
 // was promoted.
 func (s *State) merged(v *Volume) Volume {
 	out := *v
-	st, ok := s.staged.Get(v.clusterName())
+	st, ok := s.staged.Get(v.ClusterName())
 	if !ok || st.Epoch == 0 || v.unmade() { //mutant:results-after-the-switch
 		return out
 	}
@@ -115,7 +115,7 @@ func (s *State) merged(v *Volume) Volume {
 
 // dropResult drops the committed result of a volume whose record includes it.
 func (s *State) dropResult(v *Volume) {
-	if st, ok := s.staged.Get(v.clusterName()); ok && st.Epoch != 0 {
+	if st, ok := s.staged.Get(v.ClusterName()); ok && st.Epoch != 0 {
 		st.results.Delete(v.ID)
 	}
 }

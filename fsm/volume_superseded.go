@@ -18,7 +18,7 @@ func BackupSource(backup, original string) string {
 // RescueBlocksUsable reports whether a rescue into a cluster would block a volume that the log takes for usable.
 func (s *State) RescueBlocksUsable(original *Volume, into string) bool {
 	_, isLost := s.LostAt(original.ID)
-	return s.has(protectsByDefault) && original.clusterName() != into && !isLost && original.Blocked == 0
+	return s.has(protectsByDefault) && original.ClusterName() != into && !isLost && original.Blocked == 0
 }
 
 // supersedeOriginal follows the restore of a backup into a volume. If that completes a rescue of a volume which
@@ -31,7 +31,7 @@ func (s *State) supersedeOriginal(rescued *Volume, backup string, m Meta) {
 		return
 	}
 	site, isLost := s.LostAt(original)
-	if !isLost && v.clusterName() == rescued.clusterName() {
+	if !isLost && v.ClusterName() == rescued.ClusterName() {
 		return // a copy of older data, beside a volume that works
 	}
 	d, _ := s.Divergence(original, site)

@@ -62,7 +62,7 @@ func (s *State) Suspects(cluster, group, site string) iter.Seq[Suspect] {
 // wouldPromote reports whether a failover of a group or a cluster to a site would promote a volume's replica.
 func (s *State) wouldPromote(volume, cluster, group, site string) bool {
 	v, _ := s.Volume(volume)
-	return v.clusterName() == cluster && v.Follows() && v.Site != site && (group == "" || v.ReplicaGroup == group)
+	return v.ClusterName() == cluster && v.Follows() && v.Site != site && (group == "" || v.ReplicaGroup == group)
 }
 
 // noteDifference records a finding of the verification. It keeps what drills have found.

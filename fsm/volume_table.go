@@ -97,7 +97,7 @@ func (s *State) decodeVolumes(dec *cbor.Decoder, count uint64) error {
 		s.indexVolume(&v, r)
 		order = append(order, aged{v.Index, r})
 
-		records := clusters.of(r.clusterName())
+		records := clusters.of(r.ClusterName())
 		*records = append(*records, r)
 
 		used := usage.of([2]string{v.chargedProject(), v.VolumeType})

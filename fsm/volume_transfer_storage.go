@@ -72,7 +72,7 @@ func (c AcceptVolume) giveUpStorageTransfer(s *State, v *Volume) error {
 
 // needStorageTransfer records that the storage must give a volume to another owner, if its driver has that call.
 func (s *State) needStorageTransfer(v *Volume, to owner) {
-	if can, _ := s.Abilities(v.clusterName()); !can.Transfers || v.ProjectID == to.project {
+	if can, _ := s.Abilities(v.ClusterName()); !can.Transfers || v.ProjectID == to.project {
 		return
 	}
 	needed := StorageTransfer{VolumeID: v.ID, ProjectID: v.ProjectID, UserID: v.UserID}

@@ -54,6 +54,6 @@ func (s *State) originalOfType(name string) (_ VolumeType, isCopy bool) {
 // mayFallBack reports whether a new volume can take an unreplicated type, and would still be reported as unprotected.
 func (s *State) mayFallBack(v *Volume, t *VolumeType) bool {
 	_, overQuota := s.checkTypeQuota(v, t.Name)
-	isAllowed := s.TypeOpenTo(t, v.ProjectID) && overQuota == nil && s.refuseStranding(v.clusterName(), t.Name) == nil
+	isAllowed := s.TypeOpenTo(t, v.ProjectID) && overQuota == nil && s.refuseStranding(v.ClusterName(), t.Name) == nil
 	return isAllowed && v.GroupID == "" && !t.Replicated() && !t.OptsOut() && !t.Retained
 }

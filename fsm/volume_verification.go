@@ -102,7 +102,7 @@ func (v *VerificationStatus) OverdueAt(p VerificationPolicy) Time {
 // Verifications yields the status of each replica of a volume, as [State.Volume] returns it. It leaves
 // out a former primary until that is reprotected.
 func (s *State) Verifications(v *Volume) iter.Seq[VerificationStatus] {
-	return s.verificationsAt(v, s.replicaSites(v.clusterName()))
+	return s.verificationsAt(v, s.replicaSites(v.ClusterName()))
 }
 
 // ClusterVerifications yields the volumes of a cluster that have replicas, by id, each with its
@@ -123,7 +123,7 @@ func (s *State) ClusterVerifications(cluster string) iter.Seq2[*Volume, []Verifi
 
 func (s *State) verificationsAt(v *Volume, sites []string) iter.Seq[VerificationStatus] {
 	return func(yield func(VerificationStatus) bool) {
-		cl, placed := s.clusters.Get(v.clusterName())
+		cl, placed := s.clusters.Get(v.ClusterName())
 		isUsers := v.HasTenantData() || v.Retained()
 		if !placed || !v.Follows() || !isUsers {
 			return
@@ -213,7 +213,7 @@ func (c ReportVerification) apply(s *State, m Meta) error {
 	sites := s.replicaSites(cl.Name)
 	for _, report := range c.Reports {
 		v, _ := s.Volume(report.VolumeID)
-		if v.clusterName() != cl.Name {
+		if v.ClusterName() != cl.Name {
 			continue
 		}
 		for status := range s.verificationsAt(&v, sites) {
@@ -349,7 +349,7 @@ func (c RequestVerification) checkVolume(s *State, id string) error {
 	if !ok {
 		return noVolume(id)
 	}
-	if v.clusterName() != c.Cluster || len(slices.Collect(s.Verifications(&v))) == 0 {
+	if v.ClusterName() != c.Cluster || len(slices.Collect(s.Verifications(&v))) == 0 {
 		return refuseField(ErrConflict, NoReplicaToVerify, "volume_id", id, c.Cluster)
 	}
 	return nil

@@ -151,12 +151,15 @@ const (
 	Planned = "planned" // loses no data of the clients that are stopped
 )
 
+// ClusterName returns the cluster, or the host of a standalone service.
+func (f Failover) ClusterName() string { return cmp.Or(f.Cluster, f.Host) }
+
 // Subject returns what is failing over: the cluster, the host or the group.
 func (f Failover) Subject() string {
 	if f.Group != "" {
-		return "group " + f.Group + " of " + cmp.Or(f.Cluster, f.Host)
+		return "group " + f.Group + " of " + f.ClusterName()
 	}
-	return cmp.Or(f.Cluster, f.Host)
+	return f.ClusterName()
 }
 
 // Finished reports whether the failover has ended, with or without success.

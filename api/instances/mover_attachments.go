@@ -15,7 +15,7 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 		return err
 	}
 	for _, volume := range t.server.Volumes {
-		if v, _ := w.state.Volume(volume); w.routes[clusterOf(&v)] == nil {
+		if v, _ := w.state.Volume(volume); w.routes[v.ClusterName()] == nil {
 			continue
 		}
 		if a, ok := w.state.Attachment(used[volume]); !ok || !isAttached(a) || w.isStale(a) {
@@ -136,7 +136,7 @@ func (w *stepWorker) attachmentMissing(t *trackedServer, volume string) bool {
 
 func (w *stepWorker) deleteAttachment(ctx context.Context, a fsm.Attachment) error {
 	if v, _ := w.state.Volume(a.VolumeID); a.Connector != "" && w.Disconnect != nil {
-		if err := w.Disconnect(ctx, clusterOf(&v), a); err != nil {
+		if err := w.Disconnect(ctx, v.ClusterName(), a); err != nil {
 			return err
 		}
 	}

@@ -53,7 +53,7 @@ func (w *stepWorker) diskMoveOf(t *trackedServer, action Action) (move DiskMove,
 	move = DiskMove{Cluster: cmp.Or(t.poolCluster, w.Cluster), Server: t.ID, Action: action, Consent: t.diskConsent}
 	records := w.state.DisksOf(t.ID)
 	if len(records) > 0 {
-		move.Cluster = clusterOf(&records[0])
+		move.Cluster = records[0].ClusterName()
 	}
 	cl, _ := w.state.Cluster(move.Cluster)
 	activeHosts := w.hostsAt[site{cl.Name, cl.ActiveBackendID}]

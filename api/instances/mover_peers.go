@@ -68,11 +68,11 @@ func (w *stepWorker) stillOnSourceHost(id string) bool {
 // otherVolumes returns the server's volumes in other clusters than that of this run.
 func (w *stepWorker) otherVolumes(t *trackedServer) (all []fsm.Volume) {
 	for _, id := range t.server.Volumes {
-		if v, ok := w.state.Volume(id); ok && clusterOf(&v) != w.Cluster {
+		if v, ok := w.state.Volume(id); ok && v.ClusterName() != w.Cluster {
 			all = append(all, v)
 		}
 	}
-	if disks := w.replicatedDisks(t.ID); len(disks) > 0 && clusterOf(&disks[0]) != w.Cluster {
+	if disks := w.replicatedDisks(t.ID); len(disks) > 0 && disks[0].ClusterName() != w.Cluster {
 		all = append(all, disks[0])
 	}
 	return all
@@ -81,7 +81,7 @@ func (w *stepWorker) otherVolumes(t *trackedServer) (all []fsm.Volume) {
 // delayByCluster returns why a server must wait for the cluster of one of its other volumes, or nil.
 // No run stops or moves a server before the runs of all its clusters have reached that step.
 func (w *stepWorker) delayByCluster(t *trackedServer, v *fsm.Volume) *delay {
-	cluster := clusterOf(v)
+	cluster := v.ClusterName()
 	step := w.task.Kind
 	peer, hasPeer := w.state.OpenRun(cluster)
 	peerRoute, leavesToo := w.routes[cluster]
@@ -190,7 +190,7 @@ func (t *trackedServer) applyDelay(d *delay) {
 // mergePeerRecords takes over what the runs of a server's other clusters have done to it.
 func (w *stepWorker) mergePeerRecords(t *trackedServer) {
 	for _, v := range w.otherVolumes(t) {
-		run, _ := w.state.OpenRun(clusterOf(&v))
+		run, _ := w.state.OpenRun(v.ClusterName())
 		if other, ok := run.Server(t.ID); ok && !other.State.Settled() {
 			t.RunServer = mergeRecords(t.RunServer, other)
 		}
@@ -227,7 +227,7 @@ func (w *stepWorker) sharingRuns(t *trackedServer) []string {
 	}
 	var ids []string
 	for _, v := range w.otherVolumes(t) {
-		peer, _ := w.state.OpenRun(clusterOf(&v))
+		peer, _ := w.state.OpenRun(v.ClusterName())
 		record, listed := peer.Server(t.ID)
 		if !listed || record.State.Settled() || !w.state.Shares(peer.ID) || slices.Contains(ids, peer.ID) {
 			continue

@@ -169,7 +169,7 @@ func (w *stepWorker) removeLeftovers(ctx context.Context, t *trackedServer) {
 
 	// A migration that is never confirmed leaves Nova's snapshot, which would fail the owner's next resize.
 	if records := w.replicatedDisks(t.ID); len(records) > 0 && w.Disks != nil {
-		_ = w.Disks.PrepareDisks(ctx, DiskMove{Cluster: clusterOf(&records[0]), Server: t.ID, Action: Confirm})
+		_ = w.Disks.PrepareDisks(ctx, DiskMove{Cluster: records[0].ClusterName(), Server: t.ID, Action: Confirm})
 	}
 }
 

@@ -178,15 +178,15 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 	}
 
 	for a := range p.state.EveryAttachment(0) {
-		if v, _ := p.state.Volume(a.VolumeID); a.Instance != "" && p.routes[clusterOf(&v)] != nil {
+		if v, _ := p.state.Volume(a.VolumeID); a.Instance != "" && p.routes[v.ClusterName()] != nil {
 			id := strings.ToLower(a.Instance)
-			own[id] = own[id] || clusterOf(&v) == p.Cluster
+			own[id] = own[id] || v.ClusterName() == p.Cluster
 		}
 	}
 
 	for v := range p.state.Disks() {
 		if id := v.Disk.Owner.ID; p.affectsDisk(&v) {
-			own[id] = own[id] || clusterOf(&v) == p.Cluster
+			own[id] = own[id] || v.ClusterName() == p.Cluster
 		}
 	}
 	return records, own
@@ -195,7 +195,7 @@ func (p *planner) collectServers(recorded recordSource) (records map[string]fsm.
 // affectsDisk reports whether the failover concerns one of Nova's disks. A disk that is not replicated yet stays
 // usable on its host. But if that host is lost with its site, the run must report the instance.
 func (p *planner) affectsDisk(v *fsm.Volume) bool {
-	r, affected := p.routes[clusterOf(v)]
+	r, affected := p.routes[v.ClusterName()]
 	return affected && (v.Replicated || p.hostLostWithSite(v.Disk.Owner.Host, r))
 }
 

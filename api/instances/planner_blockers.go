@@ -184,7 +184,7 @@ func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
 	if v.Blocked != 0 {
 		return blockedVolumeNote(v, detach)
 	}
-	naming := explain.NamingOf(p.state, clusterOf(v))
+	naming := explain.NamingOf(p.state, v.ClusterName())
 	if v.PendingAt != "" {
 		return Note{"volume_lost", fmt.Sprintf("volume %s could not be read at %s, so its failover is pending: ",
 			v.ID, naming.SiteName(v.PendingAt)) + "complete it by the steps of `lockstep status`"}
@@ -217,8 +217,8 @@ func (p *planner) otherClusterBlocker(s *Server, v *fsm.Volume) Note {
 	if p.Forced {
 		flags = ", and --hosts-off if its hosts are powered off"
 	}
-	naming := explain.NamingOf(p.state, clusterOf(v))
+	naming := explain.NamingOf(p.state, v.ClusterName())
 	return Note{"other_cluster", fmt.Sprintf("the instance also uses cluster %s, which is still at %s: "+
 		"fail all clusters of that site over, with --site %s --instances%s",
-		clusterOf(v), naming.SiteName(v.Site), naming.SiteLabel(v.Site), flags)}
+		v.ClusterName(), naming.SiteName(v.Site), naming.SiteLabel(v.Site), flags)}
 }

@@ -27,8 +27,8 @@ func (p *planner) addBystanders(own map[string]bool) {
 // awaitsOtherRun reports whether the run of another cluster answers for a server.
 func (p *planner) awaitsOtherRun(s *Server) bool {
 	return slices.ContainsFunc(p.storageOf(s), func(v fsm.Volume) bool {
-		run, _ := p.state.OpenRun(clusterOf(&v))
-		return clusterOf(&v) != p.Cluster && run.Options.Servers
+		run, _ := p.state.OpenRun(v.ClusterName())
+		return v.ClusterName() != p.Cluster && run.Options.Servers
 	})
 }
 
@@ -45,7 +45,7 @@ func (p *planner) storageOf(s *Server) []fsm.Volume {
 
 // isBystander reports whether a server on a lost host has no storage in the clusters of the question.
 func (p *planner) isBystander(s *Server) bool {
-	isAffected := func(v fsm.Volume) bool { return p.routes[clusterOf(&v)] != nil }
+	isAffected := func(v fsm.Volume) bool { return p.routes[v.ClusterName()] != nil }
 	return p.isOnDeclaredLostHost(s) && !slices.ContainsFunc(p.storageOf(s), isAffected)
 }
 
@@ -58,7 +58,7 @@ func (p *planner) bystanderBlockers(c *candidate) []Note {
 	if len(storage) == 0 {
 		return nil
 	}
-	cluster := clusterOf(&storage[0])
+	cluster := storage[0].ClusterName()
 	return []Note{{"other_cluster", "the instance's host is lost, but it uses cluster " + cluster + ": fail that cluster over " +
 		"if its site is lost, run `lockstep instances recover " + cluster + " --lost-host " + c.Host + "`, and retry"}}
 }

@@ -55,7 +55,7 @@ func (p *planner) inspectReplicas(d *disks, s *Server, record *fsm.RunServer) (u
 		return nil
 	}
 	d.protected = true //mutant:protected-disks-shelved
-	r, affected := p.routes[clusterOf(&records[0])]
+	r, affected := p.routes[records[0].ClusterName()]
 	if !affected {
 		return records[:1]
 	}
@@ -72,7 +72,7 @@ func (p *planner) inspectReplicas(d *disks, s *Server, record *fsm.RunServer) (u
 // absentDisksBlocker returns why the host of a server cannot use its disks, or nil. The planner must find that out,
 // because [DiskGate] is not asked about a server that is only started, or that needs no recovery.
 func (p *planner) absentDisksBlocker(s *Server, record *fsm.RunServer, records []fsm.Volume) *Note {
-	r := p.routes[clusterOf(&records[0])]
+	r := p.routes[records[0].ClusterName()]
 	if !r.targetHosts[s.Host] {
 		return &Note{codeDiskMissing, "compute host " + s.Host + " is at neither site, so its pool for Nova's disks is unknown: " +
 			"return the host to the zone or aggregate that compute_hosts names for its site, and retry"}
@@ -206,7 +206,7 @@ func (p *planner) formerPrimaryFollows(c *candidate) bool {
 	if p.Target != "" {
 		return !p.Forced
 	}
-	return FormerPrimaryFollows(p.state, clusterOf(&c.replicas.records[0]))
+	return FormerPrimaryFollows(p.state, c.replicas.records[0].ClusterName())
 }
 
 // replicaDoubts says that a forced failover may find no complete replica.

@@ -47,8 +47,6 @@ func (c *candidate) needsLocalDisk() bool {
 // disks, and thereby their replicas.
 func (c *candidate) canShelve() bool { return c.server.canShelve() && !c.protected }
 
-func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
-
 // inspectDisks finds out how the failover affects the volumes of a server.
 func (p *planner) inspectDisks(s *Server, record *fsm.RunServer) disks {
 	d := disks{ids: []string{}, localRoot: s.LocalDisk && !record.VolumeRoot}
@@ -58,7 +56,7 @@ func (p *planner) inspectDisks(s *Server, record *fsm.RunServer) disks {
 		if !ok {
 			continue
 		}
-		if r, affected := p.routes[clusterOf(&v)]; !affected {
+		if r, affected := p.routes[v.ClusterName()]; !affected {
 			others = append(others, v)
 		} else if d.route == nil || !d.route.changesHosts() {
 			d.route = r
@@ -78,7 +76,7 @@ func (p *planner) inspectDisks(s *Server, record *fsm.RunServer) disks {
 
 // addUnmovedVolume checks a volume of a cluster that does not fail over. A server must not leave its site.
 func (p *planner) addUnmovedVolume(d *disks, s *Server, v *fsm.Volume) {
-	cluster := clusterOf(v)
+	cluster := v.ClusterName()
 	departs := d.route.sourceHosts[s.Host]
 	at, known := p.hostsAt[site{cluster, v.Site}]
 	switch {
@@ -100,10 +98,10 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 	d.unconnected = d.unconnected || !slices.ContainsFunc(attachments, isConnected)
 
 	changes, stays := p.failoverEffect(v)
-	if _, affected := p.routes[clusterOf(v)]; affected {
+	if _, affected := p.routes[v.ClusterName()]; affected {
 		d.outdated = d.outdated || changes || stale
 	}
-	if clusterOf(v) == p.Cluster {
+	if v.ClusterName() == p.Cluster {
 		d.ids = append(d.ids, v.ID)
 	}
 
@@ -150,8 +148,8 @@ func isConnected(a fsm.Attachment) bool { return isAttached(a) || a.Status == fs
 // failoverEffect reports whether the failover changes how servers reach a volume, and whether the volume stays behind.
 func (p *planner) failoverEffect(v *fsm.Volume) (changes, stays bool) {
 	_, isLeftBehind := p.state.LostAt(v.ID)
-	r, affected := p.routes[clusterOf(v)]
-	alreadySwitched := affected && p.Target == "" && p.activeSite(clusterOf(v)) == r.to
+	r, affected := p.routes[v.ClusterName()]
+	alreadySwitched := affected && p.Target == "" && p.activeSite(v.ClusterName()) == r.to
 	if !affected || alreadySwitched {
 		return isLeftBehind, isLeftBehind
 	}

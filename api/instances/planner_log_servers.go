@@ -39,8 +39,8 @@ func (p *planner) collectUnattachedServers(own map[string]bool) {
 			v, exists := p.state.Volume(volume)
 			if !exists && p.hostLostWithSite(s.Host, p.routes[p.Cluster]) {
 				own[id] = true // nothing tells in which cluster the volume was
-			} else if exists && p.routes[clusterOf(&v)] != nil {
-				own[id] = own[id] || clusterOf(&v) == p.Cluster
+			} else if exists && p.routes[v.ClusterName()] != nil {
+				own[id] = own[id] || v.ClusterName() == p.Cluster
 			}
 		}
 	}

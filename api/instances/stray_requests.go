@@ -91,7 +91,7 @@ func mayGetStrayRequests(state *fsm.State, v *fsm.Volume, a *fsm.Attachment) boo
 		return false
 	}
 	for f := range state.Failovers(0) {
-		if f.Cluster == clusterOf(v) && f.Epoch == a.SiteEpoch && f.SwitchedAt != 0 && f.Mode == fsm.Forced {
+		if f.Cluster == v.ClusterName() && f.Epoch == a.SiteEpoch && f.SwitchedAt != 0 && f.Mode == fsm.Forced {
 			return true
 		}
 	}

@@ -89,7 +89,7 @@ func (p recoveryPoints) ofVolume(s *fsm.State, v *fsm.Volume, target string) tim
 // linkOf returns the link on which a volume replicates to a site.
 func linkOf(s *fsm.State, v *fsm.Volume, target string) link {
 	l := link{backendID: target}
-	if cl, _ := s.Cluster(cmp.Or(v.Cluster, v.Host)); v.Site != cl.ActiveBackendID {
+	if cl, _ := s.Cluster(v.ClusterName()); v.Site != cl.ActiveBackendID {
 		l.group = v.ReplicaGroup
 	}
 	return l

@@ -166,7 +166,7 @@ func (c *replicaCensus) report(replicas []*driverhost.ReplicaStats, linkLag time
 // needsReplica excludes foreign images, internal volumes, and volumes that are being created or deleted.
 func (c *replicaCensus) needsReplica(v *fsm.Volume) bool {
 	leaving := v.Status == fsm.StatusDeleting || v.Status == fsm.StatusUnmanaging
-	return cmp.Or(v.Cluster, v.Host) == c.cluster.Name && v.Follows() && v.HasTenantData() && !leaving
+	return v.ClusterName() == c.cluster.Name && v.Follows() && v.HasTenantData() && !leaving
 }
 
 // newUntil returns until when a volume counts as new, although its replica is not replicating.

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
@@ -30,7 +29,7 @@ func (ms *measurementStore) switchedOf(s *fsm.State, strays []driverhost.Stray, 
 		returned := stray.Twice && slices.ContainsFunc(old, func(o fsm.OldSite) bool {
 			return o.BackendID == stray.OpenAt
 		})
-		if cmp.Or(v.Cluster, v.Host) == cl.Name && v.Follows() && s.Drillable(v.ID) && !returned {
+		if v.ClusterName() == cl.Name && v.Follows() && s.Drillable(v.ID) && !returned {
 			all = append(all, Switched{Stray: stray, VolumeID: v.ID, Site: v.Site})
 		}
 	}

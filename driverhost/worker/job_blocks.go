@@ -34,7 +34,7 @@ func (j *job) describeForDriver(ctx context.Context) (driverhost.BlocksJob, erro
 	records := j.env.records.describer(ctx, j.driver)
 	backup, _ := records.VolumeBackup(j.op.Job.BackupID)
 	volume, _ := records.Volume(cmp.Or(j.op.VolumeID, backup.VolumeID))
-	if cmp.Or(volume.Cluster, volume.Host) != j.op.Cluster {
+	if volume.ClusterName() != j.op.Cluster {
 		return driverhost.BlocksJob{}, fmt.Errorf("volume %s is not in %s", backup.VolumeID, j.op.Cluster)
 	}
 	volume.Size = cmp.Or(volume.Size, j.adoptedGiB)

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -77,12 +76,12 @@ func (h *Host) ManageableSnapshots(
 // knownSnapshots is like [recordConverter.knownVolumes].
 func (d describer) knownSnapshots(cluster string) (known []driverhost.Snapshot) {
 	for sn := range d.Snapshots(0) {
-		if v, _ := d.Volume(sn.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster && sn.Reference == "" {
+		if v, _ := d.Volume(sn.VolumeID); v.ClusterName() == cluster && sn.Reference == "" {
 			known = append(known, d.snapshot(sn.ID))
 		}
 	}
 	for v := range d.RetainedVolumes() {
-		if cmp.Or(v.Cluster, v.Host) == cluster {
+		if v.ClusterName() == cluster {
 			known = append(known, d.snapshots(d.VolumeSnapshots(v.ID))...)
 		}
 	}

@@ -73,7 +73,7 @@ func (pw *periodicWork) attachedVolumeIDs() (ids []string) {
 	s := pw.cfg.State.Applied()
 	cluster := pw.clusterName(s)
 	for a := range s.EveryAttachment(0) {
-		if v, _ := s.Volume(a.VolumeID); cmp.Or(v.Cluster, v.Host) == cluster {
+		if v, _ := s.Volume(a.VolumeID); v.ClusterName() == cluster {
 			ids = append(ids, v.ID)
 		}
 	}

@@ -1,10 +1,6 @@
 package preflight
 
-import (
-	"cmp"
-
-	"github.com/lockstep-storage/lockstep/fsm"
-)
+import "github.com/lockstep-storage/lockstep/fsm"
 
 // KeyReport says for which encrypted volumes a node has got no key from Barbican. The promotion needs
 // none, but a server does when it starts on another host.
@@ -31,7 +27,7 @@ func (s subject) checkKeys() Finding {
 // NeedKeys returns the encrypted volumes that a failover of a cluster or a group would promote.
 func NeedKeys(state *fsm.State, cluster, group string) (volumes []fsm.Volume) {
 	for v := range state.EncryptedVolumes() {
-		if cmp.Or(v.Cluster, v.Host) == cluster && v.Follows() && (group == "" || v.ReplicaGroup == group) {
+		if v.ClusterName() == cluster && v.Follows() && (group == "" || v.ReplicaGroup == group) {
 			volumes = append(volumes, v)
 		}
 	}

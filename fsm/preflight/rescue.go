@@ -111,7 +111,7 @@ func (scope RescueScope) Fallbacks(state *fsm.State, cluster string) (all []Fall
 func (scope RescueScope) FallbackOf(state *fsm.State, cluster, volume string) (Fallback, bool) {
 	finder := backupFinder{state, state.BackupStores()}
 	v, _ := state.Volume(volume)
-	if cmp.Or(v.Cluster, v.Host) != cluster {
+	if v.ClusterName() != cluster {
 		return Fallback{}, false
 	}
 	return finder.fallback(&v, scope)
@@ -225,7 +225,7 @@ func losesPartOf(f *fsm.Failover, restore fsm.VolumeRestore) bool {
 // lastSwitch returns the failover that has moved a volume last, if the history has it.
 func lastSwitch(state *fsm.State, v *fsm.Volume) fsm.Failover {
 	for f := range state.Failovers(0) {
-		if f.Cluster == cmp.Or(v.Cluster, v.Host) && f.SwitchedAt != 0 && (f.Group == "" || f.Group == v.ReplicaGroup) {
+		if f.Cluster == v.ClusterName() && f.SwitchedAt != 0 && (f.Group == "" || f.Group == v.ReplicaGroup) {
 			return f
 		}
 	}

@@ -17,7 +17,7 @@ func (c *Census) backupHealthWarnings() (warnings []string) {
 			"Backup store %s is unavailable, so its backups may be out of reach; to see why, type: lockstep volume backup store list", store))
 	}
 
-	include := func(v *fsm.Volume) bool { return c.Covers[clusterOf(v)] != nil && c.counts(v.ProjectID) }
+	include := func(v *fsm.Volume) bool { return c.Covers[v.ClusterName()] != nil && c.counts(v.ProjectID) }
 	if failing := preflight.CountFailingBackups(c.State, include); failing > 0 {
 		warnings = append(warnings, fmt.Sprintf(
 			"The newest backup of %s has failed or is not restorable; to see why, type: lockstep volume backup list --all-projects",

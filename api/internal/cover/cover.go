@@ -45,7 +45,7 @@ func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protec
 	for v, e := range c.volumes(0) {
 		verdict := verdictOf(e.Cause)
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
-			t.addVolume(c.State, clusterOf(v), e)
+			t.addVolume(c.State, v.ClusterName(), e)
 		}
 	}
 

@@ -31,7 +31,7 @@ func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) instance
 	}
 
 	for v, e := range c.volumes(0) {
-		coverage := all[clusterOf(v)]
+		coverage := all[v.ClusterName()]
 		count(&coverage.Volumes, verdictOf(e.Cause))
 		if e.Cause == preflight.Unsynced {
 			coverage.Unsynced++
@@ -59,8 +59,8 @@ func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) instance
 		if _, stale := c.State.Stale(&a); !stale {
 			continue
 		}
-		if v, _ := c.State.Volume(a.VolumeID); all[clusterOf(&v)] != nil {
-			all[clusterOf(&v)].StaleAttachments++
+		if v, _ := c.State.Volume(a.VolumeID); all[v.ClusterName()] != nil {
+			all[v.ClusterName()].StaleAttachments++
 		}
 	}
 	return all

@@ -73,7 +73,7 @@ func DiskOwners(state *fsm.State, cluster string) []client.InstanceDisks {
 	cl, _ := state.Cluster(cluster)
 	all := []client.InstanceDisks{}
 	for v := range state.Disks() {
-		if clusterOf(&v) != cluster {
+		if v.ClusterName() != cluster {
 			continue
 		}
 
@@ -120,7 +120,7 @@ func addFailoverEffect(in *client.InstanceDisks, state *fsm.State, cl *fsm.Clust
 // DisksOutOfReach counts the disks of Nova that failovers have left at other sites of a cluster.
 func DisksOutOfReach(state *fsm.State, cl *fsm.Cluster) (count uint64) {
 	for v := range state.Disks() {
-		if clusterOf(&v) == cl.Name && isLeftBehind(cl, &v) {
+		if v.ClusterName() == cl.Name && isLeftBehind(cl, &v) {
 			count++
 		}
 	}
@@ -136,7 +136,7 @@ func (c *Census) UnmeasuredInstances(cluster string) int {
 	unmeasured := map[string]bool{}
 	for v := range c.State.Disks() {
 		owner := &v.Disk.Owner
-		isReplicated := clusterOf(&v) == cluster && owner.Stage == fsm.DisksReplicated && owner.Problem == ""
+		isReplicated := v.ClusterName() == cluster && owner.Stage == fsm.DisksReplicated && owner.Problem == ""
 		if isReplicated && c.Covers[cluster].Best(&v).Cause.Doubtful() {
 			unmeasured[owner.ID] = true
 		}
@@ -212,8 +212,8 @@ func isOrphaned(owner *fsm.DiskOwner) bool { return owner.Host == "" && owner.Pr
 func (c *Census) orphanedDiskWarnings() (warnings []string) {
 	orphans := map[string]int{}
 	for v := range c.State.Disks() {
-		if isOrphaned(&v.Disk.Owner) && c.Covers[clusterOf(&v)] != nil && c.counts(v.Disk.Owner.Project) {
-			orphans[clusterOf(&v)]++
+		if isOrphaned(&v.Disk.Owner) && c.Covers[v.ClusterName()] != nil && c.counts(v.Disk.Owner.Project) {
+			orphans[v.ClusterName()]++
 		}
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(orphans)) {

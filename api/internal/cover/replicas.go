@@ -11,7 +11,7 @@ import (
 
 // Disk judges a volume or a disk of Nova, and each of its replicas. It reports false unless the census covers its cluster.
 func (c *Census) Disk(v *fsm.Volume) (client.DiskReport, bool) {
-	cluster := clusterOf(v)
+	cluster := v.ClusterName()
 	judge := c.Covers[cluster]
 	if judge == nil {
 		return client.DiskReport{}, false
@@ -43,7 +43,7 @@ func (c *Census) firstCopyCause(v *fsm.Volume) (client.Cause, bool) {
 	if v.Disk == nil {
 		return client.Cause{}, false
 	}
-	cl, _ := c.State.Cluster(clusterOf(v))
+	cl, _ := c.State.Cluster(v.ClusterName())
 	for _, cause := range c.novaDiskCauses(&cl, v, c.Covers[cl.Name].Best(v)) {
 		if isAboutMissingDiskReplicas(cause) {
 			return c.named(cause), true
@@ -56,7 +56,7 @@ func (c *Census) replica(v *fsm.Volume, site string) client.Replica {
 	if cause, found := c.firstCopyCause(v); found {
 		return client.Replica{Site: site, Verdict: cause.Verdict, Cause: cause}
 	}
-	cluster := clusterOf(v)
+	cluster := v.ClusterName()
 	e := c.Covers[cluster].At(v, site)
 	verified, comparedAt := preflight.NewVerification(c.State, cluster, time.Now()).At(v, site)
 	r := client.Replica{

@@ -134,20 +134,20 @@ func (c *Census) disks(f *forecast) map[string][]disk {
 // attachedDisk reports false unless an attachment gives a server a volume of a cluster that is judged.
 func (c *Census) attachedDisk(a *fsm.Attachment, optOuts preflight.OptOuts) (disk, bool) {
 	v, _ := c.State.Volume(a.VolumeID)
-	if a.Instance == "" || c.Covers[clusterOf(&v)] == nil {
+	if a.Instance == "" || c.Covers[v.ClusterName()] == nil {
 		return disk{}, false
 	}
 	_, stale := c.State.Stale(a)
-	return disk{volume: v.ID, cluster: clusterOf(&v), project: v.ProjectID, stale: stale, optedOut: optOuts.Has(&v)}, true
+	return disk{volume: v.ID, cluster: v.ClusterName(), project: v.ProjectID, stale: stale, optedOut: optOuts.Has(&v)}, true
 }
 
 // novaDisk is like [Census.attachedDisk] for a disk that Nova keeps itself.
 func (c *Census) novaDisk(v *fsm.Volume) (disk, bool) {
 	owner := &v.Disk.Owner
-	if isOrphaned(owner) || c.Covers[clusterOf(v)] == nil {
+	if isOrphaned(owner) || c.Covers[v.ClusterName()] == nil {
 		return disk{}, false
 	}
-	return disk{volume: v.ID, cluster: clusterOf(v), project: owner.Project, stale: c.State.IsDiskStale(v)}, true
+	return disk{volume: v.ID, cluster: v.ClusterName(), project: owner.Project, stale: c.State.IsDiskStale(v)}, true
 }
 
 // judgeServer gives a server the causes that it has in any of its clusters, each once.

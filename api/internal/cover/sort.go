@@ -75,6 +75,6 @@ func (c *Census) addSorted(page *client.VolumeProtections, marker uint64) {
 	}
 	for _, key := range shown {
 		v, _ := c.State.Volume(key.id)
-		page.Volumes = append(page.Volumes, c.row(&v, c.Covers[clusterOf(&v)].Best(&v)))
+		page.Volumes = append(page.Volumes, c.row(&v, c.Covers[v.ClusterName()].Best(&v)))
 	}
 }

@@ -42,7 +42,7 @@ func Verification(state *fsm.State, cluster string, include func(*fsm.Volume) bo
 	}
 
 	for disk := range state.Disks() {
-		if clusterOf(&disk) != cluster || !include(&disk) {
+		if disk.ClusterName() != cluster || !include(&disk) {
 			continue
 		}
 		result := v.Of(&disk).Result

@@ -56,7 +56,7 @@ func (c *Census) listed(before uint64) iter.Seq2[*fsm.Volume, preflight.Exposure
 }
 
 func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtection {
-	cl, _ := c.State.Cluster(clusterOf(v))
+	cl, _ := c.State.Cluster(v.ClusterName())
 	row := client.VolumeProtection{
 		ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: cl.Name, Type: v.VolumeType, Size: v.Size, Status: string(v.Status),
 		Verdict: verdictOf(e.Cause), CreatedAt: v.CreatedAt.Time(), DrilledAt: preflight.DrilledAt(c.State, &cl, v.ID).Time(),
@@ -92,14 +92,12 @@ func (c *Census) volumes(before uint64) iter.Seq2[*fsm.Volume, preflight.Exposur
 	return func(yield func(*fsm.Volume, preflight.Exposure) bool) {
 		var v fsm.Volume // allocated once
 		for v = range c.State.Volumes(before) {
-			if judge := c.Covers[clusterOf(&v)]; judge != nil && c.counts(v.ProjectID) && !yield(&v, judge.Best(&v)) {
+			if judge := c.Covers[v.ClusterName()]; judge != nil && c.counts(v.ProjectID) && !yield(&v, judge.Best(&v)) {
 				return
 			}
 		}
 	}
 }
-
-func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
 
 func verdictOf(cause preflight.Cause) string {
 	switch {

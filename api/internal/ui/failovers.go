@@ -2,7 +2,6 @@ package ui
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -117,7 +116,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, faultOf(err)
 	}
 	l.api.NameVolumes(x.Context(), f.Results.Volumes)
-	l.api.NameDisks(x.Context(), cmp.Or(f.Cluster, f.Host), f.Results.Volumes)
+	l.api.NameDisks(x.Context(), f.ClusterName(), f.Results.Volumes)
 	t := told{story: tell(f, l.at)}
 	if cl, err := l.cluster(f.Cluster + f.Host); err == nil && !f.Finished() {
 		t.Card = new(l.card(cl))

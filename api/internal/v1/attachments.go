@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 
@@ -56,7 +55,7 @@ func attachments(state *fsm.State, before uint64, only string, limit int) (rows 
 		v, _ := state.Volume(a.VolumeID)
 		rows = append(rows, client.Attachment{
 			ID: a.ID, VolumeID: a.VolumeID, VolumeName: v.Name, ProjectID: a.ProjectID, Server: a.Instance, Host: a.HostName,
-			Mountpoint: a.Mountpoint, Site: a.Site, VolumeSite: site, Stale: stale, Naming: web.NamingOf(state, cmp.Or(v.Cluster, v.Host)),
+			Mountpoint: a.Mountpoint, Site: a.Site, VolumeSite: site, Stale: stale, Naming: web.NamingOf(state, v.ClusterName()),
 		})
 	}
 	return rows, next

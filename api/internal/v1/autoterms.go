@@ -181,12 +181,12 @@ func attachedInstances(state *fsm.State, clusters []string) []string {
 	var ids []string
 	for a := range state.EveryAttachment(0) {
 		v, _ := state.Volume(a.VolumeID)
-		if a.Instance != "" && slices.Contains(clusters, cmp.Or(v.Cluster, v.Host)) {
+		if a.Instance != "" && slices.Contains(clusters, v.ClusterName()) {
 			ids = append(ids, a.Instance)
 		}
 	}
 	for v := range state.Disks() {
-		if v.Disk.Owner.Host != "" && slices.Contains(clusters, cmp.Or(v.Cluster, v.Host)) {
+		if v.Disk.Owner.Host != "" && slices.Contains(clusters, v.ClusterName()) {
 			ids = append(ids, v.Disk.Owner.ID)
 		}
 	}

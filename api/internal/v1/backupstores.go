@@ -130,7 +130,7 @@ func listBackupPlacements(x *web.Exchange) (any, error) {
 		store, _ := b.StoreAmong(stores)
 		v, _ := x.State.Volume(b.VolumeID)
 		page = append(page, client.BackupPlacement{
-			ID: b.ID, Store: cmp.Or(store.Name, b.Store), Site: store.Site, VolumeName: v.Name, Naming: web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)),
+			ID: b.ID, Store: cmp.Or(store.Name, b.Store), Site: store.Site, VolumeName: v.Name, Naming: web.NamingOf(x.State, v.ClusterName()),
 		})
 		if len(page) == placementsPerPage {
 			next = strconv.FormatUint(b.Index, 10)

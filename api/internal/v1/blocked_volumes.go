@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -63,7 +62,7 @@ func showBlock(x *web.Exchange) (any, error) {
 	if st, _ := x.State.StorageTransfer(id); st.FailedAt != 0 && v.Blocked == 0 {
 		return client.VolumeBlock{
 			ID: id, Name: explain.VolumeName(&v), Causes: []string{fsm.CauseStorageTransfer},
-			Cluster:    cmp.Or(v.Cluster, v.Host),
+			Cluster:    v.ClusterName(),
 			Site:       v.Site,
 			ProjectID:  v.ProjectID,
 			Acceptable: true,
@@ -77,7 +76,7 @@ func showBlock(x *web.Exchange) (any, error) {
 	d, _ := x.State.Divergence(id, v.Site)
 	return client.VolumeBlock{
 		ID: id, Name: explain.VolumeName(&v), Causes: d.Causes.Names(),
-		Cluster:    cmp.Or(v.Cluster, v.Host),
+		Cluster:    v.ClusterName(),
 		Site:       v.Site,
 		ProjectID:  v.OwningProject(),
 		Acceptable: !d.Mixed,

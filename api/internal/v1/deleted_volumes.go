@@ -52,7 +52,7 @@ func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
 		ID:        v.ID,
 		Name:      v.Name,
 		Project:   v.ProjectID,
-		Cluster:   cmp.Or(v.Cluster, v.Host),
+		Cluster:   v.ClusterName(),
 		Site:      v.Site,
 		Type:      v.VolumeType,
 		Group:     v.GroupID,

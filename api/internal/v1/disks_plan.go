@@ -147,7 +147,7 @@ func (p *diskPlanner) readNova(ctx context.Context, nova instances.Compute, stat
 	listed, err := instances.ListServers(ctx, nova, property)
 	p.instances = slices.DeleteFunc(listed, func(s instances.Server) bool {
 		records := state.DisksOf(s.ID)
-		isInOtherCluster := len(records) > 0 && cmp.Or(records[0].Cluster, records[0].Host) != p.cluster.Name
+		isInOtherCluster := len(records) > 0 && records[0].ClusterName() != p.cluster.Name
 		return s.State == instances.Deleted || isInOtherCluster
 	})
 	return err

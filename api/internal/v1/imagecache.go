@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -18,8 +17,8 @@ func listImageCache(x *web.Exchange) (any, error) {
 	for v := range x.State.InternalVolumes() {
 		if v.Role == fsm.RoleCache {
 			images = append(images, client.CachedImage{
-				Naming:  web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host)),
-				ImageID: v.Name, VolumeID: v.ID, Cluster: cmp.Or(v.Cluster, v.Host), Site: v.Site, Size: v.Size, Usable: v.Status == fsm.StatusAvailable, UsedAt: v.UpdatedAt.Time(),
+				Naming:  web.NamingOf(x.State, v.ClusterName()),
+				ImageID: v.Name, VolumeID: v.ID, Cluster: v.ClusterName(), Site: v.Site, Size: v.Size, Usable: v.Status == fsm.StatusAvailable, UsedAt: v.UpdatedAt.Time(),
 			})
 		}
 	}

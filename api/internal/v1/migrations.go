@@ -51,7 +51,7 @@ func migrationView(state *fsm.State, mg *fsm.Migration) client.Job {
 }
 
 func remainsView(state *fsm.State, v *fsm.Volume) client.Job {
-	view := client.Job{Kind: "clean-up", State: "waiting", VolumeID: v.ID, Cluster: cmp.Or(v.Cluster, v.Host), BeganAt: v.UpdatedAt.Time()}
+	view := client.Job{Kind: "clean-up", State: "waiting", VolumeID: v.ID, Cluster: v.ClusterName(), BeganAt: v.UpdatedAt.Time()}
 	switch site, lost := state.LostAt(v.ID); {
 	case lost:
 		view.Waits = fmt.Sprintf("it is deleted when %s works at site %s again; if that is lost for good, type: lockstep volume forget %s", view.Cluster, site, v.ID)

@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"sync"
 	"time"
 
@@ -83,7 +82,7 @@ func (t viewContext) staleAttachments() map[string]int {
 	for a := range t.EveryAttachment(0) {
 		if _, stale := t.Stale(&a); stale && a.Instance != "" {
 			v, _ := t.Volume(a.VolumeID)
-			count[cmp.Or(v.Cluster, v.Host)]++
+			count[v.ClusterName()]++
 		}
 	}
 	return count
@@ -94,7 +93,7 @@ func (t viewContext) staleDisks() map[string]int {
 	count := map[string]int{}
 	for v := range t.Disks() {
 		if t.IsDiskStale(&v) {
-			count[cmp.Or(v.Cluster, v.Host)]++
+			count[v.ClusterName()]++
 		}
 	}
 	return count

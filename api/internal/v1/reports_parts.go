@@ -104,7 +104,7 @@ func (r *reporter) drills(v *fsm.Volume) []client.DrillFinding {
 		return all
 	}
 	state := r.x.State
-	cluster := cmp.Or(v.Cluster, v.Host)
+	cluster := v.ClusterName()
 	for drill := range state.Drills(cluster) {
 		if found, tested := drill.Drill.Finding(v.ID); tested {
 			all = append(all, findingOf(state, &drill, found.Problem))

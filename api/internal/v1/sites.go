@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -143,7 +142,7 @@ func (h *Handlers) forgetVolume(x *web.Exchange) error {
 	}
 	id := x.Param("id")
 	v, _ := x.State.Volume(id)
-	site := x.SiteID(cmp.Or(v.Cluster, v.Host), x.Param("site"))
+	site := x.SiteID(v.ClusterName(), x.Param("site"))
 	if v.Disk != nil {
 		return web.NewFault(http.StatusConflict, "%s is a disk of instance %s, and its record ends with that instance: delete the instance, "+
 			"or see how to start it on other disks with: lockstep instances list", id, v.Disk.Owner.ID)

@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 
@@ -28,7 +27,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		return err
 	}
 
-	naming := web.NamingOf(x.State, cmp.Or(v.Cluster, v.Host))
+	naming := web.NamingOf(x.State, v.ClusterName())
 	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Snapshots: []client.SnapshotProblem{}}
 	view.Reason = tell(x, x.State.VolumeProblem(id), naming)
 	view.Doubts = doubts(x, &v, naming)

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -123,7 +122,7 @@ func (p *Preflight) WithOtherVetoes(refused error) error {
 
 // Stray returns how a volume was switched at the storage, if a member has seen that.
 func (x *Exchange) Stray(v *fsm.Volume) (preflight.Stray, bool) {
-	all, _ := x.Evidence(cmp.Or(v.Cluster, v.Host), nil).Strays(x.State)
+	all, _ := x.Evidence(v.ClusterName(), nil).Strays(x.State)
 	if i := slices.IndexFunc(all, func(s preflight.Stray) bool { return s.VolumeID == v.ID }); i >= 0 {
 		return all[i], true
 	}

@@ -65,7 +65,7 @@ func blockedNotes(f client.Failover) (notes []string) {
 	}
 	if more := f.Blocked.Count - uint64(len(named)); more > 0 {
 		notes = append(notes, fmt.Sprintf("the failover has also blocked %s; to list them, type: lockstep protection %s --cause blocked",
-			explain.Count(more, "further volume"), cmp.Or(f.Cluster, f.Host)))
+			explain.Count(more, "further volume"), f.ClusterName()))
 	}
 	return notes
 }

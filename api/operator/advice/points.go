@@ -1,7 +1,6 @@
 package advice
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -159,7 +158,7 @@ func pointNotes(f client.Failover) (notes []string) {
 			notes = append(notes, explain.Count(count, "instance")+" "+fmt.Sprintf(format, args...))
 		}
 	}
-	status := "lockstep points status " + cmp.Or(f.Cluster, f.Host)
+	status := "lockstep points status " + f.ClusterName()
 	note(p.Returned, "returned to a recovery point, the oldest from %s; the writes after it are kept: list them with '%s', "+
 		"rescue them with 'lockstep points copy INSTANCE POINT', and then use 'lockstep points discard INSTANCE POINT'",
 		explain.Clock(p.OldestAt), status)

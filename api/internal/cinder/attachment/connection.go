@@ -20,13 +20,13 @@ func accessMode(c kit.Connection) string {
 
 // connects reports whether servers need the storage's driver to reach a volume.
 func connects(x *kit.Exchange, v *fsm.Volume) bool {
-	return x.State.Connects(cmp.Or(v.Cluster, v.Host))
+	return x.State.Connects(v.ClusterName())
 }
 
 // connectedByDriver is like connects for an attachment. While the cluster has no member that has opened its
 // driver, as after the last one was replaced, the stored connector shows that a driver made the connection.
 func connectedByDriver(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) bool {
-	for svc := range x.State.Members(cmp.Or(v.Cluster, v.Host)) {
+	for svc := range x.State.Members(v.ClusterName()) {
 		if svc.Reported.Epoch > 0 {
 			return connects(x, v)
 		}
@@ -58,7 +58,7 @@ func connectionInfo(x *kit.Exchange, v *fsm.Volume, c kit.Connection) (protocol 
 	if !connects(x, v) {
 		return kit.LocalProtocol, localConnection(x, v, accessMode(c)), nil
 	}
-	protocol, data, err = askDriver(x, cmp.Or(v.Cluster, v.Host), c)
+	protocol, data, err = askDriver(x, v.ClusterName(), c)
 	if err != nil {
 		return "", nil, err
 	}
@@ -219,7 +219,7 @@ func endConnections(x *kit.Exchange, v *fsm.Volume, ending []fsm.Attachment, ren
 		c := connectionOf(v, &a)
 		c.Ends = true
 		c.Renews = renews(&a)
-		if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
+		if _, err := x.Connect(x.Context(), v.ClusterName(), c); err != nil {
 			return fmt.Errorf("end the connection of attachment %s: %w", a.ID, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package attachment
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -97,7 +96,7 @@ func terminate(x *kit.Exchange, v *fsm.Volume, c kit.Connection) error {
 	if err := x.Serving(); err != nil {
 		return err
 	}
-	if _, err := x.Connect(x.Context(), cmp.Or(v.Cluster, v.Host), c); err != nil {
+	if _, err := x.Connect(x.Context(), v.ClusterName(), c); err != nil {
 		return fmt.Errorf("end a connection of volume %s: %w", v.ID, err)
 	}
 	return nil

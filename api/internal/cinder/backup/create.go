@@ -102,7 +102,7 @@ func checkSnapshot(x *kit.Exchange, b *fsm.VolumeBackup) error {
 // checkZone refuses an unknown zone, which would become a part of the names in the store.
 func checkZone(state *fsm.State, zone string, v *fsm.Volume) error {
 	zones := placement.Zones(state)
-	offered, _ := state.Abilities(cmp.Or(v.Cluster, v.Host))
+	offered, _ := state.Abilities(v.ClusterName())
 	for _, store := range offered.Stores {
 		if store.Zone != "" {
 			zones[store.Zone] = true

@@ -74,5 +74,5 @@ func leftBehindHint(x *kit.Exchange, v *fsm.Volume) string {
 	if !x.Admin {
 		return hint + "."
 	}
-	return hint + ", or type: lockstep volume backup rescue " + cmp.Or(v.Cluster, v.Host) + " --volume " + v.ID
+	return hint + ", or type: lockstep volume backup rescue " + v.ClusterName() + " --volume " + v.ID
 }

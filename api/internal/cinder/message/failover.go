@@ -128,7 +128,7 @@ func covers(f *fsm.Failover, v *fsm.Volume) bool {
 	if f.Completes { // it names the volumes that it has promoted
 		return f.Recovery != nil && slices.ContainsFunc(f.Recovery.Exceptions, func(e fsm.RecoveryException) bool { return e.VolumeID == v.ID })
 	}
-	return f.Cluster == cmp.Or(v.Cluster, v.Host) && (f.Group == "" || f.Group == v.ReplicaGroup)
+	return f.Cluster == v.ClusterName() && (f.Group == "" || f.Group == v.ReplicaGroup)
 }
 
 // lastSwitchOf returns the newest switch that covers a volume, from a position in the history on, or nil.

@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 
@@ -97,7 +96,7 @@ func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error
 
 // served reports whether any service could still work on the volume.
 func served(x *kit.Exchange, v *fsm.Volume) bool {
-	for range x.State.Members(cmp.Or(v.Cluster, v.Host)) {
+	for range x.State.Members(v.ClusterName()) {
 		return true
 	}
 	return false

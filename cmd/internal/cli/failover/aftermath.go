@@ -25,7 +25,7 @@ func showSites(ctx context.Context, a *term.App, c *client.Client, f client.Fail
 		return // a complete group failover leaves nothing to do
 	}
 
-	name := cmp.Or(f.Cluster, f.Host)
+	name := f.ClusterName()
 	cl, err := c.Cluster(ctx, name)
 	if err != nil {
 		a.Err.Printf("the state of the sites is unknown (%s); to see it, type: lockstep cluster show %s\n", err, name)
@@ -141,7 +141,7 @@ func showStayed(ctx context.Context, a *term.App, c *client.Client, f client.Fai
 	}
 	first := slices.Clone(f.Results.Volumes[:min(len(f.Results.Volumes), most)])
 	c.NameVolumes(ctx, first)
-	c.NameDisks(ctx, cmp.Or(f.Cluster, f.Host), first)
+	c.NameDisks(ctx, f.ClusterName(), first)
 	for _, v := range first {
 		a.Err.Say(fmt.Sprintf("  volume %s: %s", cmp.Or(v.Name, v.ID), cmp.Or(v.Reason, "no reason was given")))
 	}

@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -147,7 +146,7 @@ func failoverShow(ctx context.Context, a *term.App, c *client.Client, id string)
 		return err
 	}
 	c.NameVolumes(ctx, f.Results.Volumes)
-	c.NameDisks(ctx, cmp.Or(f.Cluster, f.Host), f.Results.Volumes)
+	c.NameDisks(ctx, f.ClusterName(), f.Results.Volumes)
 	return a.Show(f, func(w *term.Screen) { printFailover(w, f) })
 }
 

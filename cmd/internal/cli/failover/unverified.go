@@ -1,7 +1,6 @@
 package failover
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
@@ -65,7 +64,7 @@ func printUnverified(w *term.Screen, f client.Failover, volumes []client.Unverif
 		w.Say(whyUnlisted(unlisted))
 	}
 	w.Blank()
-	w.Printf("%s has their intact copies until you reprotect it; once it is back, type: lockstep lost-writes list %s\n", f.SiteName(f.From), cmp.Or(f.Cluster, f.Host))
+	w.Printf("%s has their intact copies until you reprotect it; once it is back, type: lockstep lost-writes list %s\n", f.SiteName(f.From), f.ClusterName())
 }
 
 // whyUnlisted accounts for the volumes that a failover counts, and that its list lacks.

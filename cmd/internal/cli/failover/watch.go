@@ -114,7 +114,7 @@ func printLoss(w *term.Screen, f client.Failover) {
 		w.Say(note)
 	}
 	if leavesWrites(f) {
-		w.Printf("once %s is back, list the affected volumes with: lockstep lost-writes list %s\n", f.SiteName(f.From), cmp.Or(f.Cluster, f.Host))
+		w.Printf("once %s is back, list the affected volumes with: lockstep lost-writes list %s\n", f.SiteName(f.From), f.ClusterName())
 	}
 }
 

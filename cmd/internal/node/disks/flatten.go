@@ -38,7 +38,7 @@ func (f *flattener) beginNext(ctx context.Context, state *fsm.State, cl *fsm.Clu
 	var next *fsm.Volume
 	for v := range state.Disks() {
 		owner := v.Disk.Owner
-		if clusterOf(&v) != cl.Name || owner.Stage != fsm.DisksFlattening || v.Disk.SharedBytes == 0 || v.Site != cl.ActiveBackendID {
+		if v.ClusterName() != cl.Name || owner.Stage != fsm.DisksFlattening || v.Disk.SharedBytes == 0 || v.Site != cl.ActiveBackendID {
 			continue
 		}
 		last := f.outcomes[owner.ID]

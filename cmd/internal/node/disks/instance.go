@@ -1,7 +1,6 @@
 package disks
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -320,5 +319,3 @@ func (in *instance) locate(ctx context.Context, cmd fsm.LocateDisks) error {
 
 // truncated makes a problem fit into the log.
 func truncated(problem string) string { return fmt.Sprintf("%.1000s", problem) }
-
-func clusterOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }

@@ -161,7 +161,7 @@ func (r *round) dueInstances() []string {
 		}
 	}
 	for v := range r.state.Disks() {
-		if clusterOf(&v) == r.Cluster {
+		if v.ClusterName() == r.Cluster {
 			relevant[v.Disk.Owner.ID] = true
 		} else {
 			delete(relevant, v.Disk.Owner.ID)

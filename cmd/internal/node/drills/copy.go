@@ -122,7 +122,7 @@ func (a *attempt) findings(
 		}
 
 		problem := problemOf(c, a.run.Drill.MaxLoss)
-		mustPass := state.Drillable(id) && cmp.Or(v.Cluster, v.Host) == a.run.Cluster
+		mustPass := state.Drillable(id) && v.ClusterName() == a.run.Cluster
 		if problem != "" && (!mustPass || a.diskHasChanged(ctx, before, &v)) {
 			continue
 		}

@@ -1,7 +1,6 @@
 package drills
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -42,7 +41,7 @@ func (a *attempt) diskOwners(state *fsm.State) map[string]fsm.DiskOwner {
 	owners := map[string]fsm.DiskOwner{}
 	for v := range state.Disks() {
 		owner := v.Disk.Owner
-		isInScope := cmp.Or(v.Cluster, v.Host) == a.run.Cluster && asked.Group == "" && (asked.Project == "" || asked.Project == owner.Project)
+		isInScope := v.ClusterName() == a.run.Cluster && asked.Group == "" && (asked.Project == "" || asked.Project == owner.Project)
 		if isInScope && owner.Host != "" {
 			owners[owner.ID] = owner
 		}

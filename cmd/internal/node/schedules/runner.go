@@ -136,7 +136,7 @@ func planRound(state *fsm.State, now fsm.Time) (cmds []fsm.Command) {
 
 	for series := range state.ScheduledSeries() {
 		v := series.Volume()
-		cluster := cmp.Or(v.Cluster, v.Host)
+		cluster := v.ClusterName()
 		if series.IsDue(now) {
 			due = append(due, dueBackup{series.Schedule().Name, v.ID, cluster, series.LastAttempt().Index})
 		}

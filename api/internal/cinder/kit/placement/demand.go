@@ -48,7 +48,7 @@ func OfGroup(state *fsm.State, g *fsm.Group) Place {
 
 // OfVolume returns the place of a volume.
 func OfVolume(state *fsm.State, v *fsm.Volume) Place {
-	cluster := cmp.Or(v.Cluster, v.Host)
+	cluster := v.ClusterName()
 	return Place{Cluster: cluster, Zone: state.ZoneOf(v), Site: v.Site, Pool: v.PoolName(), HomeZone: state.HomeZone(cluster)}
 }
 

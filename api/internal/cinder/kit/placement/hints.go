@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -68,7 +67,7 @@ func placesOf(x *kit.Exchange, asked web.Object, hint string) (places []Place, e
 	for _, id := range ids {
 		var at Place
 		if v, ok := x.State.VisibleVolume(strings.ToLower(id)); ok && x.Sees(v.ProjectID) { //mutant:hint-reveals-a-volume
-			at = Place{Cluster: cmp.Or(v.Cluster, v.Host), Pool: v.PoolName()}
+			at = Place{Cluster: v.ClusterName(), Pool: v.PoolName()}
 		}
 		places = append(places, at)
 	}

@@ -18,7 +18,7 @@ func (e *editor) connect(before, after *side, connections map[string]string) {
 	for _, r := range after.all(fsm.RecordAttachment) {
 		a := r.Attachment
 		imported := before.records[fsm.RecordAttachment][a.ID].Attachment
-		home := homeOf(after.volume(a.VolumeID))
+		home := after.volume(a.VolumeID).ClusterName()
 
 		isUnchanged := imported != nil && sameConnection(imported, a) && before.site(home) == after.site(home)
 		if !a.Connected || isUnchanged {

@@ -80,12 +80,12 @@ func (l losses) inspectPlace(after *side, r fsm.Record, cluster, providerData st
 
 func (l losses) inspectVolume(after *side, r fsm.Record) {
 	v := r.Volume
-	l.inspectPlace(after, r, homeOf(v), v.ProviderData)
+	l.inspectPlace(after, r, v.ClusterName(), v.ProviderData)
 	if v.Partial {
 		l.add(lostPartial, describe(r.Key()))
 	}
 	// Cinder's own failover leaves volumes at the first site, and at no other.
-	if !v.Uncreated && !slices.Contains([]string{"", fsm.DefaultBackendID, after.site(homeOf(v))}, v.BackendID) {
+	if !v.Uncreated && !slices.Contains([]string{"", fsm.DefaultBackendID, after.site(v.ClusterName())}, v.BackendID) {
 		l.add(lostSite, describe(r.Key())+" at "+v.BackendID)
 	}
 }

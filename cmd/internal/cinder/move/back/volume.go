@@ -41,7 +41,8 @@ func parseDriverData(text string) (d driverData, whole bool) {
 }
 
 func (s *side) volumeRows(v *fsm.Volume, shown *fsm.Shown) []row {
-	b, status := s.backends[homeOf(v)], cmp.Or(shown.Status, v.Status)
+	b := s.backends[v.ClusterName()]
+	status := cmp.Or(shown.Status, v.Status)
 	own, _ := parseDriverData(v.ProviderData)
 	values := columns{
 		"id": v.ID, "project_id": v.ProjectID, "user_id": v.UserID, "display_name": label(v.Name), "display_description": label(v.Description),
@@ -81,15 +82,12 @@ func (s *side) volumeRows(v *fsm.Volume, shown *fsm.Shown) []row {
 
 // replication returns not-capable only as Cinder means it: for a volume that a failover has left.
 func (s *side) replication(v *fsm.Volume, shown *fsm.Shown) fsm.ReplicationStatus {
-	left := v.BackendID != "" && v.BackendID != s.site(homeOf(v))
+	left := v.BackendID != "" && v.BackendID != s.site(v.ClusterName())
 	if shown.ReplicationStatus == "" || shown.ReplicationStatus == fsm.ReplicationNotCapable && !left {
 		return fsm.ReplicationDisabled
 	}
 	return shown.ReplicationStatus
 }
-
-// homeOf returns the name of a volume's backend, or "" if it was never placed.
-func homeOf(v *fsm.Volume) string { return cmp.Or(v.Cluster, v.Host) }
 
 // sharedTargets tells compute nodes how to lock. Without a volume to learn it from, they lock.
 func (b backend) sharedTargets() any {
