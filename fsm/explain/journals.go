@@ -9,14 +9,15 @@ import (
 
 // Journals says how large the journals of a site are, and how soon they fill their pool.
 func Journals(j preflight.Journals) string {
-	text := fmt.Sprintf("the journals take %s, and their pool has %s free", byteSize(j.Bytes), byteSize(j.FreeBytes))
+	text := fmt.Sprintf("the journals take %s, and their pool has %s free", ByteSize(j.Bytes), ByteSize(j.FreeBytes))
 	if j.UntilFull > 0 {
 		text += "; at this rate it is full in " + roughSpan(j.UntilFull)
 	}
 	return text
 }
 
-func byteSize(bytes uint64) string {
+// ByteSize formats an amount of data with one decimal, in the largest fitting unit from MiB to TiB.
+func ByteSize(bytes uint64) string {
 	size := float64(bytes) / (1 << 20)
 	for _, unit := range []string{"MiB", "GiB"} {
 		if size < 1024 {

@@ -8,14 +8,11 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Bytes formats an amount of data in the largest fitting unit from MiB to TiB.
+// Bytes is like [explain.ByteSize], but rounds an amount below 1 GiB up to whole MiB.
 func Bytes(n int64) string {
-	const mebibyte, gibibyte, tebibyte = 1 << 20, 1 << 30, 1 << 40
-	switch {
-	case n >= tebibyte:
-		return fmt.Sprintf("%.1f TiB", float64(n)/tebibyte)
-	case n >= gibibyte:
-		return fmt.Sprintf("%.1f GiB", float64(n)/gibibyte)
+	const mebibyte, gibibyte = 1 << 20, 1 << 30
+	if n >= gibibyte {
+		return explain.ByteSize(uint64(n))
 	}
 	return fmt.Sprintf("%d MiB", (n+mebibyte-1)/mebibyte)
 }
