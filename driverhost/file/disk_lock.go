@@ -59,8 +59,7 @@ func lockOpen(f *os.File, path string) error {
 
 // waitLock takes the lock at path as soon as it is free, unless ctx ends first.
 func waitLock(ctx context.Context, path string) (fileLock, error) {
-	const longest = 5 * time.Millisecond
-	for pause := 100 * time.Microsecond; ; pause = min(2*pause, longest) {
+	for tries := 0; ; tries++ {
 		if err := ctx.Err(); err != nil {
 			return fileLock{}, err
 		}
@@ -68,6 +67,7 @@ func waitLock(ctx context.Context, path string) (fileLock, error) {
 		if !errors.Is(err, errLocked) {
 			return l, err
 		}
+		pause := sleep.Backoff(100*time.Microsecond, 5*time.Millisecond, tries)
 		if err := sleep.For(ctx, pause); err != nil {
 			return fileLock{}, fmt.Errorf("waiting for %s: %w", path, err)
 		}

@@ -288,14 +288,14 @@ func (r *remote) call(ctx context.Context, call *driverpb.Call, works bool, invo
 // cancel tells the driver to cancel a call. It repeats that until the call ends, because
 // the message may arrive before the call does. The pauses grow up to longest.
 func (r *remote) cancel(id uint64, longest time.Duration, ended <-chan struct{}) {
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, longest) {
+	for tries := 0; ; tries++ {
 		ctx, stop := context.WithTimeout(r.alive, time.Second)
 		_, err := r.driver.Cancel(ctx, &driverpb.CancelRequest{Id: id})
 		stop()
 		if err != nil {
 			r.logger.Debug("call not cancelled yet", "error", err)
 		}
-		if closedWithin(ended, pause) {
+		if closedWithin(ended, sleep.Backoff(10*time.Millisecond, longest, tries)) {
 			return
 		}
 	}

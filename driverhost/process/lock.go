@@ -35,12 +35,12 @@ func tryLock(path string) (*os.File, error) {
 
 // waitLock retries tryLock until the lock is free or ctx ends.
 func waitLock(ctx context.Context, path string) (*os.File, error) {
-	const longest = 50 * time.Millisecond
-	for pause := time.Millisecond; ; pause = min(2*pause, longest) {
+	for tries := 0; ; tries++ {
 		f, err := tryLock(path)
 		if f != nil || err != nil {
 			return f, err
 		}
+		pause := sleep.Backoff(time.Millisecond, 50*time.Millisecond, tries)
 		if sleep.For(ctx, pause) != nil {
 			return nil, context.Cause(ctx)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 )
 
 const (
@@ -99,10 +100,7 @@ func retryEach(ctx context.Context, images []string, stall time.Duration, try fu
 		}
 
 		// A longer round gets a longer pause, which leaves the OSDs time for the awaited data.
-		select {
-		case <-ctx.Done(): // the next round fails at once
-		case <-time.After(min(retryPause+time.Since(began), time.Second)):
-		}
+		_ = sleep.For(ctx, min(retryPause+time.Since(began), time.Second)) // if ctx has ended, the next round fails at once
 	}
 
 	errs := make([]error, len(images))
@@ -131,10 +129,8 @@ func retryWhile(ctx context.Context, try func() (again bool, err error)) error {
 		if err == nil || !again {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, retryPause) != nil {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
-		case <-time.After(retryPause):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -212,7 +213,7 @@ func (t *pointTaker) noteResult(s *fsm.State, p duePoint, err error) fsm.PointRe
 
 	// Each attempt delays the guest's writes, so the pause doubles up to the interval.
 	failures := t.setbackOf[p.Set].failures + 1
-	pause := min(time.Second<<min(failures, 16), s.PointInterval(t.cluster))
+	pause := sleep.Backoff(time.Second, s.PointInterval(t.cluster), failures)
 	t.setbackOf[p.Set] = pointSetback{failures: failures, until: time.Now().Add(pause)}
 	if !isRetryable(err) || failures > quietTries {
 		report.Problem = sanitizeText(err.Error())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -45,8 +46,9 @@ type changeComparison struct {
 	offset  int64
 	begun   bool
 	dueAt   time.Time
-	pause   time.Duration
 	isEqual bool
+
+	restarts int // after failures
 }
 
 // compareAll takes turns with the comparisons of some replicas, and passes each equal one to confirm.
@@ -91,8 +93,8 @@ func (c *changeComparer) compareAll(
 }
 
 func (c *changeComparison) restartLater() {
-	pause := min(max(2*c.pause, firstComparisonPause), lastComparisonPause)
-	*c = changeComparison{pause: pause, dueAt: time.Now().Add(pause)}
+	pause := sleep.Backoff(firstComparisonPause, lastComparisonPause, c.restarts)
+	*c = changeComparison{restarts: c.restarts + 1, dueAt: time.Now().Add(pause)}
 }
 
 // advance makes the next call of a comparison. After an error, the comparison must begin again.

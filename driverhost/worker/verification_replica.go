@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -107,12 +108,10 @@ func hasStableReplicas(v *fsm.Volume) bool {
 
 func (job *verificationJob) inProgress() bool { return job.pass.BeganIn != 0 }
 
-func doubled(d time.Duration, times int) time.Duration { return d << min(times, 16) }
-
 // postpone follows a call that has failed. The pass continues later.
 func (job *verificationJob) postpone(policy fsm.VerificationPolicy) {
 	job.lane = noLane
-	job.notBefore = time.Now().Add(min(doubled(5*time.Second, job.failedCalls), job.longestPause(policy)))
+	job.notBefore = time.Now().Add(sleep.Backoff(5*time.Second, job.longestPause(policy), job.failedCalls))
 	job.failedCalls++
 }
 
@@ -167,6 +166,6 @@ func (job *verificationJob) repeatLater(unfinished bool, longest time.Duration) 
 		job.failedPasses = 0
 		return
 	}
-	job.notBefore = time.Now().Add(min(doubled(15*time.Second, job.failedPasses), longest))
+	job.notBefore = time.Now().Add(sleep.Backoff(15*time.Second, longest, job.failedPasses))
 	job.failedPasses++
 }

@@ -14,17 +14,17 @@ import (
 
 // backoff returns the pauses between retries. They double from first up to 32 times first.
 type backoff struct {
-	first time.Duration
-	shift uint
+	first  time.Duration
+	pauses int // since the last reset
 }
 
 func newBackoff(first time.Duration) *backoff { return &backoff{first: first} }
 
-func (b *backoff) reset() { b.shift = 0 }
+func (b *backoff) reset() { b.pauses = 0 }
 
 func (b *backoff) next() time.Duration {
-	d := b.first << b.shift
-	b.shift = min(b.shift+1, 5)
+	d := sleep.Backoff(b.first, 32*b.first, b.pauses)
+	b.pauses++
 	return d
 }
 

@@ -1,4 +1,4 @@
-// Package sleep has the cancellable sleep of the host and its drivers.
+// Package sleep has the cancellable sleep and the exponential backoff of the host and its drivers.
 package sleep
 
 import (
@@ -14,4 +14,12 @@ func For(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 	}
 	return ctx.Err()
+}
+
+// maxDoublings keeps a pause from overflowing.
+const maxDoublings = 16
+
+// Backoff returns the pause after a number of earlier pauses. It doubles from first up to longest, at most 16 times.
+func Backoff(first, longest time.Duration, earlier int) time.Duration {
+	return min(first<<min(earlier, maxDoublings), longest)
 }
