@@ -40,7 +40,7 @@ type ShelvedImageCopier struct {
 }
 
 type imageBackoff struct {
-	wait  time.Duration
+	tries int
 	until time.Time
 }
 
@@ -128,8 +128,9 @@ func (c *ShelvedImageCopier) CopyImages(ctx context.Context) error {
 
 // tryCopy reports whether Glance is copying an image now. Whatever happens, the image then leaves its turn to others.
 func (c *ShelvedImageCopier) tryCopy(ctx context.Context, image *instances.StoredImage, stores []string) bool {
-	wait := min(max(2*c.backoffs[image.ID].wait, firstImageBackoff), maxImageBackoff)
-	c.backoffs[image.ID] = imageBackoff{wait: wait, until: time.Now().Add(wait)}
+	tries := c.backoffs[image.ID].tries
+	wait := ticks.Backoff(firstImageBackoff, maxImageBackoff, tries)
+	c.backoffs[image.ID] = imageBackoff{tries: tries + 1, until: time.Now().Add(wait)}
 
 	target, err := c.beginCopy(ctx, image, stores)
 	switch {

@@ -47,17 +47,17 @@ func NewSender(nova *Nova, log Log, logger hclog.Logger) *Sender {
 
 // Run sends events while this node leads, until ctx ends.
 func (s *Sender) Run(ctx context.Context) error {
-	pause := look
-	for ticks.Sleep(ctx, pause) == nil {
+	failures := 0
+	for ticks.Sleep(ctx, ticks.Backoff(look, longestPause, failures)) == nil {
 		err := s.deliver(ctx)
 		if err == nil {
-			pause = look
+			failures = 0
 			continue
 		}
-		if pause == look && ctx.Err() == nil {
+		if failures == 0 && ctx.Err() == nil {
 			s.logger.Warn("event not delivered, trying again", "error", err)
 		}
-		pause = min(2*pause, longestPause)
+		failures++
 	}
 	return nil
 }

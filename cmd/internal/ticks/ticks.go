@@ -34,3 +34,11 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 	return ctx.Err()
 }
+
+// maxDoublings keeps a pause from overflowing.
+const maxDoublings = 16
+
+// Backoff returns the pause after a number of earlier pauses. It doubles from first up to longest, at most 16 times.
+func Backoff(first, longest time.Duration, earlier int) time.Duration {
+	return min(first<<min(earlier, maxDoublings), longest)
+}

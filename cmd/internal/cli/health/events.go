@@ -116,13 +116,14 @@ func handle(ctx context.Context, a *term.App, e changed, run string, last *strin
 	}
 
 	line = append(line, '\n')
-	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
+	for tries := 0; ; tries++ {
 		hook := exec.CommandContext(ctx, "/bin/sh", "-c", run)
 		hook.Stdin, hook.Stdout, hook.Stderr = bytes.NewReader(line), a.Out.Raw(), a.Err.Raw()
 		err := hook.Run()
 		if err == nil {
 			return nil
 		}
+		wait := ticks.Backoff(time.Second, time.Minute, tries)
 		a.Err.Printf("change %d: %v; trying again in %v\n", e.Index, err, wait)
 		if ticks.Sleep(ctx, wait) != nil {
 			return ctx.Err()

@@ -131,7 +131,7 @@ func (w *Webhooks) Run(ctx context.Context) {
 
 func (w *webhook) run(ctx context.Context) {
 	var wait time.Duration
-	pause := firstPause
+	failures := 0
 	for {
 		if ticks.Sleep(ctx, wait) != nil {
 			return
@@ -150,16 +150,17 @@ func (w *webhook) run(ctx context.Context) {
 		w.note(err)
 		wait = pollInterval
 		if err == nil {
-			pause = firstPause
+			failures = 0
 			continue
 		}
 
 		// Back off with jitter, and for at least as long as the receiver has asked.
+		pause := ticks.Backoff(firstPause, longestPause, failures)
 		wait = pause/2 + rand.N(pause)
 		if refused, ok := errors.AsType[*refusedError](err); ok {
 			wait = max(wait, refused.after)
 		}
-		pause = min(2*pause, longestPause)
+		failures++
 	}
 }
 
