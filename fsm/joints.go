@@ -21,7 +21,7 @@ func needs(cmd Command) (format uint8, field string) {
 	if c, ok := cmd.(FinalizeFormat); ok {
 		format = max(format, c.Format)
 	}
-	if c, ok := cmd.(EndOperation); ok && c.Cause == SourceBusy { // an older release would drop this cause
+	if c, ok := cmd.(EndOperation); ok && c.hasCauseOfFormat7() {
 		format = max(format, 7)
 	}
 	if d.format < newestFormat {

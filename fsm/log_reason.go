@@ -456,7 +456,9 @@ const (
 	CopyDiffers        Reason = "copy_differs"
 	ReplicaUnconfirmed Reason = "replica_unconfirmed"
 	DriverCannot       Reason = "driver_cannot"
-	SourceBusy         Reason = "source_busy" // since log format 7
+	SourceBusy         Reason = "source_busy"          // since log format 7
+	OnlySpareKey       Reason = "only_spare_key"       // likewise
+	BackupNotDeletable Reason = "backup_not_deletable" // likewise
 
 	// Drills and promises.
 	DrillNotFound       Reason = "drill_not_found"

@@ -169,3 +169,14 @@ func TestFailuresWaitForTheirFormat(t *testing.T) {
 		t.Errorf("got %q", why)
 	}
 }
+
+// An older release would drop such a cause, and its state would then differ.
+func TestANewCauseWaitsForItsFormat(t *testing.T) {
+	t.Parallel()
+	l := deploymentIn(t, 6)
+	for _, cause := range []fsm.Reason{fsm.SourceBusy, fsm.OnlySpareKey, fsm.BackupNotDeletable} {
+		if l.s.Supports(fsm.EndOperation{Cause: cause}) == nil {
+			t.Errorf("format 6 takes the cause %s", cause)
+		}
+	}
+}

@@ -190,7 +190,7 @@ func (c SteerJob) apply(s *State, _ Meta) error {
 
 // endJob commits what the end of an operation means for its backup.
 func (c EndOperation) endJob(s *State, op *Operation, m Meta) {
-	why := c.why()
+	why := c.whyWithBackup(op)
 	switch {
 	case op.Kind == OpDeleteBackup:
 		s.endBackupDeletion(op, why, m)

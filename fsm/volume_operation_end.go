@@ -117,7 +117,7 @@ func (c EndOperation) endVolume(s *State, op *Operation, cl *Cluster, m Meta) {
 		return
 	}
 
-	e := &ending{State: s, report: c, op: op, v: v, why: c.why(), site: cl.ActiveBackendID, m: m}
+	e := &ending{State: s, report: c, op: op, v: v, why: c.whyWithBackup(op), site: cl.ActiveBackendID, m: m}
 	if e.why == nil && op.hasFlag(removesRecord) {
 		keys := s.keysToPurge(op, v)
 		s.dropWith(op, v)
@@ -162,12 +162,26 @@ func (c EndOperation) why() *Refusal {
 	return driverError(c.Error)
 }
 
+// whyWithBackup is like why, and names the operation's backup if the remedy for the cause needs it.
+func (c EndOperation) whyWithBackup(op *Operation) *Refusal {
+	why := c.why()
+	if why != nil && (why.Reason == OnlySpareKey || why.Reason == BackupNotDeletable) {
+		return refuseField(why.Code, why.Reason, "backup_id", op.Job.BackupID).because(why.Cause)
+	}
+	return why
+}
+
 // Causes returns the reasons for a failed operation that users may see. A driver's own message is hidden from them.
 func Causes() []Reason {
 	return []Reason{
 		KeyUnavailable, SignatureWrong, StorageFull, NoRoomForHeader, CopyDiffers, ReplicaUnconfirmed, DriverCannot, SourceBusy,
-		DataNotEncrypted,
+		DataNotEncrypted, OnlySpareKey, BackupNotDeletable,
 	}
+}
+
+// hasCauseOfFormat7 reports whether an older release would drop the cause.
+func (c EndOperation) hasCauseOfFormat7() bool {
+	return c.Cause == SourceBusy || c.Cause == OnlySpareKey || c.Cause == BackupNotDeletable
 }
 
 // dropWith drops a deleted volume, its attachments, and the snapshots that were deleted

@@ -2,6 +2,7 @@ package backupstore
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -30,6 +31,7 @@ type Store interface {
 	Measure(ctx context.Context, b Backup) (int64, error)
 
 	// Delete removes a backup, finished or not, and no part of another. It succeeds if the backup is gone.
+	// It returns [ErrNotDeletable] for data that it must never touch.
 	Delete(ctx context.Context, b Backup) error
 }
 
@@ -73,6 +75,9 @@ type ChainChecker interface {
 	// CheckParent checks whatever else an incremental backup needs of its parent b.
 	CheckParent(ctx context.Context, b Backup) error
 }
+
+// ErrNotDeletable means that no retry will delete a backup's data. An operator can still drop its record.
+var ErrNotDeletable = errors.New("the backup can only be forgotten")
 
 // BrokenBackupError names the link of a chain that is missing or corrupt, or whose key is gone.
 type BrokenBackupError struct {

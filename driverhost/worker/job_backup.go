@@ -184,8 +184,7 @@ func (j *job) refuseDeletedKey(check *backupCheck) error {
 	if !check.onlySpareKey || key != check.backup.Volume.KeyID {
 		return nil
 	}
-	return fmt.Errorf("the key %s is deleted: to use its spare, type: lockstep volume backup store restore STORE CLUSTER --backup %s",
-		key, check.backup.ID)
+	return WithCause(fsm.OnlySpareKey, fmt.Errorf("the key %s is deleted, and only a restore of the store uses its spare", key))
 }
 
 // copyFromStore writes a checked backup to the volume. That reads every chunk, so it counts as a full check.
@@ -242,8 +241,7 @@ func (j *job) deleteFromStore(ctx context.Context) error {
 	monitor := j.storeMonitor()
 	s := j.env.state.Applied()
 	if record, _ := s.VolumeBackup(backup.ID); monitor.isForeignBackup(s, &record) {
-		return fmt.Errorf("backup store %s belongs to another deployment; to drop only the record, type: "+
-			"lockstep volume backup forget %s", monitor.name, backup.ID)
+		return fmt.Errorf("backup store %s belongs to another deployment, so %w", monitor.name, backupstore.ErrNotDeletable)
 	}
 	if err := store.Delete(ctx, backup); err != nil {
 		return err

@@ -1,12 +1,14 @@
 package worker_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/worker"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 const fullRestoreCalls = "attach resume=false, halfway from=0, flush, detach track=false"
@@ -107,6 +109,13 @@ func TestAScheduledBackupNeedsItsKeyOrTheSpare(t *testing.T) {
 		finish(fsm.RestoreVolume{ID: "v", BackupID: "b", KeyID: "k"})
 		if _, restored := n.Applied().LastRestore("v"); restored {
 			t.Error("the volume was restored with a deleted key")
+		}
+		var told string
+		for failure := range n.Applied().Failures(0) {
+			told += explain.Refusal(failure.Refusal())
+		}
+		if want := "lockstep volume backup store restore STORE CLUSTER --backup b"; !strings.Contains(told, want) {
+			t.Errorf("got %q, want %q in it", told, want)
 		}
 		if v := finish(fsm.RestoreVolume{ID: "v", BackupID: "b", KeyID: "copy"}); v.KeyID != "copy" {
 			t.Errorf("after a restore with a copy of the spare, got %+v", v)

@@ -257,3 +257,16 @@ func TestAJobKeepsItsBandwidth(t *testing.T) {
 		n.backupIs(fsm.StatusAvailable, "")
 	})
 }
+
+func TestABackupThatCannotBeDeletedCanBeForgotten(t *testing.T) {
+	t.Parallel()
+	bubble(t, "and its problem has the command", func(t *testing.T) {
+		n := withVault(t)
+		n.commitAndWait(backUp("b", "idle"))
+		n.on("erase", answers(backupstore.ErrNotDeletable))
+		n.commitAndWait(fsm.DeleteVolumeBackup{ID: "b"})
+		n.backupIs(fsm.StatusError, "(lockstep volume backup forget b)")
+
+		n.must(fsm.DeleteVolumeBackup{ID: "b", Forget: true})
+	})
+}

@@ -150,9 +150,7 @@ func (r *operationRunner) endOperation(ctx context.Context, op fsm.Operation, di
 
 	if did.failure != nil {
 		end.Error = sanitizeText(did.failure.Error())
-		if cause := causeIn(&op, did.failure); r.supports(fsm.EndOperation{Cause: cause}) {
-			end.Cause = cause
-		}
+		end.Cause = r.causeForLog(&op, did.failure)
 		r.logger.Warn("volume operation failed",
 			"operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", did.failure)
 	}

@@ -106,4 +106,7 @@ var jobSentences = map[fsm.Reason]string{
 	fsm.ReplicaUnconfirmed: "the storage has not confirmed that the replica is complete",
 	fsm.DriverCannot:       "the driver cannot do that",
 	fsm.SourceBusy:         "the volume was too busy for a consistent copy, so pause its writes and try again",
+	fsm.OnlySpareKey: "only a spare of the backup's key is left, which an administrator can use " +
+		"(lockstep volume backup store restore STORE CLUSTER --backup {value})",
+	fsm.BackupNotDeletable: "an administrator can drop only the record (lockstep volume backup forget {value})",
 }

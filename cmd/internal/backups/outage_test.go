@@ -2,6 +2,7 @@ package backups_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -199,8 +200,8 @@ func TestAForgedRecordReachesNoOtherPoolOrImage(t *testing.T) {
 		refused(t, s.tryDescribe(b), "not allowed")
 		if err := s.Delete(t.Context(), b); b.Container == "" {
 			must(t, err)
-		} else {
-			refused(t, err, "backup forget")
+		} else if !errors.Is(err, backupstore.ErrNotDeletable) {
+			t.Errorf("got %v, want %v", err, backupstore.ErrNotDeletable)
 		}
 	}
 }

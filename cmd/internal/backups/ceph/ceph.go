@@ -99,7 +99,7 @@ func (s *Store) Measure(ctx context.Context, b backupstore.Backup) (int64, error
 // Delete implements [backupstore.Store]. It removes only what bears the record's own id.
 func (s *Store) Delete(ctx context.Context, b backupstore.Backup) error {
 	if err := s.checkPool(b); err != nil { // Cinder may have saved it there
-		return fmt.Errorf("%w: remove its image by hand, and type: lockstep volume backup forget %s", err, b.ID)
+		return fmt.Errorf("%w, so %w: remove its image by hand", err, backupstore.ErrNotDeletable)
 	}
 	p, err := s.resolve(b)
 	if err != nil {
