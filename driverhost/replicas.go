@@ -55,7 +55,8 @@ const (
 	SetupUnreadable     SetupFaultCode = "unreadable"       // the site cannot read some replicas, and [Stats].Replicas cannot say so
 	SetupRights         SetupFaultCode = "rights"           // the driver lacks a permission that a promotion at the site needs
 
-	SetupNovaPool SetupFaultCode = "nova_pool" // the disks of instances cannot be replicated, or not safely
+	SetupEmptySite SetupFaultCode = "empty_site" // the storage answers, but holds no site: it is unmounted, or was replaced
+	SetupNovaPool  SetupFaultCode = "nova_pool"  // the disks of instances cannot be replicated, or not safely
 )
 
 // JournalStats is the space that replication journals take at one site. A journal keeps each write

@@ -435,7 +435,7 @@ components:
     setup_fault:
       description: A problem of the storage's configuration or capacity that prevents replication to a site, or soon will.
       record:
-        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full`, `unreadable`, `rights` or `journal_growth`."}
+        code: {is: text, description: "Such as `pool_mode`, `peer`, `mirror_daemon`, `mirror_stalled`, `schedule`, `pool_full`, `pool_nearly_full`, `unreadable`, `rights`, `empty_site` or `journal_growth`."}
         backend_id: text
         message: text
         remedy: text

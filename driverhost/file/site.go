@@ -257,5 +257,18 @@ func (s *site) notSetUp(err error) error {
 	if _, missing := lstat(s.dir); errors.Is(missing, fs.ErrNotExist) {
 		return fmt.Errorf("%w: no site is set up in %s, which does not exist: mount its file system, or create the directory if the site is new", err, s.dir)
 	}
-	return fmt.Errorf("%w: no site is set up in %s: mount its file system or, if its storage was replaced, type lockstep cluster site forget and restart the agents", err, s.dir)
+	return fmt.Errorf("%w: no site is set up in %s: mount its file system or, if its storage was replaced, "+
+		"see docs/runbooks.md#when-storage-and-log-do-not-match", err, s.dir)
+}
+
+// isEmpty reports whether the site's directory exists, but holds no site.
+func (s *site) isEmpty() bool {
+	if s.storage.hanging.Load() {
+		return false
+	}
+	if _, err := s.state(); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	_, err := lstat(s.dir)
+	return err == nil
 }

@@ -91,6 +91,30 @@ func TestSiteThatWasFoundIsNotCreatedAgain(t *testing.T) {
 	must(t, d.LookAt(t.Context(), primary, secondary))
 }
 
+func TestOnlyATargetWithAnEmptyDirectoryIsASetupFault(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary)
+	d := b.open("n1", primary)
+	faults := func() []driverhost.SetupFault {
+		stats, err := d.Stats(t.Context())
+		must(t, err)
+		return stats.SetupFaults
+	}
+	if got := faults(); len(got) != 0 {
+		t.Errorf("a new target has the faults %+v", got)
+	}
+
+	b.away(secondary)
+	if got := faults(); len(got) != 0 {
+		t.Errorf("a target without its directory has the faults %+v", got)
+	}
+
+	must(t, os.Mkdir(b.path(secondary), 0o700))
+	if got := faults(); len(got) != 1 || got[0].Code != driverhost.SetupEmptySite || got[0].BackendID != secondary {
+		t.Errorf("an empty target has the faults %+v", got)
+	}
+}
+
 // If a replication group has failed over alone, its token also counts for the site.
 func TestSiteReportsTheTokensOfItsGroups(t *testing.T) {
 	t.Parallel()

@@ -40,6 +40,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	requireReplicas(out.Targets, out.Replicas)
 	requireReplicas(out.Groups, out.Replicas)
 	out.Strays = d.strays(ctx, parts)
+	out.SetupFaults = d.emptySiteFaults(out.Targets)
 
 	if s.storage.hanging.Load() { // Statfs would hang, too
 		if _, err := s.state(); err != nil {
@@ -57,6 +58,19 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	out.TotalCapacityGiB = float64(fs.Blocks) * float64(fs.Bsize) / gib
 	out.FreeCapacityGiB = float64(fs.Bavail) * float64(fs.Bsize) / gib
 	return out, s.usable(&fs)
+}
+
+// emptySiteFaults returns a fault for each failing target whose directory holds no site.
+func (d *Driver) emptySiteFaults(targets []driverhost.TargetStats) (faults []driverhost.SetupFault) {
+	for _, t := range targets {
+		if s := d.sites[t.BackendID]; !t.Healthy && s.isEmpty() {
+			faults = append(faults, driverhost.SetupFault{
+				Code: driverhost.SetupEmptySite, BackendID: s.id,
+				Message: "no site is set up in " + s.dir, Remedy: "mount its file system",
+			})
+		}
+	}
+	return faults
 }
 
 // requireReplicas fails the targets with broken replicas that no list names. Their lag would pass for that

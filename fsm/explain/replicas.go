@@ -69,6 +69,8 @@ func SetupProblem(f preflight.SetupFault, activeSite string, n Naming) string {
 		return fmt.Sprintf("unreplicated writes are filling %s: %s", site, f.Message)
 	case preflight.SetupUnreadable:
 		return fmt.Sprintf("%s cannot read some replicas, so a forced failover leaves their volumes pending: %s", site, f.Message)
+	case preflight.SetupEmptySite:
+		return fmt.Sprintf("the storage of %s is empty: %s", site, f.Message)
 	case preflight.SetupMirrorStalled:
 		return fmt.Sprintf("the mirror daemon at %s has stalled: %s", site, f.Message)
 	}

@@ -9,6 +9,7 @@ const (
 	SetupPoolNearlyFull = "pool_nearly_full" // it still does
 	SetupMirrorStalled  = "mirror_stalled"   // the site's mirror daemon runs, but makes no progress
 	SetupUnreadable     = "unreadable"       // the site cannot read some of its replicas
+	SetupEmptySite      = "empty_site"       // the storage answers, but holds no site
 	SetupJournalGrowth  = "journal_growth"   // journals will soon fill the site's pool; the agent adds this one
 )
 
@@ -29,7 +30,7 @@ func (f SetupFault) IsEarlyWarning() bool {
 // isMisconfiguration reports whether the fault explains a broken link better than the driver's report
 // on each replica does.
 func (f SetupFault) isMisconfiguration() bool {
-	return !f.IsEarlyWarning() && f.Code != SetupMirrorStalled && f.Code != SetupUnreadable
+	return !f.IsEarlyWarning() && f.Code != SetupMirrorStalled && f.Code != SetupUnreadable && f.Code != SetupEmptySite
 }
 
 // IsFull reports whether a recent measurement has found a full pool at a site.

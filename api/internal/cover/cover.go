@@ -80,7 +80,7 @@ func (c *Census) storageWarnings() []string {
 		}
 		for _, step := range advice.SetupSteps(name, cl.ActiveBackendID, faults, explain.NamingOf(c.State, name)) {
 			if step.Action != "" {
-				step.Problem += "; to fix it: " + step.Action
+				step.Problem += "; to fix it: " + step.String()
 			}
 			warnings = append(warnings, step.Problem)
 		}

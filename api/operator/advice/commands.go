@@ -72,6 +72,7 @@ func commandForms() []commandForm {
 		{words: "lockstep state recover", kind: TaskOnHost},
 		{words: "lockstep state restore", kind: TaskOnHost},
 
+		{words: "lockstep cluster site forget", kind: TaskInTerminal},
 		{words: "lockstep cluster verification show", kind: TaskInTerminal},
 		{words: "lockstep guard list", kind: TaskInTerminal},
 		{words: "lockstep instances protect", kind: TaskInTerminal},

@@ -38,8 +38,7 @@ func SetupSteps(cluster, activeSite string, faults []client.SetupFault, naming e
 	isShared := len(ofNovaPool) > 1
 	for _, f := range faults {
 		if !isShared || !isOfNovaPool(f) {
-			problem := explain.SetupProblem(preflight.SetupFault(f), activeSite, naming)
-			steps = append(steps, Step{Level: Warn, Problem: cluster + ": " + problem, Action: f.Remedy})
+			steps = append(steps, setupStep(cluster, activeSite, f, naming))
 		}
 	}
 	if isShared {
@@ -47,6 +46,18 @@ func SetupSteps(cluster, activeSite string, faults []client.SetupFault, naming e
 		steps = append(steps, Step{Level: Warn, Problem: problem, Action: joinRemedies(ofNovaPool, naming)})
 	}
 	return steps
+}
+
+// setupStep returns the driver's remedy for a fault, and adds the command that its code calls for.
+func setupStep(cluster, activeSite string, f client.SetupFault, naming explain.Naming) Step {
+	problem := explain.SetupProblem(preflight.SetupFault(f), activeSite, naming)
+	step := Step{Level: Warn, Problem: cluster + ": " + problem, Action: f.Remedy}
+	if f.Code == preflight.SetupEmptySite {
+		step.Action = join("; ", f.Remedy, "only if its storage was replaced, type")
+		step.Command = "lockstep cluster site forget " + cluster + " " + naming.SiteLabel(f.BackendID)
+		step.Note = "and restart the agents"
+	}
+	return step
 }
 
 // joinRemedies gives each remedy once, with the sites that need it.
