@@ -49,7 +49,7 @@ func (r DrillRequest) Fits(needGiB, freeGiB, totalGiB float64) error {
 	reserve := r.Reserve * totalGiB
 	if freeGiB-needGiB < reserve { //mutant:drill-fills-the-target
 		return fmt.Errorf("%w: the copies need %.1f GiB at site %s, which has %.1f GiB free "+
-			"and keeps %.1f GiB for replication: add space, or drill fewer volumes with --sample",
+			"and keeps %.1f GiB for replication: add space, or drill only a sample of the volumes",
 			syscall.ENOSPC, needGiB, r.Target, freeGiB, reserve)
 	}
 	return nil

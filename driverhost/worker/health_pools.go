@@ -34,7 +34,7 @@ func (pr *placementReporter) poolsOf(s *fsm.State, stats *driverhost.Stats) []dr
 		problem = fmt.Sprintf("%d pools get no volumes: they lack a name, or exceed %d pools or %d KiB of capabilities",
 			omitted, fsm.MaxPools, maxPoolBytes>>10)
 	} else if awaitsFinalize(s) && settingsOf(pools) != nil {
-		problem = "limits and functions wait for 'lockstep upgrade finalize'"
+		problem = "limits and functions wait until the upgrade is finalized"
 	}
 	pr.mu.Lock()
 	defer pr.mu.Unlock()

@@ -24,15 +24,12 @@ import (
 func TestEveryAdvisedCommandParses(t *testing.T) {
 	t.Parallel()
 	// These are names of formats and ids, prose, and the end of a message of an earlier release.
-	notAdvice := []string{
-		"backup", "snapshot", "service X", "site failover %q %d", "survey", "initiator X", "returned snapshots",
-		"of the nodes", "run show ",
-	}
+	notAdvice := []string{"backup", "snapshot", "service X", "site failover %q %d", "of the nodes", "run show "}
 	root := Commands()
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	for folder, atLeast := range map[string]int{
-		"api": 100, "cmd": 200, "driverhost": 3, "fsm": 40, "raftnode": 1, "scripts/monitoring": 10,
+		"api": 100, "cmd": 200, "fsm": 40, "raftnode": 1, "scripts/monitoring": 10,
 	} {
 		found := 0
 		for _, path := range productFiles(t, filepath.Join("../../..", folder)) {
@@ -47,6 +44,24 @@ func TestEveryAdvisedCommandParses(t *testing.T) {
 		}
 		if found < atLeast {
 			t.Errorf("only %d commands found in %s: does the pattern still match?", found, folder)
+		}
+	}
+}
+
+// The Raft log keeps the texts of drivers, stores and the worker longer than a command keeps its name.
+//
+//race:skip It only computes, on one goroutine.
+func TestDriversAndStoresNameNoCommand(t *testing.T) {
+	t.Parallel()
+	// These are the names of locks, and a docstring.
+	allowed := []string{"survey", "volume X", "initiator X", "returned snapshots", "size {message.id}", "driver verify"}
+	for _, folder := range []string{"driverhost", "cmd/internal/backups", "cmd/lockstep-driver-rbd"} {
+		for _, path := range productFiles(t, filepath.Join("../../..", folder)) {
+			for _, line := range commandsIn(strings.Join(textsOf(t, path), "\n")) {
+				if !slices.Contains(allowed, line) {
+					t.Errorf("%s names lockstep %s: return a code, and let advice or explain add the command", path, line)
+				}
+			}
 		}
 	}
 }
@@ -66,13 +81,14 @@ func TestWrongAdviceIsNoticed(t *testing.T) {
 // productFiles returns the files below a folder whose text reaches users.
 func productFiles(t *testing.T, folder string) (paths []string) {
 	t.Helper()
+	extensions := []string{".go", ".html", ".js", ".json", ".py", ".yaml"}
 	err := filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case entry.Name() == "testdata":
 			return filepath.SkipDir
-		case !strings.Contains(entry.Name(), "_test.") && slices.Contains([]string{".go", ".html", ".js", ".json", ".yaml"}, filepath.Ext(path)):
+		case !strings.Contains(entry.Name(), "_test.") && slices.Contains(extensions, filepath.Ext(path)):
 			paths = append(paths, path)
 		}
 		return nil
@@ -89,6 +105,9 @@ func textsOf(t *testing.T, path string) (texts []string) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if filepath.Ext(path) == ".py" { // join a string that continues on the next line
+		content = regexp.MustCompile(`["']\s*\n\s*f?["']`).ReplaceAll(content, nil)
 	}
 	lines := slices.DeleteFunc(strings.Split(string(content), "\n"), func(line string) bool { return !strings.Contains(line, "lockstep ") })
 	if filepath.Ext(path) != ".go" || len(lines) == 0 {

@@ -13,4 +13,4 @@ def fits(request: Any, need_gib: float, free_gib: float, total_gib: float) -> No
     reserve = request.reserve * total_gib
     if free_gib - need_gib < reserve:
         raise OSError(errno.ENOSPC, f"the copies need {need_gib:.1f} GiB at site {request.target}, which has {free_gib:.1f} GiB free "
-                      f"and keeps {reserve:.1f} GiB for replication: add space, or drill fewer volumes with --sample")
+                      f"and keeps {reserve:.1f} GiB for replication: add space, or drill only a sample of the volumes")

@@ -40,6 +40,8 @@ type Backend struct {
 // UnservedError means that the options are valid, but only Cinder's own RBDDriver can serve them.
 type UnservedError struct {
 	Reason string // a sentence without its period
+
+	DefersDeletion bool // the setting is enable_deferred_deletion, which volume retention replaces
 }
 
 // Error implements error.
@@ -80,19 +82,21 @@ func Parse(options []byte) (Backend, error) {
 
 func (v *values) refuseUnserved() {
 	var reason string
+	var defersDeletion bool
 	switch class := v.backend("volume_driver"); {
 	case class != "" && class != Class:
 		reason = fmt.Sprintf("volume_driver is %.128q, but %s loads no code of Cinder", class, Wrapper)
 	case len(v.Devices) > 1:
 		reason = fmt.Sprintf("replication_device has %d targets, but %s supports only one", len(v.Devices), Wrapper)
 	case v.boolean("enable_deferred_deletion", false):
-		reason = "enable_deferred_deletion is true, but " + Wrapper + " defers deletions only with 'lockstep volume retention'"
+		reason = "enable_deferred_deletion is true, but " + Wrapper + " defers deletions only through volume retention"
+		defersDeletion = true
 	case !v.boolean("report_dynamic_total_capacity", true):
 		reason = "report_dynamic_total_capacity is false, but " + Wrapper + " always reports the used plus the free space"
 	default:
 		return
 	}
-	v.fail("%w", &UnservedError{Reason: reason})
+	v.fail("%w", &UnservedError{Reason: reason, DefersDeletion: defersDeletion})
 }
 
 // refuseNative refuses the options of lockstep-driver-rbd, or an operator would believe that they apply.

@@ -51,8 +51,12 @@ func (c *converter) completeCephBackend(b *Backend) bool {
 		_, err = cinderoptions.Parse(options)
 	}
 	if unserved, ok := errors.AsType[*cinderoptions.UnservedError](err); ok {
+		reason := unserved.Reason
+		if unserved.DefersDeletion {
+			reason += " ('lockstep volume retention')"
+		}
 		c.warn("backend %s gets Cinder's plain RBDDriver, without planned failovers, drills, verification and backups: %s: "+
-			"to get them, remove that setting and convert again", b.Name, unserved.Reason)
+			"to get them, remove that setting and convert again", b.Name, reason)
 		return false
 	}
 	if err != nil {

@@ -16,6 +16,7 @@ func TestCephBackendGetsTheDriverThatCanServeIt(t *testing.T) {
 		{"rbd_store_chunk_size = big", "/lib/rbddriver.py", "<nil>", `rbd_store_chunk_size: "big"`},
 		{"replication_device = backend_id:c,conf:/c.conf", "/lib/driver.py", "map[b:/b.conf c:/c.conf default:/a.conf]", "has 2 targets"},
 		{"enable_deferred_deletion = True", "/lib/driver.py", "map[b:/b.conf default:/a.conf]", "gets Cinder's plain RBDDriver"},
+		{"enable_deferred_deletion = True", "/lib/driver.py", "map[b:/b.conf default:/a.conf]", "'lockstep volume retention'"},
 	} {
 		got, err := cinderconf.Convert(files(ceph+c.more), "/lib/driver.py", "/s", nil)
 		if err != nil {
