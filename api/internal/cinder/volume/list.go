@@ -14,6 +14,7 @@ import (
 
 // Filters returns the value that each filter of a list compares.
 func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
+	typeID := typeIDs(state)
 	return map[string]func(fsm.Volume) any{
 		"id":     func(v fsm.Volume) any { return v.ID },
 		"name":   func(v fsm.Volume) any { return kit.OrNull(v.Name) },
@@ -36,11 +37,8 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 		"migration_status": func(v fsm.Volume) any {
 			return cmp.Or(v.MigrationStatus, "None") // null differs from an empty string
 		},
-		"multiattach": func(v fsm.Volume) any { return func(want string) bool { return kit.IsTrue(want) == v.Multiattach } },
-		"volume_type_id": func(v fsm.Volume) any {
-			t, _ := kit.VolumeType(state, v.VolumeType)
-			return t.ID
-		},
+		"multiattach":         func(v fsm.Volume) any { return func(want string) bool { return kit.IsTrue(want) == v.Multiattach } },
+		"volume_type_id":      func(v fsm.Volume) any { return typeID(v.VolumeType) },
 		"consumes_quota":      func(fsm.Volume) any { return func(want string) bool { return kit.IsTrue(want) } },
 		"display_name":        func(v fsm.Volume) any { return kit.OrNull(v.Name) },
 		"display_description": func(v fsm.Volume) any { return kit.OrNull(v.Description) },
@@ -52,6 +50,21 @@ func Filters(state *fsm.State) map[string]func(fsm.Volume) any {
 		"group_id":            func(v fsm.Volume) any { return kit.OrNull(v.GroupID) },
 		"project_id":          func(v fsm.Volume) any { return v.ProjectID },
 		"user_id":             func(v fsm.Volume) any { return v.UserID },
+	}
+}
+
+// typeIDs returns a function that gives the ID of the volume type with a name. It remembers its
+// results, because finding a type by its name reads all types. It is not safe for concurrent use.
+func typeIDs(state *fsm.State) func(name string) string {
+	known := map[string]string{}
+	return func(name string) string {
+		id, ok := known[name]
+		if !ok {
+			t, _ := kit.VolumeType(state, name)
+			id = t.ID
+			known[name] = id
+		}
+		return id
 	}
 }
 
@@ -77,13 +90,14 @@ func checkVolumeFilters(filters map[string]string) error {
 
 // volumeSorts returns the comparison for each sort key.
 func volumeSorts(state *fsm.State) map[string]func(a, b fsm.Volume) int {
+	typeID := typeIDs(state)
 	return map[string]func(a, b fsm.Volume) int{
 		"id":                func(a, b fsm.Volume) int { return cmp.Compare(a.ID, b.ID) },
 		"name":              func(a, b fsm.Volume) int { return fsm.CompareText(a.Name, b.Name) },
 		"display_name":      func(a, b fsm.Volume) int { return fsm.CompareText(a.Name, b.Name) },
 		"status":            func(a, b fsm.Volume) int { return cmp.Compare(a.ShownStatus(), b.ShownStatus()) },
 		"size":              func(a, b fsm.Volume) int { return cmp.Compare(a.Size, b.Size) },
-		"volume_type_id":    func(a, b fsm.Volume) int { return cmp.Compare(a.VolumeType, b.VolumeType) },
+		"volume_type_id":    func(a, b fsm.Volume) int { return cmp.Compare(typeID(a.VolumeType), typeID(b.VolumeType)) },
 		"cluster_name":      func(a, b fsm.Volume) int { return cmp.Compare(a.Cluster, b.Cluster) },
 		"user_id":           func(a, b fsm.Volume) int { return cmp.Compare(a.UserID, b.UserID) },
 		"created_at":        func(a, b fsm.Volume) int { return cmp.Compare(a.Index, b.Index) },

@@ -86,6 +86,25 @@ func TestListsIgnoreCase(t *testing.T) {
 	}
 }
 
+func TestListsSortByTheIDOfTheTypeAndNotItsName(t *testing.T) {
+	t.Parallel()
+	n := apitest.NewNode(t)
+	c := apitest.NewClient(t, apitest.NewServer(t, n))
+	for _, vt := range []fsm.VolumeType{{ID: "t2", Name: "a"}, {ID: "t1", Name: "b"}, {ID: "t3", Name: "c"}} {
+		n.Do(t, fsm.CreateVolumeType{Type: vt})
+		apitest.CreateVolume(t, c, obj{"size": 1, "name": vt.Name, "volume_type": vt.Name})
+	}
+
+	got := c.Do(http.MethodGet, "/v3/volumes?sort=volume_type_id:asc", nil)
+	names := ""
+	for i := range 3 {
+		names += fmt.Sprint(got.At(t, "volumes", i, "name"))
+	}
+	if names != "bac" {
+		t.Errorf("got %s, want bac", names)
+	}
+}
+
 func TestVolumePages(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
