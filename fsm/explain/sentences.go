@@ -320,7 +320,6 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.BackupOutdated:   `the storage of "{value}" is ahead of the backup that was restored: since then the cluster has switched sites, and site "{1 label}" is in use; check that the volumes are there, then type: lockstep cluster adopt {value}`,
 
 	// Moving in and out.
-	// Clients before 0.5.0 recognise the next two refusals by the words "is moving".
 	fsm.MovingIn:            "the deployment is moving in from Cinder, and takes no changes until an operator types: lockstep import finish FILE",
 	fsm.MovingOut:           "the deployment is moving back to Cinder, and takes no changes unless an operator types: lockstep export cancel",
 	fsm.ImportNotAwaited:    "the deployment does not wait for an import, which would replace its records: start a new one with await_import: true on every node",

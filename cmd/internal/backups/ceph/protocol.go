@@ -25,7 +25,7 @@ const (
 	Delete   Verb = "delete"
 )
 
-// The methods of [Documents]. They answer in place of the metadata. The program of 0.4.0 refuses them.
+// The methods of [Documents]. They answer in place of the metadata.
 const (
 	ReadDocument   Verb = "read-document"
 	WriteDocument  Verb = "write-document"

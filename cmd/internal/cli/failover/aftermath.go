@@ -191,7 +191,7 @@ func showFencedHosts(ctx context.Context, a *term.App, c *client.Client) {
 
 // showFallbacks says which volumes need to be restored from backups, as far as the user may see them.
 func showFallbacks(ctx context.Context, a *term.App, c *client.Client, cluster string) {
-	all, _ := c.Fallbacks(ctx, cluster) // only a hint, which a node of an earlier release cannot give
+	all, _ := c.Fallbacks(ctx, cluster) // only a hint
 	restorable := 0
 	for _, f := range all {
 		if f.Torn {

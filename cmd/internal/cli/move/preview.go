@@ -2,9 +2,7 @@ package move
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -30,10 +28,7 @@ func (p *pass) preview(ctx context.Context, importPlan *plan.Plan) error {
 		marker := ""
 		for {
 			page, err := p.PreviewImport(ctx, sum.Cluster, marker)
-			if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusNotFound {
-				page.Check.Unchecked = "all of it, because the nodes are of an earlier release"
-				page.Check.Done = true
-			} else if err != nil {
+			if err != nil {
 				return err
 			}
 

@@ -182,8 +182,6 @@ func (r *Renewal) remedy(n *NodeCertificate, err error) string {
 		return err.Error()
 	case !answered:
 		return fmt.Sprintf("%v: repeat this command when its agent runs, or %s; if it is gone for good, remove its folder", err, install)
-	case refused.Status == http.StatusNotFound:
-		return "its release takes no certificate over the API: " + install
 	case refused.Status == http.StatusUnauthorized, refused.Status == http.StatusForbidden:
 		return fmt.Sprintf("%v: repeat this command as an administrator, as after '. %s'", err, Quote(r.folder.file("", envFile)))
 	}

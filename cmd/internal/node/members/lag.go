@@ -19,7 +19,7 @@ const (
 	// sampleLagsEvery is as often as a member measures.
 	sampleLagsEvery = 2 * time.Second
 
-	// inheritRounds is how often a node looks for the histories of the others. An earlier release never answers.
+	// inheritRounds is how often a node looks for the histories of the others, which may be down.
 	inheritRounds = 12
 )
 
