@@ -311,7 +311,7 @@ func (c *snapshotCollector) lastRun(out chan<- prometheus.Metric, state *fsm.Sta
 		fsm.ServerWaiting, fsm.ServerStopping, fsm.ServerStopped, fsm.ServerMoving, fsm.ServerFollowed,
 		fsm.ServerCurrent, fsm.ServerLeft, fsm.ServerBlocked, fsm.ServerFailed, fsm.ServerRestarted,
 	} {
-		gauge(out, "lockstep_run_servers", "Servers in the newest run of the cluster, by state.", float64(r.Count(s)), "cluster", cluster, "state", string(s))
+		gauge(out, "lockstep_run_servers", "Instances in the newest run of the cluster, by state.", float64(r.Count(s)), "cluster", cluster, "state", string(s))
 	}
 }
 

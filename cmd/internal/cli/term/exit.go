@@ -23,7 +23,7 @@ const (
 	ExitRunning  = 5 // the operation was still running at the timeout, or when the nodes stopped answering
 	ExitNoLeader = 6 // the deployment has no leader, or the node that answered cannot reach it
 	ExitDisk     = 7 // agent: the disk under the data directory hangs, fails or is full
-	ExitData     = 8 // a data directory or a snapshot is unusable as it is, or the other nodes reject this node
+	ExitData     = 8 // a data directory or a state backup is unusable as it is, or the other nodes reject this node
 	ExitFragile  = 9 // the deployment would not survive the simulated loss
 
 	ExitUnprotected = 10 // a volume or a server is not protected
@@ -38,7 +38,7 @@ const exitCodes = `  0  done, or accepted when --wait is not given
   5  still running when the time was up or the nodes stopped answering; it continues without this command
   6  no leader: fewer than a majority of the voters are up, or the node that answers does not reach them
   7  agent: the disk under the data directory hangs, fails or is full; fix the disk, then start the agent again
-  8  a data directory or a saved snapshot cannot be used as it is, or the other nodes refuse the agent; the message says what to do
+  8  a data directory or a state backup cannot be used as it is, or the other nodes refuse the agent; the message says what to do
   9  quorum simulate, node restartable: the loss or the restart would stop something
  10  protection, assess: a volume or an instance is not protected
  11  protection, assess: none is known to be unprotected, but some are unknown

@@ -203,7 +203,7 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, 
 
 	return plan, []prometheus.Metric{
 		checkFailed(0),
-		metric.Sample("lockstep_servers_checked", "Servers of Nova that use volumes of the cluster.",
+		metric.Sample("lockstep_servers_checked", "Instances that use volumes of the cluster.",
 			float64(len(plan.Servers)), labels...),
 		metric.Sample("lockstep_servers_blocked", "Instances that could not be recovered after a forced failover to the site.",
 			float64(plan.Count(instances.Blocked)), labels...),

@@ -71,10 +71,10 @@ func newSnapshots(cfg config.Config, release string, state func() *fsm.State, lo
 		isCaughtUp: func() bool { return true },
 		about:      fsm.Backup{Deployment: cfg.Deployment, Node: cfg.Node, Release: release},
 		saved: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "lockstep_snapshot_saved_timestamp_seconds", Help: "When this node last found that its saved snapshots are current; 0: never.",
+			Name: "lockstep_snapshot_saved_timestamp_seconds", Help: "When this node last found that its state backups are current; 0: never.",
 		}),
 		interval: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "lockstep_snapshot_interval_seconds", Help: "How often this node saves a snapshot; 0: it saves none.",
+			Name: "lockstep_snapshot_interval_seconds", Help: "How often this node saves a state backup; 0: it saves none.",
 		}),
 	}
 	s.last.Store(&round{ended: time.Now()})
