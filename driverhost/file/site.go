@@ -263,7 +263,7 @@ func (s *site) notSetUp(err error) error {
 
 // isEmpty reports whether the site's directory exists, but holds no site.
 func (s *site) isEmpty() bool {
-	if s.storage.hanging.Load() {
+	if s.storage.isHanging() {
 		return false
 	}
 	if _, err := s.state(); !errors.Is(err, fs.ErrNotExist) {

@@ -42,7 +42,7 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	out.Strays = d.strays(ctx, parts)
 	out.SetupFaults = d.emptySiteFaults(out.Targets)
 
-	if s.storage.hanging.Load() { // Statfs would hang, too
+	if s.storage.isHanging() { // Statfs would hang, too
 		if _, err := s.state(); err != nil {
 			return out, err
 		}

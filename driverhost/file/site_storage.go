@@ -27,9 +27,9 @@ type storage struct {
 	mu sync.Mutex
 	id string // empty: any identity
 
-	turn    chan struct{} // a semaphore with one element, which the running read has taken
-	hanging atomic.Bool   // the running read has timed out
-	needed  atomic.Int32  // the number of running calls that cannot do without this storage
+	turn     chan struct{}                 // a semaphore with one element, which the running read has taken
+	timedOut atomic.Pointer[chan struct{}] // closed at the end of the last read that has timed out
+	needed   atomic.Int32                  // the number of running calls that cannot do without this storage
 }
 
 func newStorage() *storage {
@@ -82,7 +82,7 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 	case <-s.turn:
 	default:
 		// Another read is running.
-		failsAtOnce := s.hanging.Load() && s.needed.Load() == 0
+		failsAtOnce := s.isHanging() && s.needed.Load() == 0
 		if failsAtOnce || !s.await(s.turn) {
 			return st, errNoAnswer
 		}
@@ -93,16 +93,29 @@ func (s *storage) ask(read func() (siteState, error)) (st siteState, err error) 
 	var failure error
 	go func() {
 		got, failure = read()
-		s.hanging.Store(false)
-		s.turn <- struct{}{}
 		close(answered)
+		s.turn <- struct{}{}
 	}()
 
 	if !s.await(answered) {
-		s.hanging.Store(true)
+		s.timedOut.Store(&answered)
 		return st, errNoAnswer
 	}
 	return got, failure
+}
+
+// isHanging reports whether a read has timed out, and is still running.
+func (s *storage) isHanging() bool {
+	answered := s.timedOut.Load()
+	if answered == nil {
+		return false
+	}
+	select {
+	case <-*answered:
+		return false
+	default:
+		return true
+	}
 }
 
 func (s *storage) bind(identity string) {
