@@ -105,7 +105,7 @@ func (s *scope) rebuildMessages(row any) {
 	case *failoverView:
 		if f, ok := findFailover(s.state, v.ID); ok && v.Error != "" {
 			run, _ := s.state.RunOnRecord(v.ID)
-			v.Error = explain.Refusal(s.redact(f.Error, f.Cluster, &run))
+			v.Error = explain.NamedRefusal(s.redact(f.Error, f.Cluster, &run), v.Naming)
 		}
 	case *client.Standing:
 		if run, ok := s.state.Run(v.Passed); ok {
