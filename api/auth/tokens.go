@@ -71,9 +71,12 @@ func (e Entry) validate() error {
 
 	raw, err := hex.DecodeString(e.ID)
 	check(err == nil && len(raw) == tokenIDSize, "id %q: must be %d hexadecimal digits", shown(e.ID), 2*tokenIDSize)
-	for field, value := range map[string]string{"user": e.User, "project": e.Project} {
-		check(value != "" && len(value) <= maxAuthNames && !strings.ContainsAny(value, "\x00\r\n/:"), "%s %q: must be 1 to %d bytes without '/' and ':'", field, shown(value), maxAuthNames)
+	checkName := func(field, value string) {
+		isValid := value != "" && len(value) <= maxAuthNames && !strings.ContainsAny(value, "\x00\r\n/:")
+		check(isValid, "%s %q: must be 1 to %d bytes without '/' and ':'", field, shown(value), maxAuthNames)
 	}
+	checkName("user", e.User)
+	checkName("project", e.Project)
 	check(len(e.Roles) > 0, "roles: one at least of %s", strings.Join(Roles(), ", "))
 	for _, role := range e.Roles {
 		check(slices.Contains(Roles(), role), "roles: %q is not known; there are %s", shown(role), strings.Join(Roles(), ", "))

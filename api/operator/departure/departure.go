@@ -147,8 +147,9 @@ func (o Order) Validate(clusters []client.Cluster) error {
 	for _, cl := range clusters {
 		known = append(known, cl.Name)
 	}
-	for field, names := range map[string][]string{"priority": o.Priority, "except": o.Except} {
-		for _, name := range names {
+	lists := map[string][]string{"priority": o.Priority, "except": o.Except}
+	for _, field := range []string{"priority", "except"} {
+		for _, name := range lists[field] {
 			if !slices.Contains(known, name) {
 				return &NameError{Field: field, Value: name, Kind: "a cluster", Known: known}
 			}

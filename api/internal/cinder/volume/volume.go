@@ -43,16 +43,17 @@ func deleteVolume(x *kit.Exchange) error {
 		return err
 	}
 
-	cascade, force := false, false
-	for name, flag := range map[string]*bool{"cascade": &cascade, "force": &force} {
+	flags := map[string]bool{}
+	for _, name := range []string{"cascade", "force"} {
 		if x.Query.Has(name) {
-			if *flag, err = web.ParseBool(name, x.Query.Get(name)); err != nil {
+			if flags[name], err = web.ParseBool(name, x.Query.Get(name)); err != nil {
 				return err
 			}
 		}
 	}
 
-	force = force && x.Version >= withForcedDelete
+	cascade := flags["cascade"]
+	force := flags["force"] && x.Version >= withForcedDelete
 	busy := MsgBusy
 	if force {
 		busy = msgForcedBusy

@@ -58,8 +58,9 @@ func Default() Options {
 // Validate returns an error for the first option with an invalid value.
 func (o Options) Validate() error {
 	name := regexp.MustCompile(`^[0-9A-Za-z_-]{1,64}$`)
-	for flag, value := range map[string]string{"node-prefix": o.NodePrefix, "cluster": o.Cluster, "backend": o.Backend} {
-		if !name.MatchString(value) {
+	values := map[string]string{"node-prefix": o.NodePrefix, "cluster": o.Cluster, "backend": o.Backend}
+	for _, flag := range []string{"node-prefix", "cluster", "backend"} {
+		if value := values[flag]; !name.MatchString(value) {
 			return fmt.Errorf("--%s %q: must be 1 to 64 letters, digits, '-' and '_'", flag, value)
 		}
 	}

@@ -188,7 +188,8 @@ func EditAsked(asked web.Object) (fsm.Edit, error) {
 	var e fsm.Edit
 
 	// A field that the body omits stays nil, and so unchanged. Older clients prefix the names with "display_".
-	for field, to := range map[string]**string{"name": &e.Name, "description": &e.Description} {
+	texts := map[string]*string{}
+	for _, field := range []string{"name", "description"} {
 		_, given := asked[field]
 		if _, older := asked["display_"+field]; !given && !older {
 			continue
@@ -197,8 +198,10 @@ func EditAsked(asked web.Object) (fsm.Edit, error) {
 		if err != nil {
 			return e, err
 		}
-		*to = &text
+		texts[field] = &text
 	}
+	e.Name = texts["name"]
+	e.Description = texts["description"]
 
 	// Metadata in the body replace all present pairs.
 	if !asked.Has("metadata") {
