@@ -55,7 +55,7 @@ func (g *generator) copies(s *fsm.State) fsm.Command {
 }
 
 func (g *generator) migrations(s *fsm.State) fsm.Command {
-	if s.CheckMigrates(dev) != nil {
+	if s.CheckClusterCanMigrate(dev) != nil {
 		return offersStores(g.host())
 	}
 	if cmds := s.Plan(g.observe(s)); len(cmds) > 0 {

@@ -98,6 +98,10 @@ type RunServer struct {
 	StaysOff bool `cbor:"32,keyasint,omitempty" json:"stays_off,omitempty" since:"7"`
 }
 
+// EvacuationIntended reports whether Nova may have received a request to evacuate the server. A run commits
+// Mark before it sends that request. Sent tells only the last intent.
+func (v RunServer) EvacuationIntended() bool { return v.Mark != "" }
+
 // Server returns the record of a server in the run.
 func (r *Run) Server(id string) (RunServer, bool) {
 	if at, ok := findServer(r.Servers, id); ok {

@@ -15,7 +15,7 @@ type MigrateVolume struct {
 }
 
 func (c MigrateVolume) apply(s *State, m Meta) error {
-	v, seen, err := s.editVolume(c.ID)
+	v, seen, err := s.editVolume(c.ID) // seen also has the effects of failovers that are not written yet
 	if err != nil {
 		return err
 	}
@@ -95,14 +95,14 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 		s.RefuseUnconfirmed(v.ID),
 		s.refuseHeld("volume_id", v.ID),
 		s.serves(&cl),
-		s.CheckMigrates(cl.Name),
+		s.CheckClusterCanMigrate(cl.Name),
 		s.checkSwap(v, &t),
 		s.checkSize(t.Name, v.Size),
 	)
 }
 
-// CheckMigrates returns an error unless a cluster can be the source or the destination of a migration.
-func (s *State) CheckMigrates(cluster string) error {
+// CheckClusterCanMigrate returns an error unless a cluster can be the source or the destination of a migration.
+func (s *State) CheckClusterCanMigrate(cluster string) error {
 	if able, _ := s.Abilities(cluster); !able.Blocks || !able.NameID {
 		return refuseField(ErrConflict, MigrationUnsupported, "cluster", cluster)
 	}
@@ -135,8 +135,8 @@ func (c MigrateVolume) newCopy(s *State, v *Volume, m Meta) (*Volume, error) {
 	}
 
 	// Place and admit the copy like any new volume.
-	if full := s.choose(dest, c.Choices); full != nil {
-		return nil, full
+	if refusal := s.choose(dest, c.Choices); refusal != nil {
+		return nil, refusal
 	}
 	if _, taken := s.VolumeStoredAs(dest.ID); taken { // by an earlier try of the request
 		return nil, refuseField(ErrExists, VolumeExists, "id", dest.ID)
@@ -149,7 +149,7 @@ func (c MigrateVolume) newCopy(s *State, v *Volume, m Meta) (*Volume, error) {
 	}
 	dest.Role = RoleCopy
 	dest.MigrationStatus = copyStatusPrefix + v.ID
-	return dest, s.CheckMigrates(dest.ClusterName())
+	return dest, s.CheckClusterCanMigrate(dest.ClusterName())
 }
 
 func (s *State) migrationEndOf(v *Volume) MigrationEnd {

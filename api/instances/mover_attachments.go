@@ -22,7 +22,7 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 			return fmt.Errorf("the instance does not use the current attachment of volume %s", volume)
 		}
 	}
-	if t.evacuationIntended() && w.hostLost(t.Host) {
+	if t.EvacuationIntended() && w.hostLost(t.Host) {
 		t.Way = fsm.WayEvacuate // a later verdict has seen only its new host
 	}
 	t.NewHost = t.server.Host

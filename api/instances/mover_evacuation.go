@@ -60,7 +60,7 @@ func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Ac
 
 	// Mark is Nova's newest record from before the last request, so any other record belongs to that request.
 	inError := t.server.State == Broken
-	recorded := t.evacuationIntended() && last.ID != "" && last.ID != t.Mark
+	recorded := t.EvacuationIntended() && last.ID != "" && last.ID != t.Mark
 	knownToHaveEnded := recorded && (inError || !last.Building)
 	pending := t.lastAction() == Evacuate && t.requestInFlight() && !knownToHaveEnded
 	idleFor := min(time.Since(t.requestedAt), time.Since(t.progressAt))
@@ -106,7 +106,7 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 	// Only two kinds of stalled task are reset: an evacuation from a lost host, and a task that follows one.
 	evacuating := s.rebuilding() && w.hostLost(s.Host) && !w.hosts.alive[s.Host] && t.Way == fsm.WayEvacuate
 	taskLeftOver := s.rebuilding() && s.State == Broken && !w.hostLost(s.Host) // after two evacuations have collided
-	finishing := (strings.HasPrefix(s.Task, "powering-") || taskLeftOver) && t.evacuationIntended() && !t.localDisk
+	finishing := (strings.HasPrefix(s.Task, "powering-") || taskLeftOver) && t.EvacuationIntended() && !t.localDisk
 	stalled := min(time.Since(t.progressAt), time.Since(t.requestedAt)) >= stalledAfter
 	if w.task.Kind != fsm.StepMove || !stalled || (!evacuating && !finishing) {
 		return noAction, nil

@@ -106,7 +106,7 @@ func (t *trackedServer) addTasks(tasks string) {
 func (w *stepWorker) ownersTasks(t *trackedServer) string {
 	wasBeingEvacuated := t.lastAction() == Evacuate || t.lastAction() == Reset
 	hasLateRequest := wasBeingEvacuated && t.server.Task != "" && !t.server.rebuilding()
-	intentDropsTask := t.intent == Evacuate || !t.evacuationIntended()
+	intentDropsTask := t.intent == Evacuate || !t.EvacuationIntended()
 	losesLateRequest := hasLateRequest && intentDropsTask
 	if touchedByRun(t) && !losesLateRequest {
 		return ""

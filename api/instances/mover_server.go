@@ -136,9 +136,6 @@ func (t *trackedServer) inBackoff(action Action) bool {
 	return action == t.lastAction() && time.Since(t.requestedAt) < wait
 }
 
-// evacuationIntended reports whether an evacuation was ever intended. Sent tells only the last intent.
-func (t *trackedServer) evacuationIntended() bool { return t.Mark != "" }
-
 // migrationRefused reports whether Nova accepted a migration to another site or zone, and then left the server
 // in place. The server may be pinned to its zone, or the hosts may lack SSH. Neither prevents an unshelve.
 func (t *trackedServer) migrationRefused() bool {

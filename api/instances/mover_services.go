@@ -21,22 +21,26 @@ type serviceHealth struct {
 	err                 error
 	checkedAt, failedAt time.Time
 	slowAt              time.Time // of the last slow answer
-	answers             quickest
+	fastestResponse     quickest
 }
 
+// serviceCheckInterval is how long the result of a probe is reused.
+const serviceCheckInterval = time.Second
+
 // check returns when the service last failed, and an error if it still does. A refusal shows that it works.
+// It probes at most once in [serviceCheckInterval], and notes a slow response.
 func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) error) (failedAt time.Time, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if time.Since(h.checkedAt) >= time.Second {
+	if time.Since(h.checkedAt) >= serviceCheckInterval {
 		began := time.Now()
 		h.err = probe(ctx)
 		h.checkedAt = time.Now()
-		if h.answers.isSlow(time.Since(began), slowResponse) {
+		if h.fastestResponse.isSlow(time.Since(began), slowResponse) {
 			h.slowAt = began
 		}
 		if h.err == nil {
-			h.answers.add(time.Since(began))
+			h.fastestResponse.add(time.Since(began))
 		}
 	}
 	if h.err == nil || errors.Is(h.err, ErrRefused) {
@@ -49,7 +53,9 @@ func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) e
 // checkPlacement precedes an evacuation. Nova accepts one without Placement, and then drops it.
 func (w *stepWorker) checkPlacement(ctx context.Context) (failedAt time.Time, err error) {
 	checker, ok := w.Compute.(ServiceChecker)
-	surveyed := w.capacityErr == nil // otherwise only this node may be unable to reach it, see placementTimeout
+
+	// If the survey could not read Placement, Nova may still reach it. See placementTimeout.
+	surveyed := w.capacityErr == nil
 	if !ok || !surveyed {
 		return time.Time{}, nil
 	}

@@ -143,7 +143,7 @@ func methodIs(method fsm.ServerWay) func(*trackedServer) bool {
 // every server, an evacuation boots one that is in error, and see [neverStartedOnItsHost].
 func bootedByMove(t *trackedServer) bool {
 	stopIntended := t.lastAction() == Stop && t.requestInFlight()
-	boots := t.evacuationIntended() || t.lastAction() == Start || t.tries[Start] > 0 || stopIntended
+	boots := t.EvacuationIntended() || t.lastAction() == Start || t.tries[Start] > 0 || stopIntended
 	return !t.runsAfterMove() && (boots || t.Way == fsm.WayShelve) //mutant:stopped-server-left-running
 }
 

@@ -211,7 +211,7 @@ func (t *trackedServer) maxWait() time.Duration {
 // beginsTierWait reports whether an action must wait because it boots the server, and then marks the server.
 func (w *stepWorker) beginsTierWait(t *trackedServer, action Action) bool {
 	boots := action == Evacuate || action == Unshelve || action == Start || (action == Migrate && t.server.State == Active)
-	isRepetition := action == t.lastAction() || t.evacuationIntended()
+	isRepetition := action == t.lastAction() || t.EvacuationIntended()
 	tr := w.tiers.byServer[t.ID]
 	if !boots || isRepetition || tr == nil || !tr.holds(t) {
 		return false

@@ -79,7 +79,7 @@ func (p *planner) absentDisksBlocker(s *Server, record *fsm.RunServer, records [
 	}
 
 	// A run evacuates a server without its current disks only if the operator has consented to that.
-	wasEvacuated := record.Mark != "" && record.NewHost == s.Host
+	wasEvacuated := record.EvacuationIntended() && record.NewHost == s.Host
 	for _, v := range records {
 		_, staysBehind := p.failoverEffect(&v)
 		if !staysBehind || wasEvacuated {

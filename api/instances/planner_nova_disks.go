@@ -129,8 +129,7 @@ func (p *planner) mayHaveOldDisks(c *candidate) bool {
 		record, _ := run.Server(c.ID)
 		leftTarget := c.route.targetHosts[record.Host] && record.NewHost != "" && !c.route.targetHosts[record.NewHost]
 		if leftTarget {
-			evacuationIntended := record.Mark != ""
-			return record.Way != fsm.WayShelve || evacuationIntended
+			return record.Way != fsm.WayShelve || record.EvacuationIntended()
 		}
 		if run.Options.OldDisksRemoved { // it covers the runs before this one
 			return false

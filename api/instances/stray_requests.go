@@ -19,7 +19,8 @@ import (
 // ErrStrayRequest means that Nova is doing nothing that would end an attachment which a server uses.
 var ErrStrayRequest = errors.New("the request comes from a host that the instance has left")
 
-// replacementTimeout bounds the questions that a move may leave unanswered, so that its request has time to commit.
+// replacementTimeout limits the wait for Nova when an attachment is being replaced. Such a request is allowed
+// if Nova does not answer, and it still needs time to commit.
 const replacementTimeout = 10 * time.Second
 
 // CheckRelease returns [ErrStrayRequest] if a compute host must not delete an attachment. After any other error,
@@ -31,7 +32,7 @@ func CheckRelease(ctx context.Context, nova Compute, state *fsm.State, a fsm.Att
 		return nil
 	}
 
-	// A move reserves the volume again before it deletes the attachment.
+	// When Nova moves a server, it creates the new attachment before it deletes the old one.
 	isReplaced := slices.ContainsFunc(state.Attachments(v.ID), func(other fsm.Attachment) bool {
 		return other.ID != a.ID && other.Instance == a.Instance
 	})
@@ -45,12 +46,17 @@ func CheckRelease(ctx context.Context, nova Compute, state *fsm.State, a fsm.Att
 		isDetachedByRun := s.State == Stopped && awaitsDetachment(state, &a)
 		return s.isBeingDeleted() || isDetachedByRun || (isReplaced && s.mayReplaceAttachments())
 	})
-	isStray := errors.Is(err, ErrStrayRequest)
-	switch {
-	case isStray && wasLastAskedToDelete(ctx, nova, strings.ToLower(a.Instance)):
+	if errors.Is(err, ErrStrayRequest) {
+		if wasLastAskedToDelete(ctx, nova, strings.ToLower(a.Instance)) {
+			return nil
+		}
+		return err
+	}
+
+	// Any other error means that Nova has not answered. A replacement may proceed anyway,
+	// because the new attachment keeps the volume reserved.
+	if isReplaced {
 		return nil
-	case isReplaced && !isStray:
-		return nil // the volume stays taken, so no move needs to fail for want of an answer
 	}
 	return err
 }
@@ -84,19 +90,22 @@ func CheckReplacement(ctx context.Context, nova Compute, state *fsm.State, added
 	return nil
 }
 
-// mayGetStrayRequests reports whether a guest uses an attachment after a forced failover, which may have been
-// followed by a manual evacuation, or after an evacuation by any run.
+// mayGetStrayRequests reports whether an attachment is in use by a server that may have left a lost host.
 func mayGetStrayRequests(state *fsm.State, v *fsm.Volume, a *fsm.Attachment) bool {
 	if _, isStale := state.Stale(a); isStale || a.Instance == "" || !isAttached(*a) {
 		return false
 	}
+
+	// After a forced failover, an operator may have evacuated the server manually.
 	for f := range state.Failovers(0) {
 		if f.Cluster == v.ClusterName() && f.Epoch == a.SiteEpoch && f.SwitchedAt != 0 && f.Mode == fsm.Forced {
 			return true
 		}
 	}
+
+	// A run may have evacuated it after any failover.
 	for run := range state.Runs(0) {
-		if record, _ := run.Server(strings.ToLower(a.Instance)); record.Mark != "" {
+		if record, _ := run.Server(strings.ToLower(a.Instance)); record.EvacuationIntended() {
 			return true
 		}
 	}

@@ -31,11 +31,13 @@ func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotReques
 // rewrite gives a volume the bytes that fill writes, and zeros after them. It fills a draft and
 // renames it, so a crash and a round of replication find all old bytes or all new ones.
 func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e JournalEntry, v driverhost.Volume, fill func(*os.File) error) error {
-	f, failed := s.fillDraft(ctx, token, v, fill)
+	f, fillErr := s.fillDraft(ctx, token, v, fill)
 	defer f.discard()
+
+	// A failure also passes through callAt, so that the site's journal records it.
 	return d.callAt(ctx, s, token, e, func(s *site) error {
-		if failed != nil {
-			return failed
+		if fillErr != nil {
+			return fillErr
 		}
 		return s.replaceVolume(f.Name(), v)
 	})
@@ -44,20 +46,22 @@ func (d *Driver) rewrite(ctx context.Context, s *site, token driverhost.Token, e
 // fillDraft returns a durable draft of the volume's size. The caller discards it, also after an error.
 func (s *site) fillDraft(ctx context.Context, token driverhost.Token, v driverhost.Volume, fill func(*os.File) error) (*draft, error) {
 	var f *draft
-	failed := s.exclusive(ctx, func(st siteState) (err error) {
-		err = s.enter(st, token)
-		if err == nil {
-			f, err = s.newDraft(volumePrefix + v.StorageID())
+	err := s.exclusive(ctx, func(st siteState) (err error) {
+		if err := s.enter(st, token); err != nil {
+			return err
 		}
+		f, err = s.newDraft(volumePrefix + v.StorageID())
 		return err
 	})
-	if failed == nil {
-		failed = fill(f.File)
+	if err != nil {
+		return f, err
 	}
-	if failed == nil {
-		failed = errors.Join(s.fitCopy(f.Name(), v.SizeGiB*gib), s.sync(f.File))
+
+	// Filling may take long, so it does not hold the site's lock.
+	if err := fill(f.File); err != nil {
+		return f, err
 	}
-	return f, failed
+	return f, errors.Join(s.fitCopy(f.Name(), v.SizeGiB*gib), s.sync(f.File))
 }
 
 // replaceVolume moves a draft into the place of a volume. The caller holds the site's lock.

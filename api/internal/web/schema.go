@@ -149,12 +149,21 @@ func (o Object) document() (doc map[string]any, err error) {
 	return doc, nil
 }
 
+// Ranks of violations, in the order in which Python's jsonschema finds them.
+const (
+	rankOfType = iota
+	rankOfLength
+	rankOfValue
+	rankOfObject
+	rankOfExtras
+)
+
 // problemAt is one violation of a schema and its location.
 type problemAt struct {
 	at      []string
 	rank    int // order in which Python's jsonschema would find it
 	message string
-	alone   bool     // the message says everything
+	isWhole bool     // the message needs no prefix with the field and its value
 	allowed []string // permitted fields, if the object has an unexpected one
 }
 
@@ -163,7 +172,7 @@ func (p problemAt) fault(raw json.RawMessage) error {
 	if len(p.at) > 0 {
 		field = p.at[len(p.at)-1]
 	}
-	if p.alone {
+	if p.isWhole {
 		return FieldFault(field, PyStr(value), p.message)
 	}
 	return SchemaFault(field, value, p.message, p.allowed...)
@@ -180,7 +189,7 @@ func (all *Schemas) problemsOf(err *jsonschema.ValidationError, raw json.RawMess
 	_, oneOf := err.ErrorKind.(*kind.OneOf)
 	names, badNames := err.ErrorKind.(*kind.PropertyNames)
 	if badNames {
-		err.InstanceLocation = holding(raw, len(err.InstanceLocation), names.Property)
+		err.InstanceLocation = pathToKey(raw, len(err.InstanceLocation), names.Property)
 	}
 
 	// This error is a single violation. Give it the message that Python's jsonschema would.
@@ -195,11 +204,12 @@ func (all *Schemas) problemsOf(err *jsonschema.ValidationError, raw json.RawMess
 			problem.message = PyRepr(value) + " is not of type " + PyQuoteAll(all.typesAt(err.SchemaURL))
 		case *kind.Format:
 			if own := all.formats[k.Want].Message; own != "" {
-				problem.message, problem.alone = own, true
+				problem.message = own
+				problem.isWhole = true
 			}
 		case *kind.AnyOf:
 			if comment, _ := all.writtenAt(err.SchemaURL)["$comment"].(string); strings.HasSuffix(comment, anyOfFirst) {
-				problem.rank--
+				problem.rank = rankOfObject
 			}
 		case *kind.AdditionalProperties:
 			fields, _ := all.writtenAt(err.SchemaURL)["properties"].(map[string]any)
@@ -215,21 +225,22 @@ func (all *Schemas) problemsOf(err *jsonschema.ValidationError, raw json.RawMess
 	return found
 }
 
-// holding returns the path of the first object at a depth that has a key. The validator's own
+// pathToKey returns the path of the first object at a depth that has a key. The validator's own
 // path to an object with a bad key can end in the name of another field.
-func holding(raw json.RawMessage, depth int, key string) []string {
+func pathToKey(raw json.RawMessage, depth int, key string) []string {
 	var fields Object
 	if json.Unmarshal(raw, &fields) != nil {
 		return nil
 	}
-	if _, ok := fields[key]; ok && depth == 0 {
-		return []string{}
-	}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if depth == 0 {
-			break
+	if depth == 0 {
+		if _, ok := fields[key]; ok {
+			return []string{}
 		}
-		if rest := holding(fields[name], depth-1, key); rest != nil {
+		return nil
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if rest := pathToKey(fields[name], depth-1, key); rest != nil {
 			return append([]string{name}, rest...)
 		}
 	}
@@ -267,39 +278,38 @@ func (all *Schemas) writtenAt(location string) map[string]any {
 // pyMessage returns the message of Python's jsonschema for a violation.
 func pyMessage(k jsonschema.ErrorKind, value json.RawMessage) (rank int, message string) {
 	shown := PyRepr(value)
-	const ofType, ofLength, ofValue, ofObject, ofExtras = 0, 1, 2, 3, 4
 	switch k := k.(type) {
 	case *kind.Type:
-		return ofType, "" // the caller adds the types from the schema
+		return rankOfType, "" // the caller adds the types from the schema
 	case *kind.MinLength, *kind.MinItems:
-		return ofLength, shown + " is too short"
+		return rankOfLength, shown + " is too short"
 	case *kind.MaxLength, *kind.MaxItems:
-		return ofLength, shown + " is too long"
+		return rankOfLength, shown + " is too long"
 	case *kind.Pattern:
-		return ofValue, shown + " does not match " + PyQuote(k.Want)
+		return rankOfValue, shown + " does not match " + PyQuote(k.Want)
 	case *kind.Format:
-		return ofValue, fmt.Sprintf("%s is not a '%s'", shown, k.Want)
+		return rankOfValue, fmt.Sprintf("%s is not a '%s'", shown, k.Want)
 	case *kind.Enum:
 		all, _ := json.Marshal(k.Want) // values from JSON always encode
-		return ofValue, shown + " is not one of " + PyRepr(all)
+		return rankOfValue, shown + " is not one of " + PyRepr(all)
 	case *kind.Minimum:
-		return ofValue, fmt.Sprintf("%s is less than the minimum of %s", shown, k.Want.RatString())
+		return rankOfValue, fmt.Sprintf("%s is less than the minimum of %s", shown, k.Want.RatString())
 	case *kind.Maximum:
-		return ofValue, fmt.Sprintf("%s is greater than the maximum of %s", shown, k.Want.RatString())
+		return rankOfValue, fmt.Sprintf("%s is greater than the maximum of %s", shown, k.Want.RatString())
 	case *kind.MinProperties:
-		return ofValue, shown + " does not have enough properties"
+		return rankOfValue, shown + " does not have enough properties"
 	case *kind.UniqueItems:
-		return ofValue, shown + " has non-unique elements"
+		return rankOfValue, shown + " has non-unique elements"
 	case *kind.MaxProperties:
-		return ofValue, shown + " has too many properties"
+		return rankOfValue, shown + " has too many properties"
 	case *kind.Required:
-		return ofObject, fmt.Sprintf("'%s' is a required property", k.Missing[0])
+		return rankOfObject, fmt.Sprintf("'%s' is a required property", k.Missing[0])
 	case *kind.AnyOf, *kind.OneOf:
-		return ofExtras, shown + " is not valid under any of the given schemas"
+		return rankOfExtras, shown + " is not valid under any of the given schemas"
 	case *kind.AdditionalProperties:
-		return ofExtras, additional(slices.Sorted(slices.Values(k.Properties)))
+		return rankOfExtras, additional(slices.Sorted(slices.Values(k.Properties)))
 	}
-	return ofExtras, shown + " is not valid"
+	return rankOfExtras, shown + " is not valid"
 }
 
 // additional returns the message for unexpected fields.
@@ -327,7 +337,8 @@ func valueAt(raw json.RawMessage, at []string) json.RawMessage {
 	for _, step := range at {
 		var obj map[string]json.RawMessage
 		var list []json.RawMessage
-		switch i, err := strconv.Atoi(step); {
+		i, err := strconv.Atoi(step)
+		switch {
 		case json.Unmarshal(raw, &obj) == nil:
 			raw = obj[step]
 		case err == nil && json.Unmarshal(raw, &list) == nil && i < len(list):

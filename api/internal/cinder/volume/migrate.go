@@ -77,7 +77,7 @@ func retype(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, policy string) er
 
 	// With a CopyID, the retype turns into a migration if the driver cannot do it in place.
 	cmd := fsm.RetypeVolume{ID: v.ID, Type: t.Name, Host: x.LocalFor(v)}
-	if mayMigrate && x.State.CheckMigrates(place.Cluster) == nil {
+	if mayMigrate && x.State.CheckClusterCanMigrate(place.Cluster) == nil {
 		cmd.CopyID = copyID(x, v)
 	}
 	return x.ActOnVolume(v, cmd)

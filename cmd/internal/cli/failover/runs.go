@@ -17,9 +17,14 @@ import (
 )
 
 func runs() runKind {
-	return runKind{"run", "history runs", (*client.Client).Runs, func(ctx context.Context, a *term.App, c *client.Client, id string) error {
-		return watchRun(ctx, a, c, id, asRun)
-	}}
+	return runKind{
+		noun:   "run",
+		parent: "history runs",
+		list:   (*client.Client).Runs,
+		watch: func(ctx context.Context, a *term.App, c *client.Client, id string) error {
+			return watchRun(ctx, a, c, id, asRun)
+		},
+	}
 }
 
 func runCommand(a *term.App) *cobra.Command {
@@ -73,8 +78,8 @@ func printRun(w *term.Screen, r client.Run) {
 	}
 
 	// Remove the advice to look at this run: its details are printed below.
-	here := strings.NewReplacer(explain.SeeRunHistory+r.ID, "").Replace
-	r.Error = here(r.Error)
+	withoutHistoryHint := strings.NewReplacer(explain.SeeRunHistory+r.ID, "").Replace
+	r.Error = withoutHistoryHint(r.Error)
 
 	var t term.Table
 	for _, row := range [][]string{
@@ -104,7 +109,7 @@ func printRun(w *term.Screen, r client.Run) {
 	steps := term.Table{Header: []string{"STEP", "STAGE", "STATE", "TOOK", "DETAILS"}}
 	for _, s := range r.Steps {
 		said := advice.RunStep(s)
-		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), here(said.More))
+		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), withoutHistoryHint(said.More))
 	}
 	w.Table(steps)
 

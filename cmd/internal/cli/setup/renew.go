@@ -41,23 +41,27 @@ func Renew(dir string, days int, within time.Duration) (*Renewal, error) {
 	if err != nil {
 		return nil, err
 	}
-	extended, err := f.authority.Outlast(days)
+	extended, err := f.authority.Extend(days)
 	if err != nil {
 		return nil, err
 	}
 
-	r := &Renewal{Authority: Certificate{f.file(authorityDir, caFile), extended, f.authority.Until()}, folder: f}
+	authority := Certificate{Path: f.file(authorityDir, caFile), Renewed: extended, Until: f.authority.Until()}
+	r := &Renewal{Authority: authority, folder: f}
 	for _, node := range f.nodes {
-		n, before := NodeCertificate{Node: node}, tlsfiles.EndOf(f.certificate(node))
+		n := NodeCertificate{Node: node}
+		previousExpiry := tlsfiles.EndOf(f.certificate(node))
 		cert, renewed, err := f.authority.Renew(f.certificate(node), node, days, within)
 		if err == nil {
-			n.Certificate, n.cert = Certificate{f.certificate(node), renewed, cert.NotAfter}, cert
+			n.Certificate = Certificate{Path: f.certificate(node), Renewed: renewed, Until: cert.NotAfter}
+			n.cert = cert
 			err = f.authority.Update(f.file(node, caFile))
 		}
 		if err != nil {
 			n.Problem = err.Error()
-		} else if n.Until.Before(before) {
-			n.Note = "its folder had a longer certificate, until " + before.Format(time.DateOnly) + ", which the node may still use"
+		} else if n.Until.Before(previousExpiry) {
+			n.Note = "its folder had a longer certificate, until " + previousExpiry.Format(time.DateOnly) +
+				", which the node may still use"
 		}
 
 		r.Nodes = append(r.Nodes, n)

@@ -29,20 +29,21 @@ func onVolume(a *term.App, fn func(context.Context, *client.Client, client.Volum
 	})
 }
 
-func findVolume(ctx context.Context, c *client.Client, name string, least int) (client.Volume, error) {
-	return find(ctx, "volume", name, least, c.Volume, c.Volumes(ctx), volumeIDAndName)
+func findVolume(ctx context.Context, c *client.Client, name string, minIDLength int) (client.Volume, error) {
+	return find(ctx, "volume", name, minIDLength, c.Volume, c.Volumes(ctx), volumeIDAndName)
 }
 
 func volumeIDAndName(v client.Volume) (id, name string) { return v.ID, v.Name }
 
-func findBackup(ctx context.Context, c *client.Client, name string, least int) (client.VolumeBackup, error) {
+func findBackup(ctx context.Context, c *client.Client, name string, minIDLength int) (client.VolumeBackup, error) {
 	all := c.VolumeBackups(ctx, client.VolumeBackupFilter{})
-	return find(ctx, "volume backup", name, least, c.VolumeBackup, all, func(b client.VolumeBackup) (string, string) { return b.ID, b.Name })
+	return find(ctx, "volume backup", name, minIDLength, c.VolumeBackup, all, func(b client.VolumeBackup) (string, string) { return b.ID, b.Name })
 }
 
-// find finds a record by its id, or else by its name, or else by the start of its id.
-func find[T any](ctx context.Context, noun, typed string, least int,
-	get func(context.Context, string) (T, error), all iter.Seq2[T, error], names func(T) (id, name string),
+// find finds a record by its id, or else by its name, or else by the start of its id, which must have
+// minIDLength characters.
+func find[T any](ctx context.Context, noun, typed string, minIDLength int,
+	get func(context.Context, string) (T, error), all iter.Seq2[T, error], idAndName func(T) (id, name string),
 ) (T, error) {
 	if uuid.Validate(typed) == nil {
 		return get(ctx, typed)
@@ -54,7 +55,7 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 		if err != nil {
 			return none, err
 		}
-		id, name := names(record)
+		id, name := idAndName(record)
 		ids = append(ids, id)
 		if name == typed {
 			found = record
@@ -69,7 +70,7 @@ func find[T any](ctx context.Context, noun, typed string, least int,
 		return none, term.Usage("%d %ss have the name %q: use an id: %s", len(named), noun, typed, strings.Join(named, ", "))
 	}
 
-	id, err := term.FullID(noun, typed, least, ids)
+	id, err := term.FullID(noun, typed, minIDLength, ids)
 	if err != nil {
 		return none, err
 	}

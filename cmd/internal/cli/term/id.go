@@ -20,9 +20,9 @@ const (
 // shortened matches the start of an id, but no whole UUID.
 var shortened = regexp.MustCompile(`^[0-9a-f]{4}[0-9a-f-]{0,31}$`)
 
-// FullID returns the id that begins with typed, which must have least characters. If no id
+// FullID returns the id that begins with typed, which must have minLength characters. If no id
 // does, it returns typed, and the caller reports that as for any unknown id.
-func FullID(noun, typed string, least int, ids []string) (string, error) {
+func FullID(noun, typed string, minLength int, ids []string) (string, error) {
 	const shown = 10
 	found := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !strings.HasPrefix(id, typed) })
 	switch n := len(found); {
@@ -33,14 +33,14 @@ func FullID(noun, typed string, least int, ids []string) (string, error) {
 			found = append(found[:shown], fmt.Sprintf("and %d more", n-shown))
 		}
 		return "", Exit(ExitRefused, fmt.Errorf("the ids of %s begin with %q: name one of %s", explain.Count(n, noun), typed, strings.Join(found, ", ")))
-	case len(typed) < least: //mutant:mistyped-name-taken-for-an-id
-		return "", Exit(ExitRefused, fmt.Errorf("%q is too short for a change: if you mean %s %s, type at least %d characters of its id", typed, noun, found[0], least))
+	case len(typed) < minLength: //mutant:mistyped-name-taken-for-an-id
+		return "", Exit(ExitRefused, fmt.Errorf("%q is too short for a change: if you mean %s %s, type at least %d characters of its id", typed, noun, found[0], minLength))
 	}
 	return found[0], nil
 }
 
 // FindID is like [FullID] for records that a node lists. It asks only if typed is shortened.
-func FindID[T any](noun, typed string, least int, records iter.Seq2[T, error], idOf func(T) string) (string, error) {
+func FindID[T any](noun, typed string, minLength int, records iter.Seq2[T, error], idOf func(T) string) (string, error) {
 	if !shortened.MatchString(typed) {
 		return typed, nil
 	}
@@ -51,5 +51,5 @@ func FindID[T any](noun, typed string, least int, records iter.Seq2[T, error], i
 		}
 		ids = append(ids, idOf(record))
 	}
-	return FullID(noun, typed, least, ids)
+	return FullID(noun, typed, minLength, ids)
 }

@@ -43,9 +43,9 @@ func (a *Authority) Until() time.Time { return a.pair.Leaf.NotAfter }
 // Lasts reports whether the authority outlasts a certificate that it signs now.
 func (a *Authority) Lasts(days int) bool { return !time.Now().AddDate(0, 0, days).After(a.Until()) }
 
-// Outlast renews the authority's own certificate, unless it lasts so many days. Key and name stay.
+// Extend renews the authority's own certificate, unless it lasts so many days. Key and name stay.
 // So the old and the new certificate vouch for the same nodes, and can be exchanged in any order.
-func (a *Authority) Outlast(days int) (renewed bool, err error) {
+func (a *Authority) Extend(days int) (renewed bool, err error) {
 	if err := checkDays(days); err != nil || a.Lasts(days) {
 		return false, err
 	}

@@ -78,7 +78,7 @@ func TestARenewedAuthorityAndItsOldCertificateVouchAlike(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []bool{true, false} {
-		if renewed, err := ca.Outlast(365); err != nil || renewed != want {
+		if renewed, err := ca.Extend(365); err != nil || renewed != want {
 			t.Fatalf("renewed: %v, %v; want %v", renewed, err, want)
 		}
 	}

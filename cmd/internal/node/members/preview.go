@@ -13,17 +13,17 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-// catchUpWithin leaves a member that lags the rest of a request's time for its driver.
+// catchUpWithin limits a member's wait for the Raft log, so that its driver still has time to answer.
 const catchUpWithin = 15 * time.Second
 
-// previewQuestion asks what the check of an import would report about the volumes that follow After.
+// previewQuestion asks what the check of an import would report about the volumes after the one with the ID After.
 type previewQuestion struct {
 	Cluster string `json:"cluster"`
 	After   string `json:"after"`
 	Index   uint64 `json:"index"` // of the asker's state, which has the records
 }
 
-// PreviewImport returns what the check of an import would report about the volumes that follow after. For the first
+// PreviewImport returns what the check of an import would report about the volumes after a marker. For the first
 // page it asks every live member, because each has its own driver and configuration.
 func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm.ReportChecked, error) {
 	q := previewQuestion{cluster, after, m.process.Applied().Index()}
@@ -42,7 +42,8 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 		return fsm.ReportChecked{}, errors.New("no member is up: start its nodes")
 	}
 
-	reports, errs := make([]fsm.ReportChecked, len(live)), make([]error, len(live))
+	reports := make([]fsm.ReportChecked, len(live))
+	errs := make([]error, len(live))
 	var wg sync.WaitGroup
 	for i, p := range live {
 		wg.Go(func() {
@@ -62,7 +63,8 @@ func withoutStore(s *fsm.State, stores []fsm.BackupStore) string {
 	count := 0
 	for b := range s.VolumeBackups(0) {
 		if _, has := b.StoreAmong(stores); b.Stored && !has {
-			example, count = b, count+1
+			example = b
+			count++
 		}
 	}
 	if count == 0 {

@@ -119,7 +119,7 @@ func (d Demand) beyondDriver(state *fsm.State, p Place, offer Offer) string {
 	switch {
 	case d.Image && !able.Images:
 		return withoutImages
-	case d.Migration && state.CheckMigrates(p.Cluster) != nil:
+	case d.Migration && state.CheckClusterCanMigrate(p.Cluster) != nil:
 		return "has a driver that cannot migrate volumes"
 	}
 	for _, t := range d.Types {
