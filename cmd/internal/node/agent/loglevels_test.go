@@ -212,8 +212,8 @@ func TestDemotedNodeAsksNothingForUsers(t *testing.T) {
 			return ok && refusal.Reason == fsm.DemotedForwards
 		})
 	}
-	// It still learns the lag, also if it sends no body, as 94e01b46 does.
-	if _, err := api.NewPeerClient("east", "vol2", nil).Ask(t.Context(), "vol1", strings.TrimPrefix(n.api, "http://"), "replication", nil); err != nil {
+	// It still learns the lag.
+	if _, err := api.NewPeerClient("east", "vol2", nil).Ask(t.Context(), "vol1", strings.TrimPrefix(n.api, "http://"), "replication", []byte("{}")); err != nil {
 		t.Errorf("a demoted node asks for measurements: %v", err)
 	}
 }

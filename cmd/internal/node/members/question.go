@@ -51,10 +51,8 @@ func (m *Members) Timeout(method string) time.Duration { return m.timeouts[metho
 
 func (q question[Q, A]) answer(ctx context.Context, body []byte) ([]byte, error) {
 	var about Q
-	if _, bare := any(about).(struct{}); !bare { // 94e01b46 sends such a question without a body
-		if err := json.Unmarshal(body, &about); err != nil {
-			return nil, fmt.Errorf("question: %w: %w", fsm.ErrInvalid, err)
-		}
+	if err := json.Unmarshal(body, &about); err != nil {
+		return nil, fmt.Errorf("question: %w: %w", fsm.ErrInvalid, err)
 	}
 	answer, err := q.here(ctx, about)
 	if err != nil {
