@@ -54,7 +54,13 @@ func (m *Members) PreviewImport(ctx context.Context, cluster, after string) (fsm
 		})
 	}
 	wg.Wait()
-	return reports[0], errors.Join(errs...)
+
+	// All members see the same storage, but each may lack another backup store or ability.
+	report := reports[0]
+	for _, other := range reports[1:] {
+		report.Unchecked = fsm.JoinUnchecked(report.Unchecked, other.Unchecked)
+	}
+	return report, errors.Join(errs...)
 }
 
 // withoutStore names the backups that are in none of the stores, or returns "".

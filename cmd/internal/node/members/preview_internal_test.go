@@ -1,11 +1,14 @@
 package members
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"testing"
 	"testing/synctest"
 
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
 // lagging is a node that applies no entry.
@@ -24,6 +27,36 @@ func TestAMemberWithoutTheRecordsPreviewsNothing(t *testing.T) {
 			t.Errorf("got %v, want a refusal", err)
 		}
 	})
+}
+
+// twoMembers is a deployment in which each of two other nodes leaves something else unchecked.
+type twoMembers struct{ withOtherNode }
+
+func (twoMembers) Peers() ([]raftnode.PeerStatus, error) {
+	return []raftnode.PeerStatus{{ID: "a", Alive: true}, {ID: "b", Alive: true}}, nil
+}
+
+func (twoMembers) Ask(_ context.Context, node, _, _ string, _ []byte) ([]byte, error) {
+	return json.Marshal(fsm.ReportChecked{Unchecked: "store of " + node})
+}
+
+func TestThePreviewNamesWhatAnyMemberCannotCheck(t *testing.T) {
+	t.Parallel()
+	state := fsm.NewState()
+	for _, node := range []string{"a", "b"} {
+		member := fsm.RegisterService{Host: node + "@b", Node: node, Cluster: "c"}
+		if err := state.Apply(fsm.Meta{Index: state.Index() + 1, Term: 1}, member); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d := twoMembers{withOtherNode{state: state}}
+	m := &Members{node: "this", process: d, peers: d, handlers: map[string]handler{}}
+	m.preview = declare(m, "preview", anyNode, m.previewHere)
+
+	report, err := m.PreviewImport(t.Context(), "c", "")
+	if want := "store of a; store of b"; err != nil || report.Unchecked != want {
+		t.Errorf("got %q and %v, want %q", report.Unchecked, err, want)
+	}
 }
 
 func TestThePreviewNamesABackupWithoutAStore(t *testing.T) {
