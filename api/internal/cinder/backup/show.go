@@ -57,7 +57,7 @@ func redactDriverText(problem *fsm.Refusal) *fsm.Refusal {
 		return nil
 	}
 	if problem.Reason == fsm.DriverError {
-		return &fsm.Refusal{Message: "the storage reported an error, which an operator can see"}
+		return &fsm.Refusal{Message: "an operator can see the cause"}
 	}
 
 	redacted := *problem
