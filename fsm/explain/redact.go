@@ -14,6 +14,10 @@ func Redact(r *fsm.Refusal, replace func(fact string) string) *fsm.Refusal {
 	if r == nil {
 		return nil
 	}
+	if r.Reason == fsm.StepError { // its whole sentence is the output of the step
+		return &fsm.Refusal{Code: r.Code, Message: "an operator can see the cause"}
+	}
+
 	redacted := &fsm.Refusal{
 		Code:    r.Code,
 		Reason:  r.Reason,
@@ -40,9 +44,11 @@ func Redact(r *fsm.Refusal, replace func(fact string) string) *fsm.Refusal {
 	return redacted
 }
 
-// isCount reports whether the argument at an index is a number that the sentence uses with a noun, as in {1 replica}.
-// Any other number may be a name.
+// isCount reports whether the argument at an index is a number that the sentence uses with a noun or a unit, as in
+// {1 replica} and {1} s. Any other number may be a name.
 func isCount(r *fsm.Refusal, index int) bool {
 	_, err := strconv.ParseUint(r.Args[index], 10, 64)
-	return err == nil && strings.Contains(sentences[r.Reason], "{"+strconv.Itoa(index+1)+" ")
+	placeholder := "{" + strconv.Itoa(index+1)
+	isSeconds := r.Reason == fsm.RequestExpired
+	return err == nil && (isSeconds || strings.Contains(sentences[r.Reason], placeholder+" "))
 }

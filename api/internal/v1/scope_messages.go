@@ -177,7 +177,9 @@ func (s *scope) redact(why *fsm.Refusal, cluster string, run *fsm.Run) *fsm.Refu
 		isStep := slices.ContainsFunc(run.Steps, func(step fsm.Step) bool { return step.Name == fact })
 		isSite := slices.Contains(s.state.BackendIDs(cluster), fact)
 		isRun := uuidInText.FindString(fact) == fact && s.isOfDeployment(fact)
-		if fact == cluster || fact == run.ID || isPolicy || isStep || isSite || isRun {
+		_, isCluster := s.state.Cluster(fact)
+		isOutcome := fact == string(fsm.Failed) || fact == string(fsm.Aborted)
+		if isCluster || isOutcome || fact == run.ID || isPolicy || isStep || isSite || isRun {
 			return fact
 		}
 
