@@ -124,7 +124,8 @@ func (w *stepWorker) delayByPool(t *trackedServer) *delay {
 		return nil
 	}
 	return &delay{
-		reason:    "cluster " + cluster + " must fail over too, because it quarantines the instance's old disks at " + w.routes[cluster].to,
+		reason: "cluster " + cluster + " must fail over too, because it quarantines the instance's old disks at " +
+			w.routes[cluster].toName(),
 		permanent: !w.isFailingOver(cluster) && !w.mayStillBeRequested(cluster),
 	}
 }

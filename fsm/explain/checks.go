@@ -49,7 +49,7 @@ func Finding(found preflight.Finding, mode fsm.Mode, n Naming) Words {
 	case preflight.ZoneChange:
 		return zoneChangeWords(f)
 	case preflight.Copies:
-		return copies(f, mode)
+		return copies(f, mode, n)
 	case preflight.BlockedVolumes:
 		return blockedVolumes(f)
 	case preflight.Problems:

@@ -11,14 +11,15 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-func copies(c preflight.Copies, mode fsm.Mode) Words {
+func copies(c preflight.Copies, mode fsm.Mode, naming Naming) Words {
 	var doubts []string
+	newer := naming.SiteName(c.Newer)
 	switch {
 	case c.Newer == "":
 	case c.NewerBy < 0:
-		doubts = append(doubts, fmt.Sprintf("%[1]s may have newer data, because the target's age is unknown: consider a failover to %[1]s", c.Newer))
+		doubts = append(doubts, fmt.Sprintf("%[1]s may have newer data, because the target's age is unknown: consider a failover to %[1]s", newer))
 	default:
-		doubts = append(doubts, fmt.Sprintf("%[1]s has data that are %[2]s newer: to keep them in use, fail over to %[1]s", c.Newer, Lag(c.NewerBy)))
+		doubts = append(doubts, fmt.Sprintf("%[1]s has data that are %[2]s newer: to keep them in use, fail over to %[1]s", newer, Lag(c.NewerBy)))
 	}
 
 	if len(c.Suspects) > 0 {

@@ -7,7 +7,30 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
+
+func TestARedactedRefusalKeepsItsSecondsAndNoOutputOfAStep(t *testing.T) {
+	t.Parallel()
+	for want, refusal := range map[string]*fsm.Refusal{
+		"an operator can see the cause": {Reason: fsm.StepError, Args: []string{"instance secret has failed"}},
+		"within 90 s":                   {Reason: fsm.RequestExpired, Args: []string{"90"}},
+	} {
+		got := explain.Refusal(explain.Redact(refusal, func(string) string { return "(hidden)" }))
+		if !strings.Contains(got, want) || strings.Contains(got, "secret") {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAPlanNamesThePrimarySiteThatHasNewerData(t *testing.T) {
+	t.Parallel()
+	found := preflight.Copies{Newer: "default", NewerBy: -1, Ancestry: true}
+	got := explain.Finding(found, fsm.Forced, client.Naming{PrimaryName: "fra1"}).Message
+	if !strings.HasPrefix(got, "fra1 may have newer data") || strings.Contains(got, "default") {
+		t.Errorf("got %q", got)
+	}
+}
 
 func TestARefusalNamesOnlyTheFactsThatAreSites(t *testing.T) {
 	t.Parallel()

@@ -247,8 +247,9 @@ func (p *diskPlanner) problemOf(s *instances.Server, change string) string {
 	case p.siteOf[s.Host] == "":
 		return "compute host " + s.Host + " is not at exactly one site of the cluster: check compute_hosts of the backend"
 	case p.siteOf[s.Host] != p.cluster.ActiveBackendID:
+		naming := explain.NamingOf(p.state, p.cluster.Name)
 		return fmt.Sprintf("compute host %s is at %s, but the active site is %s: move the instance there, or run `lockstep instances recover`",
-			s.Host, p.siteOf[s.Host], p.cluster.ActiveBackendID)
+			s.Host, naming.SiteName(p.siteOf[s.Host]), naming.SiteName(p.cluster.ActiveBackendID))
 	case change == client.DisksStop || isRecorded:
 		return ""
 	case p.found.Instances[s.ID].Disks > fsm.MaxInstanceDisks:

@@ -78,16 +78,17 @@ func checkScope(state *fsm.State, cmd fsm.RequestDrill) error {
 	if refused != nil {
 		return nil //nolint:nilerr // the log must remember its own refusal for a repeat
 	}
+	site := explain.NamingOf(state, cmd.Cluster).SiteName(target)
 	switch volumes, _ := state.DrillScope(cmd.Cluster, target, cmd.Options); {
 	case len(volumes) == 0 && cmd.Options.Project != "":
 		return web.BadRequest("project %q has no such replicated volume in %s: give the project's id, not its name", web.Cut(cmd.Options.Project), cmd.Cluster)
 	case len(volumes) == 0:
-		return web.BadRequest("%s has no volume to copy at %s: create one of a replicated type first", cmd.Cluster, target)
+		return web.BadRequest("%s has no volume to copy at %s: create one of a replicated type first", cmd.Cluster, site)
 	case len(volumes) > fsm.MaxDrilled && cmd.Options.Sample == 0:
 		return web.BadRequest("a drill can copy at most %d volumes, not %d: use --sample, --project or --group", fsm.MaxDrilled, len(volumes))
 	case cmd.Options.Before != 0 && !hasEarlierPoint(state, cmd.Cluster, target, cmd.Options.Before):
 		return web.BadRequest("%s has no recovery point from before %s at %s: choose a later time, see 'lockstep points list INSTANCE'",
-			cmd.Cluster, explain.Clock(cmd.Options.Before.Time()), target)
+			cmd.Cluster, explain.Clock(cmd.Options.Before.Time()), site)
 	}
 	return nil
 }

@@ -38,7 +38,8 @@ func (a *attempt) restoreAll(ctx context.Context) (message string, _ error) {
 	case len(failed) > 0:
 		return "", fmt.Errorf("%d of %s did not pass: %s", len(failed), checked, joinFirst(failed, "; "))
 	case len(passed) == 0:
-		return "", fmt.Errorf("no volume has a backup that would outlive site %s: back one up to a store at another site", a.run.From)
+		site := explain.NamingOf(a.Log.Applied(), a.run.Cluster).SitePhrase(a.run.From)
+		return "", fmt.Errorf("no volume has a backup that would outlive %s: back one up to a store at another site", site)
 	}
 	return fmt.Sprintf("checked %s of %d GiB: %s", checked, gib, joinFirst(passed, ", ")), nil
 }
