@@ -14,8 +14,8 @@ import (
 
 const unreplicated = "written before a forced failover that loses it"
 
-// loss has the results of the checks of unreplicated writes. Failovers are slow, so these checks have none of
-// their own. They run during the forced failover of keepsMissed, and lossChecks only reports their results.
+// loss has the results of the checks of unreplicated writes. Failovers are slow, so these checks run no failover
+// of their own. They run during the forced failover of keepsMissed, and lossChecks only reports their results.
 type loss struct {
 	volume string // the volume with the unreplicated write; empty unless the write was made
 	third  string // a third site that has received the write, if any

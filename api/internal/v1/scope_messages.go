@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// This file decides which messages a caller who may see only one project gets outside the rows of that project.
+// This file decides which messages a caller with one project gets outside the rows of that project.
 // Nothing can find a tenant's name in free text, so every message is hidden, with two exceptions: the fields in
 // [publicMessages], and those that [scope.rebuildMessages] builds from codes. So a new field is hidden by default.
 

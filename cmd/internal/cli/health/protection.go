@@ -159,7 +159,7 @@ func backupAge(v client.VolumeProtection) string {
 		parts = append(parts, ageInMinutes(v.BackupAt)+" old")
 	}
 	switch {
-	case v.OffSiteBackupAt.Equal(v.BackupAt): // the newest backup is off-site, or there is none
+	case v.OffSiteBackupAt.Equal(v.BackupAt): // the newest backup is off-site, or no backup exists
 	case v.OffSiteBackupAt.IsZero():
 		parts = append(parts, "on-site only")
 	default:

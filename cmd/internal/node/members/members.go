@@ -88,7 +88,7 @@ func New(process *raftnode.Process, hosts *worker.Host, peers raftnode.Asker, ke
 func (m *Members) Answer(ctx context.Context, from, method string, body []byte) ([]byte, error) {
 	h, ok := m.handlers[method]
 	if method == methodExtents || method == methodRead || method == methodSum {
-		// These methods need to know who asks, which a declared handler is not told.
+		// These methods need the asking node's name, which a declared handler does not get.
 		answer := func(ctx context.Context, body []byte) ([]byte, error) {
 			return m.answerSourceRequest(ctx, from, method, body)
 		}
