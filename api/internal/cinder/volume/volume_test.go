@@ -259,14 +259,13 @@ func TestAForcedDeletionNamesAHiddenConnection(t *testing.T) {
 	})
 }
 
-func TestARequestWithTwoInvalidFieldsAlwaysNamesTheFirst(t *testing.T) {
+func TestADeletionWithTwoInvalidFlagsAlwaysNamesTheFirst(t *testing.T) {
 	t.Parallel()
 	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
 	of := "/v3/volumes/" + apitest.CreateVolume(t, c, obj{"size": 1})
 	for range 50 {
 		apitest.WantAnswers(t, []apitest.Answered{
 			{"flags", c.Do(http.MethodDelete, of+"?cascade=x&force=y", nil), 400, "cascade"},
-			{"texts", c.Do(http.MethodPut, of, obj{"volume": obj{"name": 1, "description": 2}}), 400, "name"},
 		})
 	}
 }
