@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 30m # a first run compiles every test
   build-tags: [attack, backups, badday, clients, compat, contract, decide, disaster, diskfaults, keep, keystone, monitoring, move, openapi, placement, policy, qemu, root, terminal, ui] # make lint-tags has the others
   allow-parallel-runners: true # several checkouts of one machine
 
