@@ -111,9 +111,9 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes, AttachedClients: f.AttachedClients,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
+		Naming: naming,
 	}
 
-	v.Naming = naming
 	v.Blocked = blockedBy(f)
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID

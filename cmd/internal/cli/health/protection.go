@@ -77,7 +77,7 @@ func protection(ctx context.Context, a *term.App, c *client.Client, q client.Pro
 	// The exit code tells the result, unless the answer is outdated.
 	switch {
 	case a.Outdated != nil, p.Verdict == client.Protected:
-		return nil
+		return nil //nolint:nilerr // Outdated is not this function's error
 	case p.Verdict == client.Unprotected:
 		return term.Exit(term.ExitUnprotected, errors.New("not everything is protected"))
 	}
