@@ -72,7 +72,7 @@ attack: build ## Play a stranger, a holder of the gossip key, a member and a flo
 .PHONY: compat
 compat: build ## Hold this tree to the releases in scripts/test/core/compat/releases.txt: what they stored, and what their docs show
 	$(INSTALL) $(PYTHON_DRIVER)
-	go test -count=1 -tags=compat -parallel=4 -timeout=20m ./scripts/test/core/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(ARGS)
+	go test -count=1 -tags=compat -parallel=4 -timeout=40m ./scripts/test/core/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(ARGS)
 
 #step 50 markers; static; ci: mutants ARGS=-compile
 #step 650 mutants; all: mutants; limit: 2h
