@@ -159,6 +159,8 @@ func (c *twoProjects) paths() (all []string) {
 var hiddenLink = regexp.MustCompile(`href="/ui/\w+/(%28|\()[^"]*`)
 
 // wantNoSecret walks over all paths with the roles that see one project.
+//
+//race:slow It visits every route.
 func (c *twoProjects) wantNoSecret() {
 	for _, path := range c.paths() {
 		for _, role := range []string{auth.RoleReader, auth.RoleViewer} {
