@@ -18,7 +18,7 @@ var update = flag.Bool("update", false, "rewrite the golden files, except those 
 
 // closedFormat is the newest format that a release has written. Raise it with the release
 // that first writes a newer one.
-const closedFormat = 6
+const closedFormat = 7
 
 // openNext says what to do about a change that a closed format cannot take.
 var openNext = fmt.Sprintf("formats up to %d are closed: open format %d, see DESIGN.md", closedFormat, closedFormat+1)

@@ -11,7 +11,7 @@ import (
 // newestFormat is the newest log format that this source knows. To add a command or a
 // field after a release, raise it, and name the new format where the command or field is
 // declared: in the table of commands, or in the tag "since" of the field.
-const newestFormat uint8 = 7
+const newestFormat uint8 = 8
 
 // Format is the newest log and snapshot format that this build reads. What it writes is in
 // the format that the deployment has finalized, see [State.Format].

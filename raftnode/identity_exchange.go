@@ -237,13 +237,12 @@ func (n *Node) ownIdentity() roster.Identity {
 	meta.Directory = n.cfg.Directory.ID
 	meta.Incarnation = n.incarnation()
 	i := roster.Identity{
-		Node:           n.cfg.ID,
-		Meta:           meta,
-		Start:          n.cfg.Directory.Start,
-		Nonce:          n.cfg.Directory.Nonce,
-		Log:            n.logEnd(),
-		Established:    n.uptime() >= probationPeriod,
-		AcceptsBatches: true,
+		Node:        n.cfg.ID,
+		Meta:        meta,
+		Start:       n.cfg.Directory.Start,
+		Nonce:       n.cfg.Directory.Nonce,
+		Log:         n.logEnd(),
+		Established: n.uptime() >= probationPeriod,
 	}
 
 	i.Leader, _ = n.leaderID()

@@ -8,7 +8,7 @@ import (
 
 // Source is the semantic version of this source. It ends in -dev between releases.
 // scripts/packages/version reads this line.
-const Source = "0.7.0-dev"
+const Source = "0.8.0-dev"
 
 // Of returns the version of a build: Source, and the commit if Go has recorded one. info may
 // be nil.

@@ -98,8 +98,8 @@ func DecodeMeta(raw []byte) (Meta, error) {
 // The oldest release that a peer may run, which is the previous one. Nodes recognise it by the
 // newest log format that it reads.
 const (
-	OldestPeerRelease = "0.6.0"
-	OldestPeerFormat  = 6
+	OldestPeerRelease = "0.7.0"
+	OldestPeerFormat  = 7
 )
 
 // ErrOutdated says that a peer runs a release before [OldestPeerRelease].

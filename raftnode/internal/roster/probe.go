@@ -32,9 +32,6 @@ type Identity struct {
 	Leader      string `cbor:"9,keyasint,omitempty"`  // the leader that the node knows; empty without one
 	Established bool   `cbor:"10,keyasint,omitempty"` // the node has run for at least a minute
 
-	// AcceptsBatches is always true. Without it, a node of 0.6.0 sends each command in a request of its own.
-	AcceptsBatches bool `cbor:"13,keyasint,omitempty"`
-
 	// SlowSync is how long a sync of the node's disk takes. It is 0 unless the disk is slow.
 	SlowSync time.Duration `cbor:"14,keyasint,omitempty"`
 

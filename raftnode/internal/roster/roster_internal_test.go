@@ -111,7 +111,7 @@ func TestAnswersKeepEveryField(t *testing.T) {
 	t.Parallel()
 	sent := Response{
 		Node: "node2", Meta: identity.Meta{Deployment: "east"}, Start: 3, Nonce: "n", LowSpace: "1 MiB free", Log: LogEnd{Term: 2, Index: 9}, Leader: "m", Established: true,
-		AcceptsBatches: true, SlowSync: time.Second, FinalizedFormat: 2, FinalizesIn: time.Hour,
+		SlowSync: time.Second, FinalizedFormat: 2, FinalizesIn: time.Hour,
 		Rejection: "it was removed", IsLeader: true,
 	}
 	raw, err := cbor.Marshal(sent)
