@@ -2,7 +2,8 @@
 // replicates them between two clusters.
 //
 // Only files with the build tag ceph import go-ceph, which needs cgo and librbd. Without
-// the tag, the package can read its options and nothing else.
+// the tag, the package can read its options and nothing else. Build with -tags=ceph,pacific: the
+// second tag makes go-ceph leave out the functions that Ceph 16 lacks.
 //
 // # Terms
 //

@@ -10,7 +10,7 @@ OWN_CGO       = $(foreach package,$(CGO_PACKAGES),-gcflags=$(package)=-D=$(first
 lint-tags: ## Static checks of the Go files that lint does not see: the Ceph driver, and the earlier log format
 	$(INSTALL) $(LIBRBD)
 	go vet -tags=earlierformat ./fsm/...
-	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) $(OWN_CGO)' $$lint run --build-tags=ceph \
+	lint=$$($(subst tool ,tool -n ,$(LINT))); CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) $(OWN_CGO)' $$lint run --build-tags=ceph,pacific \
 		./driverhost/rbd/... ./cmd/lockstep-driver-rbd ./cmd/internal/backups/ceph/images
 
 #step 90 scripts; ci: lint-scripts

@@ -5,7 +5,7 @@ BASE ?=
 # The only program that needs cgo, for Ceph's own libraries.
 .PHONY: driver-rbd
 driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C compiler
-	CGO_ENABLED=1 $(GOBUILD) -tags=ceph -o $(BIN)/ ./cmd/lockstep-driver-rbd
+	CGO_ENABLED=1 $(GOBUILD) -tags=ceph,pacific -o $(BIN)/ ./cmd/lockstep-driver-rbd
 
 .PHONY: packages
 packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages

@@ -44,8 +44,8 @@ needs: ## Install the Debian packages of some targets, as in make needs OF='ui c
 .PHONY: ceph-programs
 ceph-programs: build
 	$(INSTALL) $(CEPH_CLUSTER)
-	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
-	CGO_ENABLED=1 go test -c -vet=off -tags=ceph -o bin/rbd.test ./driverhost/rbd
+	CGO_ENABLED=1 go build -tags=ceph,pacific -o bin/ ./cmd/lockstep-driver-rbd
+	CGO_ENABLED=1 go test -c -vet=off -tags=ceph,pacific -o bin/rbd.test ./driverhost/rbd
 	go build -o bin/ceph-lab ./scripts/testenv/ceph
 
 .PHONY: previous-program
@@ -59,4 +59,4 @@ previous-ceph-programs:
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
 		git archive '$(or $(PREVIOUS),$(RELEASE))' | tar -x -C "$$source"; cd "$$source"; \
 		go build -o $(CURDIR)/bin/lockstep-previous ./cmd/lockstep; \
-		CGO_ENABLED=1 go build -tags=ceph -o $(CURDIR)/bin/lockstep-driver-rbd-previous ./cmd/lockstep-driver-rbd
+		CGO_ENABLED=1 go build -tags=ceph,pacific -o $(CURDIR)/bin/lockstep-driver-rbd-previous ./cmd/lockstep-driver-rbd

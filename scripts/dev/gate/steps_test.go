@@ -195,7 +195,7 @@ func TestCheckAllRunsEveryTestFile(t *testing.T) {
 		if !strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		if tag := buildTag(read(t, name)); tag != "" && !regexp.MustCompile(`go test .*-tags=`+tag+` .*(\./`+path.Dir(name)+`\s|packages\[@\])`).MatchString(runs) {
+		if tag := buildTag(read(t, name)); tag != "" && !regexp.MustCompile(`go test .*-tags=`+tag+`[ ,].*(\./`+path.Dir(name)+`\s|packages\[@\])`).MatchString(runs) {
 			t.Errorf("no step tests %s with the tag %s: add it to a suite", name, tag)
 		}
 	}

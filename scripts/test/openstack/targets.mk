@@ -81,7 +81,7 @@ decide: ceph-programs ## A policy fails over by itself: in 10,000 histories, bet
 .PHONY: stack-programs
 stack-programs: build
 	$(INSTALL) $(LIBRBD) mmdebstrap=mmdebstrap ip=iproute2
-	CGO_ENABLED=1 go build -tags=ceph -o bin/ ./cmd/lockstep-driver-rbd
+	CGO_ENABLED=1 go build -tags=ceph,pacific -o bin/ ./cmd/lockstep-driver-rbd
 	go build -o bin/ceph-lab ./scripts/testenv/ceph
 
 REALCLOUD = DEBIAN=$(DEBIAN) scripts/test/openstack/cloud/stack $(ARGS)

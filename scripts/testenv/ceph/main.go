@@ -2,7 +2,7 @@
 // images to each other, and runs a command with them. Everything that it starts ends with
 // it, even if it is killed.
 //
-//	go run ./scripts/testenv/ceph go test -tags=ceph ./driverhost/rbd
+//	go run ./scripts/testenv/ceph go test -tags=ceph,pacific ./driverhost/rbd
 //
 // The command finds the folder of the clusters in LOCKSTEP_CEPH. The sites are a and b:
 //
