@@ -26,7 +26,8 @@ type PointKeeper interface {
 	CheckPoint(ctx context.Context, req PointRequest) (PointCheck, error)
 
 	// InspectPoint compares each volume with its snapshot in a point, and returns the results in the order of
-	// the volumes. It changes nothing.
+	// the volumes. It changes nothing, and delays no write. The agent calls it at the active site before each due
+	// point, and takes none if no volume has changed. So it should cost much less than a point.
 	InspectPoint(ctx context.Context, req PointRequest) ([]PointVolume, error)
 
 	// ReturnToPoint gives each volume the data that it has in a point. A volume that has grown since keeps its
@@ -78,6 +79,11 @@ type PointVolume struct {
 	// Changed is false only if the volume certainly has the point's data. It is also true for a promoted replica
 	// that is known to end at an earlier moment than another one, because it may lack writes that preceded that one's.
 	Changed bool
+
+	// Abandoned says that the volume's writer has gone without closing it, as when a guest has crashed. Nothing
+	// writes to the volume, and it can get no point until a client opens it again. Only a driver that cannot take
+	// a point of such a volume sets it, together with Changed.
+	Abandoned bool
 }
 
 // PruneRequest are the parameters for removing recovery points.

@@ -59,6 +59,12 @@ type Stats struct {
 
 	// NoPoints says why a [PointKeeper] can take no recovery points, and what to do. It is usually empty.
 	NoPoints string
+	// PointSnapshots is how many snapshots the storage takes for one volume of a recovery point. 0 means 1.
+	// Each counts towards the cluster's snapshot rate.
+	PointSnapshots uint32
+	// TrimBacklog is the number of removed snapshots whose space the storage has yet to reclaim, at the site that
+	// has the most. The agent takes recovery points more slowly while it is high.
+	TrimBacklog uint64
 }
 
 // TargetStats describes how closely a replication target follows the active site.

@@ -31,7 +31,7 @@ func TestTheWireLosesNoField(t *testing.T) {
 		},
 		SetupFaults: []driverhost.SetupFault{{Code: driverhost.SetupPeer, BackendID: "default", Message: "no peer", Remedy: "add one"}},
 		Journals:    []driverhost.JournalStats{{BackendID: "default", Bytes: 5, FreeBytes: 7}},
-		AtRisk:      true, FirstCopyAtRisk: true, NoPoints: "too old",
+		AtRisk:      true, FirstCopyAtRisk: true, NoPoints: "too old", PointSnapshots: 3, TrimBacklog: 70,
 	}
 	result := driverhost.VolumeResult{VolumeID: "v", RolledBack: true, HasAllWrites: true}
 	same(resultOf(resultToWire(result)), result)

@@ -36,7 +36,7 @@ func (s *server) CheckPoint(ctx context.Context, req *driverpb.PointRequest) (*d
 func (r *remote) InspectPoint(ctx context.Context, req driverhost.PointRequest) ([]driverhost.PointVolume, error) {
 	out, err := r.driver.InspectPoint(ctx, pointRequestToWire(req))
 	return each(out.GetVolumes(), func(v *driverpb.PointVolume) driverhost.PointVolume {
-		return driverhost.PointVolume{Missing: v.GetMissing(), Changed: v.GetChanged()}
+		return driverhost.PointVolume{Missing: v.GetMissing(), Changed: v.GetChanged(), Abandoned: v.GetAbandoned()}
 	}), err
 }
 
@@ -44,7 +44,7 @@ func (r *remote) InspectPoint(ctx context.Context, req driverhost.PointRequest) 
 func (s *server) InspectPoint(ctx context.Context, req *driverpb.PointRequest) (*driverpb.InspectPointResponse, error) {
 	volumes, err := optional(ctx, s.driver, driverhost.PointKeeper.InspectPoint, pointRequestOf(req))
 	return &driverpb.InspectPointResponse{Failure: failureOf(err), Volumes: each(volumes, func(v driverhost.PointVolume) *driverpb.PointVolume {
-		return &driverpb.PointVolume{Missing: v.Missing, Changed: v.Changed}
+		return &driverpb.PointVolume{Missing: v.Missing, Changed: v.Changed, Abandoned: v.Abandoned}
 	})}, nil
 }
 

@@ -21,7 +21,7 @@ func (d *tested) CheckPoint(_ context.Context, req driverhost.PointRequest) (dri
 
 func (d *tested) InspectPoint(_ context.Context, req driverhost.PointRequest) ([]driverhost.PointVolume, error) {
 	d.note(said("inspect", req))
-	return []driverhost.PointVolume{{Missing: true}, {Changed: true}}, nil
+	return []driverhost.PointVolume{{Missing: true}, {Changed: true, Abandoned: true}}, nil
 }
 
 func (d *tested) ReturnToPoint(_ context.Context, req driverhost.PointRequest) error {
@@ -61,7 +61,7 @@ func TestCallsAboutPointsReachTheDriver(t *testing.T) {
 	if got, err := d.CheckPoint(t.Context(), point); err != nil || got != (driverhost.PointCheck{Usable: true, Problem: "differs"}) {
 		t.Errorf("check: %+v, %v", got, err)
 	}
-	if got, err := d.InspectPoint(t.Context(), point); err != nil || !slices.Equal(got, []driverhost.PointVolume{{Missing: true}, {Changed: true}}) {
+	if got, err := d.InspectPoint(t.Context(), point); err != nil || !slices.Equal(got, []driverhost.PointVolume{{Missing: true}, {Changed: true, Abandoned: true}}) {
 		t.Errorf("inspect: %+v, %v", got, err)
 	}
 	if err := d.ReturnToPoint(t.Context(), point); err != nil {

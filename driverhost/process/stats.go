@@ -16,6 +16,8 @@ func statsToWire(s driverhost.Stats, problem error) *driverpb.StatsResponse {
 		Replicas: each(s.Replicas, replicaToWire), SetupFaults: each(s.SetupFaults, setupFaultToWire), AtRisk: s.AtRisk,
 		FirstCopyAtRisk: s.FirstCopyAtRisk,
 		NoPoints:        utf8Of(s.NoPoints),
+		PointSnapshots:  s.PointSnapshots,
+		TrimBacklog:     s.TrimBacklog,
 		Journals:        each(s.Journals, journalsToWire),
 		Strays: each(s.Strays, func(v driverhost.Stray) *driverpb.Stray {
 			return &driverpb.Stray{StorageId: utf8Of(v.StorageID), OpenAt: utf8Of(v.OpenAt), Twice: v.Twice}
@@ -31,6 +33,8 @@ func statsOf(r *driverpb.StatsResponse) driverhost.Stats {
 		Replicas: each(r.GetReplicas(), replicaOf), SetupFaults: each(r.GetSetupFaults(), setupFaultOf), AtRisk: r.GetAtRisk(),
 		FirstCopyAtRisk: r.GetFirstCopyAtRisk(),
 		NoPoints:        r.GetNoPoints(),
+		PointSnapshots:  r.GetPointSnapshots(),
+		TrimBacklog:     r.GetTrimBacklog(),
 		Journals:        each(r.GetJournals(), journalsOf),
 		Unreadable:      r.GetUnreadable(),
 		Strays: each(r.GetStrays(), func(v *driverpb.Stray) driverhost.Stray {

@@ -2540,7 +2540,11 @@ type PointVolume struct {
 	Missing bool                   `protobuf:"varint,1,opt,name=missing,proto3" json:"missing,omitempty"` // the volume lacks the point
 	// False only if the volume certainly has the point's data. It is also true for a promoted replica that is
 	// known to end at an earlier moment than another one, because it may lack writes that preceded that one's.
-	Changed       bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	Changed bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
+	// The volume's writer has gone without closing it, as when a guest has crashed. Nothing writes to the
+	// volume, and it can get no point until a client opens it again. Only a driver that cannot take a point of
+	// such a volume sets it, together with changed.
+	Abandoned     bool `protobuf:"varint,3,opt,name=abandoned,proto3" json:"abandoned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2585,6 +2589,13 @@ func (x *PointVolume) GetMissing() bool {
 func (x *PointVolume) GetChanged() bool {
 	if x != nil {
 		return x.Changed
+	}
+	return false
+}
+
+func (x *PointVolume) GetAbandoned() bool {
+	if x != nil {
+		return x.Abandoned
 	}
 	return false
 }
@@ -7426,7 +7437,13 @@ type StatsResponse struct {
 	// volume, unless its replica has been verified.
 	FirstCopyAtRisk bool `protobuf:"varint,31,opt,name=first_copy_at_risk,json=firstCopyAtRisk,proto3" json:"first_copy_at_risk,omitempty"`
 	// Why a driver with the capability points can take no recovery points, and what to do. It is usually empty.
-	NoPoints      string `protobuf:"bytes,32,opt,name=no_points,json=noPoints,proto3" json:"no_points,omitempty"`
+	NoPoints string `protobuf:"bytes,32,opt,name=no_points,json=noPoints,proto3" json:"no_points,omitempty"`
+	// How many snapshots the storage takes for one volume of a recovery point. 0 means 1. Each counts
+	// towards the cluster's snapshot rate.
+	PointSnapshots uint32 `protobuf:"varint,33,opt,name=point_snapshots,json=pointSnapshots,proto3" json:"point_snapshots,omitempty"`
+	// The number of removed snapshots whose space the storage has yet to reclaim, at the site that has the
+	// most. The agent takes recovery points more slowly while it is high.
+	TrimBacklog   uint64 `protobuf:"varint,34,opt,name=trim_backlog,json=trimBacklog,proto3" json:"trim_backlog,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7585,6 +7602,20 @@ func (x *StatsResponse) GetNoPoints() string {
 		return x.NoPoints
 	}
 	return ""
+}
+
+func (x *StatsResponse) GetPointSnapshots() uint32 {
+	if x != nil {
+		return x.PointSnapshots
+	}
+	return 0
+}
+
+func (x *StatsResponse) GetTrimBacklog() uint64 {
+	if x != nil {
+		return x.TrimBacklog
+	}
+	return 0
 }
 
 // JournalStats is the space that replication journals take at one site. A journal keeps each write
@@ -9275,10 +9306,11 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\x03 \x01(\tR\aproblem\"\x88\x01\n" +
 	"\x14InspectPointResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x129\n" +
-	"\avolumes\x18\x02 \x03(\v2\x1f.lockstep.driver.v1.PointVolumeR\avolumes\"A\n" +
+	"\avolumes\x18\x02 \x03(\v2\x1f.lockstep.driver.v1.PointVolumeR\avolumes\"_\n" +
 	"\vPointVolume\x12\x18\n" +
 	"\amissing\x18\x01 \x01(\bR\amissing\x12\x18\n" +
-	"\achanged\x18\x02 \x01(\bR\achanged\"\x8c\x01\n" +
+	"\achanged\x18\x02 \x01(\bR\achanged\x12\x1c\n" +
+	"\tabandoned\x18\x03 \x01(\bR\tabandoned\"\x8c\x01\n" +
 	"\fPruneRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12:\n" +
@@ -9746,7 +9778,7 @@ const file_driver_proto_rawDesc = "" +
 	"\v_replicated\"7\n" +
 	"\rFoundSnapshot\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06absent\x18\x02 \x01(\bR\x06absent\"\xb4\a\n" +
+	"\x06absent\x18\x02 \x01(\bR\x06absent\"\x80\b\n" +
 	"\rStatsResponse\x125\n" +
 	"\aproblem\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\aproblem\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12,\n" +
@@ -9768,7 +9800,9 @@ const file_driver_proto_rawDesc = "" +
 	"unreadable\x12\x17\n" +
 	"\aat_risk\x18\x1e \x01(\bR\x06atRisk\x12+\n" +
 	"\x12first_copy_at_risk\x18\x1f \x01(\bR\x0ffirstCopyAtRisk\x12\x1b\n" +
-	"\tno_points\x18  \x01(\tR\bnoPoints\x1aT\n" +
+	"\tno_points\x18  \x01(\tR\bnoPoints\x12'\n" +
+	"\x0fpoint_snapshots\x18! \x01(\rR\x0epointSnapshots\x12!\n" +
+	"\ftrim_backlog\x18\" \x01(\x04R\vtrimBacklog\x1aT\n" +
 	"\vOffersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12/\n" +
 	"\x05value\x18\x02 \x01(\v2\x19.lockstep.driver.v1.OfferR\x05value:\x028\x01\"b\n" +
