@@ -122,6 +122,31 @@ func TestFirstFailureEndsTheRun(t *testing.T) {
 	c.want(options{}, "lint", "Repeat it with: make lint")
 }
 
+func TestCIResumesWithTheFailedStepAndRepeatsTheOthersAfterAFix(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	c.write("bin/fail-a", "")
+	c.want(options{}, "lint test a", "Resume with: make check")
+	c.want(options{}, "a", "step a")
+
+	c.write("b/fix", "not committed")
+	c.want(options{}, "a", "step a")
+	c.remove("bin/fail-a")
+	c.want(options{}, "a lint test", "")
+	c.want(options{}, "lint test a", "")
+}
+
+func TestCICountsNoPassOfUncommittedChanges(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	c.write("b/file", "not committed")
+	c.write("bin/fail-a", "")
+	c.want(options{}, "lint test a", "step a")
+	c.remove("bin/fail-a")
+	c.write("b/file", "changed again")
+	c.want(options{}, "a lint test", "")
+}
+
 func TestFailedInstallationEndsTheRunningStep(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
@@ -157,7 +182,7 @@ func TestARunOfCICountsOnlyForWhatAnUnfinishedCheckAllOwes(t *testing.T) {
 	c.write("b/file", "not committed")
 	c.want(options{}, "lint test a", "")
 	c.remove("b")
-	if passed, err := readProgress(c.repo); err != nil || len(passed) != 1 {
+	if passed, err := allProgress.read(c.repo); err != nil || len(passed) != 1 {
 		t.Errorf("got the passes %v, %v, want only that of lint", passed, err)
 	}
 	c.want(options{}, "lint test a", "")

@@ -2,7 +2,7 @@
 // make check-all.
 //
 // CI is one fixed list of steps, which the makefiles declare: see steps.go. With -all, every suite
-// runs, and a run that has stopped resumes.
+// runs. In both cases, a run that has stopped resumes with the step that failed.
 //
 // It stops at the first step that fails, and exits with 1.
 package main
@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	all := flag.Bool("all", false, "run every suite, and resume a run that stopped")
+	all := flag.Bool("all", false, "run every suite")
 	show := flag.Bool("plan", false, "show the steps, and run none")
 	keepGoing := flag.Bool("k", false, "continue after a step has failed, and name all failed steps at the end")
 	only := flag.String("only", "", "with -all: run only these steps now, separated by commas")
@@ -80,37 +80,49 @@ func (g gate) check(ctx context.Context, o options) error {
 	if o.all {
 		return g.checkAll(ctx, o)
 	}
-	jobs := g.plan()
+	return g.checkCI(ctx, o)
+}
+
+// checkCI runs what a run of CI still owes. Unlike a run of all suites, it accepts uncommitted changes.
+func (g gate) checkCI(ctx context.Context, o options) error {
+	passed, ciErr := ciProgress.read(g.repo)
+	passedOfAll, allErr := allProgress.read(g.repo)
+	if err := errors.Join(ciErr, allErr); err != nil {
+		return err
+	}
+	head := g.repo.checkedCommit(ctx)
+	jobs := g.plan(head, passed)
 	g.show(jobs)
 	if o.show {
 		return nil
 	}
-	passed, err := readProgress(g.repo)
-	if err != nil {
-		return err
-	}
-	head, err := g.repo.cleanHead(ctx)
-	counts := err == nil && len(passed) > 0
-	return g.run(ctx, jobs, func(j job) error {
-		// An unfinished run of all suites need not repeat a step that has passed here in the form that it owes.
-		if _, repeat := passed[j.name]; !counts || j.all != "" && !repeat {
-			return nil
+
+	record := func(j job) error {
+		if head == uncommitted || g.repo.checkedCommit(ctx) != head {
+			return ciProgress.add(g.repo, j.name, uncommitted)
 		}
-		return g.record(ctx, j, head)
-	})
+
+		// An unfinished run of all suites need not repeat a step that has passed here in the form that it owes.
+		_, isRepeat := passedOfAll[j.name]
+		if len(passedOfAll) > 0 && (j.all == "" || isRepeat) {
+			if err := allProgress.add(g.repo, j.name, head); err != nil {
+				return err
+			}
+		}
+		return ciProgress.add(g.repo, j.name, head)
+	}
+	if err := g.run(ctx, jobs, record); err != nil {
+		return fmt.Errorf("%w\nResume with: make check", err)
+	}
+	return ciProgress.remove(g.repo)
 }
 
-// record notes a pass. It counts for a commit only if the step saw that commit from start to end.
+// record notes a pass of a run of all suites. It counts only if the step saw one commit from start to end.
 func (g gate) record(ctx context.Context, j job, head string) error {
 	if now, err := g.repo.cleanHead(ctx); err != nil || now != head {
 		return errors.Join(fmt.Errorf("the tree changed during step %s", j.name), err)
 	}
-	passed, err := readProgress(g.repo)
-	if err != nil {
-		return err
-	}
-	passed[j.name] = head
-	return passed.write(g.repo)
+	return allProgress.add(g.repo, j.name, head)
 }
 
 // checkAll runs what a run of all suites still owes.
@@ -119,7 +131,7 @@ func (g gate) checkAll(ctx context.Context, o options) error {
 	if err != nil {
 		return err
 	}
-	passed, err := readProgress(g.repo)
+	passed, err := allProgress.read(g.repo)
 	if err != nil {
 		return err
 	}
@@ -139,7 +151,7 @@ func (g gate) checkAll(ctx context.Context, o options) error {
 		fmt.Fprintf(g.out, "Steps that are still owed: %d. Resume with: make check-all\n", left)
 		return nil
 	}
-	if err := forgetProgress(g.repo); err != nil {
+	if err := allProgress.remove(g.repo); err != nil {
 		return err
 	}
 	fmt.Fprintln(g.out, "All suites have passed.")

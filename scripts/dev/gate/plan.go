@@ -15,14 +15,29 @@ type job struct {
 	note    string // why the step is not due, or is repeated
 }
 
-// plan returns the jobs of CI.
-func (g gate) plan() (jobs []job) {
+// plan returns the jobs of CI at the commit head. The steps that have passed before a fix come last, so that
+// a run resumes with the step that failed.
+func (g gate) plan(head string, passed progress) []job {
+	var owed, repeats []job
 	for _, s := range g.steps {
-		if s.ci != "" {
-			jobs = append(jobs, job{step: s, command: s.ci})
+		switch at, ok := passed[s.name]; {
+		case s.ci == "":
+		case !ok:
+			owed = append(owed, job{step: s, command: s.ci})
+		default:
+			repeats = append(repeats, repeat(s, at, head))
 		}
 	}
-	return jobs
+	return slices.Concat(owed, repeats)
+}
+
+// repeat returns the job of a step that has passed at some commit. After a change, it is due in CI's form.
+func repeat(s step, at, head string) job {
+	isCurrent := at == head && at != uncommitted
+	if isCurrent || s.ci == "" {
+		return job{step: s, note: fmt.Sprintf("passed at %.8s", at)}
+	}
+	return job{step: s, command: s.ci, note: "again, after the changes"}
 }
 
 // planAll returns the jobs of a run of all suites at the commit head. A step that has passed at
@@ -38,10 +53,8 @@ func (g gate) planAll(head string, passed progress) []job {
 			owed = append(owed, job{step: s, command: cmp.Or(s.all, s.ci)})
 		case !ok:
 			usual = append(usual, job{step: s, command: s.ci})
-		case at != head && s.ci != "":
-			repeats = append(repeats, job{step: s, command: s.ci, note: fmt.Sprintf("again, after the changes since %.8s", at)})
 		default:
-			repeats = append(repeats, job{step: s, note: fmt.Sprintf("passed at %.8s", at)})
+			repeats = append(repeats, repeat(s, at, head))
 		}
 	}
 	return slices.Concat(owed, usual, repeats)

@@ -8,15 +8,23 @@ import (
 	"path/filepath"
 )
 
-// progressFile exists while a run of all suites is unfinished.
-const progressFile = "bin/check-all.json"
+// progressFile exists while a run is unfinished.
+type progressFile string
+
+const (
+	ciProgress  progressFile = "bin/check.json"
+	allProgress progressFile = "bin/check-all.json"
+)
 
 // progress maps the name of each step that has passed to the commit at which it did.
 type progress map[string]string
 
-func readProgress(r repo) (progress, error) {
+// uncommitted stands for a work tree that differs from its commit. A pass there counts for no later run.
+const uncommitted = ""
+
+func (f progressFile) read(r repo) (progress, error) {
 	passed := progress{}
-	text, err := os.ReadFile(r.path(progressFile))
+	text, err := os.ReadFile(r.path(string(f)))
 	if errors.Is(err, os.ErrNotExist) {
 		return passed, nil
 	}
@@ -24,17 +32,24 @@ func readProgress(r repo) (progress, error) {
 		err = json.Unmarshal(text, &passed)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w: remove it to start again", progressFile, err)
+		return nil, fmt.Errorf("read %s: %w: remove it to start again", f, err)
 	}
 	return passed, nil
 }
 
-func (p progress) write(r repo) error {
-	text, err := json.MarshalIndent(p, "", "  ")
+// add records that a step has passed at a commit.
+func (f progressFile) add(r repo, step, commit string) error {
+	passed, err := f.read(r)
 	if err != nil {
 		return err
 	}
-	path := r.path(progressFile)
+	passed[step] = commit
+	text, err := json.MarshalIndent(passed, "", "  ")
+	if err != nil {
+		return err
+	}
+
+	path := r.path(string(f))
 	if err := os.MkdirAll(filepath.Dir(path), 0o750); err != nil {
 		return err
 	}
@@ -44,4 +59,4 @@ func (p progress) write(r repo) error {
 	return os.Rename(path+".new", path)
 }
 
-func forgetProgress(r repo) error { return os.RemoveAll(r.path(progressFile)) }
+func (f progressFile) remove(r repo) error { return os.RemoveAll(r.path(string(f))) }

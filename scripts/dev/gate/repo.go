@@ -35,3 +35,12 @@ func (r repo) cleanHead(ctx context.Context) (string, error) {
 	}
 	return r.git(ctx, "rev-parse", "HEAD")
 }
+
+// checkedCommit returns the commit that a step checks now, or [uncommitted].
+func (r repo) checkedCommit(ctx context.Context) string {
+	head, err := r.cleanHead(ctx)
+	if err != nil {
+		return uncommitted
+	}
+	return head
+}

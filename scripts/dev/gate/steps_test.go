@@ -84,7 +84,8 @@ func checked(t *testing.T) map[string]string {
 		}
 	}
 	for _, s := range declared(t) {
-		use(targets(cmp.Or(s.all, s.ci)))
+		use(targets(s.ci))
+		use(targets(s.all))
 	}
 	return used
 }
