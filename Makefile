@@ -39,14 +39,14 @@ install: ## Install lockstep into Go's bin directory, or into GOBIN
 	go install $(STAMP) ./cmd/lockstep
 
 # Linking takes much of the time of these targets, and less with fewer garbage collections.
-test race searches: export GOGC := 400
+test race race-quick searches: export GOGC := 400
 
 #step 120 test; ci: test SHUFFLE=1
 .PHONY: test
 test: ## The tests of all Go packages, with short searches; repeats only what a change affects
 	go test -short $(TESTFLAGS) $(PKG)
 
-#step 140 race; ci: race SHUFFLE=1
+#step 140 race; ci: race-quick SHUFFLE=1 PKG='./raftnode/... ./driverhost/worker ./...'; all: race SHUFFLE=1
 .PHONY: race
 race: ## The same under the race detector
 	$(TESTRUN) race '$(TESTFLAGS)' $(PKG)

@@ -51,6 +51,10 @@ tidy-check:
 	go mod tidy -diff
 	go mod tidy -C scripts/bench/peers -diff
 
+.PHONY: race-quick
+race-quick: ## The part of make race that CI runs: the packages that start goroutines
+	$(TESTRUN) race-quick '$(TESTFLAGS)' $(PKG)
+
 #step 340 sweeps; all: race-sweeps SHUFFLE=1
 .PHONY: race-sweeps
 race-sweeps: ## The slow tests that make race leaves out, and the searches at full length, under the race detector

@@ -1,6 +1,6 @@
 // Command testrun runs the tests of make test in the other ways that the Makefile offers:
 //
-//	testrun searches|race|race-sweeps|cache-check 'FLAGS OF GO TEST' PACKAGE...
+//	testrun searches|race|race-quick|race-sweeps|cache-check 'FLAGS OF GO TEST' PACKAGE...
 //
 // Each test says which suites take it. A mark on a helper applies to all tests that call it.
 //
@@ -9,6 +9,8 @@
 //	//race:skip REASON   The detector never runs it. Above a package clause, this applies to all
 //	                     tests of the directory.
 //	//race:run REASON    An exception from its directory's //race:skip.
+//
+// race-quick has the tests of race, but only in packages whose own code starts goroutines.
 //
 // go test has one -run flag for all packages. So testrun also acts as the -exec program of go
 // test, where it starts a package's test binary with that package's selection.

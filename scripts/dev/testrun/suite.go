@@ -16,18 +16,19 @@ type suite string
 const (
 	searches   suite = "searches"
 	race       suite = "race"
+	raceQuick  suite = "race-quick"
 	raceSweeps suite = "race-sweeps"
 	cacheCheck suite = "cache-check"
 )
 
-func (s suite) usesDetector() bool { return s == race || s == raceSweeps }
+func (s suite) usesDetector() bool { return s == race || s == raceQuick || s == raceSweeps }
 
 // takes reports whether a test with these marks belongs to the suite.
 func (s suite) takes(m marks) bool {
 	switch s {
 	case searches:
 		return m.has(search)
-	case race:
+	case race, raceQuick:
 		return !m.has(raceSkip | raceSlow)
 	case raceSweeps:
 		return !m.has(raceSkip) && m.has(raceSlow|search)
@@ -60,7 +61,7 @@ func (s suite) runPackages(ctx context.Context, flags, patterns []string) error 
 		// By default, each process under the detector sleeps for a second before it exits.
 		env = append(env, "CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
 	}
-	if s == race || s == cacheCheck {
+	if s == race || s == raceQuick || s == cacheCheck {
 		args = append(args, "-short")
 	}
 	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, flags, dirs)...)
@@ -70,7 +71,7 @@ func (s suite) runPackages(ctx context.Context, flags, patterns []string) error 
 
 // directories returns those of the packages that have a test of the suite.
 func (s suite) directories(ctx context.Context, patterns []string) ([]string, error) {
-	if all := []suite{searches, race, raceSweeps, cacheCheck}; !slices.Contains(all, s) {
+	if all := []suite{searches, race, raceQuick, raceSweeps, cacheCheck}; !slices.Contains(all, s) {
 		return nil, fmt.Errorf("no suite is named %q: use one of %q", s, all)
 	}
 	list := exec.CommandContext(ctx, "go", append([]string{"list", "-f={{.Dir}}"}, patterns...)...)
@@ -82,15 +83,26 @@ func (s suite) directories(ctx context.Context, patterns []string) ([]string, er
 	var dirs []string
 	for line := range strings.Lines(string(listed)) {
 		dir := strings.TrimSuffix(line, "\n")
-		tests, err := readTests(dir)
+		isTaken, err := s.takesPackage(dir)
 		if err != nil {
 			return nil, err
 		}
-		if len(s.batches(tests)) > 0 {
+		if isTaken {
 			dirs = append(dirs, dir)
 		}
 	}
 	return dirs, nil
+}
+
+func (s suite) takesPackage(dir string) (bool, error) {
+	tests, err := readTests(dir)
+	if err != nil || len(s.batches(tests)) == 0 {
+		return false, err
+	}
+	if s == raceQuick {
+		return startsGoroutines(dir)
+	}
+	return true, nil
 }
 
 // batch is one start of a test binary.

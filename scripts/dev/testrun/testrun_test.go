@@ -107,6 +107,28 @@ func TestAMarkWithoutEffectIsRefused(t *testing.T) {
 	}
 }
 
+func TestTheQuickRaceTakesOnlyPackagesThatStartGoroutines(t *testing.T) {
+	t.Parallel()
+	for statement, want := range map[string]bool{
+		"go work()":                 true,
+		"group.Go(work)":            true,
+		"time.AfterFunc(wait, end)": true,
+		"work() // go work()":       false,
+	} {
+		dir := directory(t, "package p\nfunc TestRun(t *testing.T) { go run() }")
+		source := "package p\nfunc run() {\n" + statement + "\n}"
+		if err := os.WriteFile(filepath.Join(dir, "run.go"), []byte(source), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := raceQuick.takesPackage(dir); err != nil || got != want {
+			t.Errorf("%s: got %t, %v, want %t", statement, got, err, want)
+		}
+		if got, err := race.takesPackage(dir); err != nil || !got {
+			t.Errorf("%s: the full suite leaves the package out: %v", statement, err)
+		}
+	}
+}
+
 func TestFilesThatOnlyAChildProcessUsesAreFound(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
