@@ -80,13 +80,20 @@ func TestThirtyDaysOfLagsOutlastRestartsAndNothingOlderDoes(t *testing.T) {
 	})
 }
 
-// The code of 0.6.0 wrote this history. It measured 1 s in the first minute of the simulated clock, 9 s in the
-// second, and 2 s two hours later.
-func TestAReleasedHistoryOfLagsOpens(t *testing.T) {
+func TestReleasedHistoriesOfLagsOpen(t *testing.T) {
 	t.Parallel()
+	for _, release := range []string{"2084af5c", "84f3403d"} {
+		t.Run(release, func(t *testing.T) { openReleasedLags(t, release) })
+	}
+}
+
+// The code of the release wrote its history. It measured 1 s in the first minute of the simulated clock, 9 s in the
+// second, and 2 s two hours later.
+func openReleasedLags(t *testing.T, release string) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		if err := os.CopyFS(dir, os.DirFS("testdata/2084af5c")); err != nil {
+		if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", release))); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2*time.Hour + time.Minute)

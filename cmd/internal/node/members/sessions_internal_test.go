@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -55,6 +56,31 @@ func TestSessionsAndLogoutsOutliveARestart(t *testing.T) {
 		_, err = restarted.Open(t.Context(), kept)
 		must(err)
 		if _, err := restarted.Open(t.Context(), ended); !errors.Is(err, session.ErrEnded) {
+			t.Errorf("got %v for a session that has ended", err)
+		}
+	})
+}
+
+// The code of 0.7.0 wrote this file and the cookies of two sessions, of which the second has ended.
+func TestReleasedSessionsOpen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS("testdata/84f3403d")); err != nil {
+			t.Fatal(err)
+		}
+		text, err := os.ReadFile(filepath.Join(dir, "cookies.txt"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cookies := strings.Fields(string(text))
+
+		m := &Members{node: "this", process: withOtherNode{}, logger: hclog.NewNullLogger(), handlers: map[string]handler{}}
+		store := m.OpenSessions(dir)
+		if _, err := store.Open(t.Context(), cookies[0]); err != nil {
+			t.Errorf("got %v for an open session", err)
+		}
+		if _, err := store.Open(t.Context(), cookies[1]); !errors.Is(err, session.ErrEnded) {
 			t.Errorf("got %v for a session that has ended", err)
 		}
 	})
