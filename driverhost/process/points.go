@@ -2,12 +2,19 @@ package process
 
 import (
 	"context"
+	"errors"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/process/driverpb"
 )
 
-var _ driverhost.PointKeeper = (*remote)(nil)
+var (
+	_ driverhost.PointKeeper     = (*remote)(nil)
+	_ driverhost.ReturnEstimator = (*remote)(nil)
+)
 
 // TakePoint implements [driverhost.PointKeeper]. The caller gets an error of [driverhost.RetryAfter] at once.
 func (r *remote) TakePoint(ctx context.Context, req driverhost.PointRequest) error {
@@ -57,6 +64,25 @@ func (r *remote) ReturnToPoint(ctx context.Context, req driverhost.PointRequest)
 // ReturnToPoint implements [driverpb.PointsServer].
 func (s *server) ReturnToPoint(ctx context.Context, req *driverpb.PointRequest) (*driverpb.Done, error) {
 	return optionalDone(ctx, s.driver, driverhost.PointKeeper.ReturnToPoint, pointRequestOf(req))
+}
+
+// EstimateReturn implements [driverhost.ReturnEstimator]. It returns [errors.ErrUnsupported] if the driver lacks the call.
+func (r *remote) EstimateReturn(ctx context.Context, req driverhost.PointRequest) ([]driverhost.ReturnDemand, error) {
+	out, err := r.driver.EstimateReturn(ctx, pointRequestToWire(req))
+	if status.Code(err) == codes.Unimplemented {
+		return nil, errors.ErrUnsupported
+	}
+	return each(out.GetDemands(), func(d *driverpb.ReturnDemand) driverhost.ReturnDemand {
+		return driverhost.ReturnDemand{Limit: d.GetLimit(), Objects: d.GetObjects(), Needed: d.GetNeeded(), Free: d.GetFree(), Total: d.GetTotal()}
+	}), err
+}
+
+// EstimateReturn implements [driverpb.PointsServer].
+func (s *server) EstimateReturn(ctx context.Context, req *driverpb.PointRequest) (*driverpb.EstimateReturnResponse, error) {
+	demands, err := optional(ctx, s.driver, driverhost.ReturnEstimator.EstimateReturn, pointRequestOf(req))
+	return &driverpb.EstimateReturnResponse{Failure: failureOf(err), Demands: each(demands, func(d driverhost.ReturnDemand) *driverpb.ReturnDemand {
+		return &driverpb.ReturnDemand{Limit: utf8Of(d.Limit), Objects: d.Objects, Needed: d.Needed, Free: d.Free, Total: d.Total}
+	})}, nil
 }
 
 // PrunePoints implements [driverhost.PointKeeper].

@@ -29,6 +29,15 @@ func (d *tested) ReturnToPoint(_ context.Context, req driverhost.PointRequest) e
 	return nil
 }
 
+func returnDemands() []driverhost.ReturnDemand {
+	return []driverhost.ReturnDemand{{Limit: "the quota", Objects: true, Needed: 1, Free: 2, Total: 3}}
+}
+
+func (d *tested) EstimateReturn(_ context.Context, req driverhost.PointRequest) ([]driverhost.ReturnDemand, error) {
+	d.note(said("estimate", req))
+	return returnDemands(), nil
+}
+
 func (d *tested) PrunePoints(_ context.Context, req driverhost.PruneRequest) error {
 	d.note(said("prune", req))
 	return nil
@@ -67,6 +76,10 @@ func TestCallsAboutPointsReachTheDriver(t *testing.T) {
 	if err := d.ReturnToPoint(t.Context(), point); err != nil {
 		t.Error(err)
 	}
+	estimator, _ := p.(driverhost.ReturnEstimator)
+	if got, err := estimator.EstimateReturn(t.Context(), point); err != nil || !slices.Equal(got, returnDemands()) {
+		t.Errorf("estimate: %+v, %v", got, err)
+	}
 	prune := driverhost.PruneRequest{Token: token, Site: "default", Volumes: []driverhost.PrunedVolume{
 		{Volume: volumes[0], Keep: []string{"p"}, Discard: []string{"kept-1"}},
 	}}
@@ -79,6 +92,7 @@ func TestCallsAboutPointsReachTheDriver(t *testing.T) {
 	}
 	for _, want := range []string{
 		said("take", point), said("check", point), said("inspect", point), said("return", point), said("prune", prune), said("copy", copied),
+		said("estimate", point),
 	} {
 		await(t, dir, want)
 	}

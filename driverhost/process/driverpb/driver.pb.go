@@ -2600,6 +2600,135 @@ func (x *PointVolume) GetAbandoned() bool {
 	return false
 }
 
+type EstimateReturnResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Failure       *Failure               `protobuf:"bytes,1,opt,name=failure,proto3" json:"failure,omitempty"` // absent: done
+	Demands       []*ReturnDemand        `protobuf:"bytes,2,rep,name=demands,proto3" json:"demands,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EstimateReturnResponse) Reset() {
+	*x = EstimateReturnResponse{}
+	mi := &file_driver_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EstimateReturnResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EstimateReturnResponse) ProtoMessage() {}
+
+func (x *EstimateReturnResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EstimateReturnResponse.ProtoReflect.Descriptor instead.
+func (*EstimateReturnResponse) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *EstimateReturnResponse) GetFailure() *Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return nil
+}
+
+func (x *EstimateReturnResponse) GetDemands() []*ReturnDemand {
+	if x != nil {
+		return x.Demands
+	}
+	return nil
+}
+
+// ReturnDemand is what a return to a point takes from one limit of a site's capacity.
+type ReturnDemand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Limit         string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"`      // such as "the quota of pool volumes"; the agent adds up the demands with the same name
+	Objects       bool                   `protobuf:"varint,2,opt,name=objects,proto3" json:"objects,omitempty"` // the amounts count objects, and not bytes
+	Needed        uint64                 `protobuf:"varint,3,opt,name=needed,proto3" json:"needed,omitempty"`
+	Free          uint64                 `protobuf:"varint,4,opt,name=free,proto3" json:"free,omitempty"`
+	Total         uint64                 `protobuf:"varint,5,opt,name=total,proto3" json:"total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReturnDemand) Reset() {
+	*x = ReturnDemand{}
+	mi := &file_driver_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReturnDemand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReturnDemand) ProtoMessage() {}
+
+func (x *ReturnDemand) ProtoReflect() protoreflect.Message {
+	mi := &file_driver_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReturnDemand.ProtoReflect.Descriptor instead.
+func (*ReturnDemand) Descriptor() ([]byte, []int) {
+	return file_driver_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *ReturnDemand) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *ReturnDemand) GetObjects() bool {
+	if x != nil {
+		return x.Objects
+	}
+	return false
+}
+
+func (x *ReturnDemand) GetNeeded() uint64 {
+	if x != nil {
+		return x.Needed
+	}
+	return 0
+}
+
+func (x *ReturnDemand) GetFree() uint64 {
+	if x != nil {
+		return x.Free
+	}
+	return 0
+}
+
+func (x *ReturnDemand) GetTotal() uint64 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
 type PruneRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Call          *Call                  `protobuf:"bytes,1,opt,name=call,proto3" json:"call,omitempty"`
@@ -2611,7 +2740,7 @@ type PruneRequest struct {
 
 func (x *PruneRequest) Reset() {
 	*x = PruneRequest{}
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2752,7 @@ func (x *PruneRequest) String() string {
 func (*PruneRequest) ProtoMessage() {}
 
 func (x *PruneRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[30]
+	mi := &file_driver_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2765,7 @@ func (x *PruneRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PruneRequest.ProtoReflect.Descriptor instead.
 func (*PruneRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{30}
+	return file_driver_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PruneRequest) GetCall() *Call {
@@ -2673,7 +2802,7 @@ type PrunedVolume struct {
 
 func (x *PrunedVolume) Reset() {
 	*x = PrunedVolume{}
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2814,7 @@ func (x *PrunedVolume) String() string {
 func (*PrunedVolume) ProtoMessage() {}
 
 func (x *PrunedVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[31]
+	mi := &file_driver_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2827,7 @@ func (x *PrunedVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrunedVolume.ProtoReflect.Descriptor instead.
 func (*PrunedVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{31}
+	return file_driver_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PrunedVolume) GetVolume() *Volume {
@@ -2734,7 +2863,7 @@ type CopyPointRequest struct {
 
 func (x *CopyPointRequest) Reset() {
 	*x = CopyPointRequest{}
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +2875,7 @@ func (x *CopyPointRequest) String() string {
 func (*CopyPointRequest) ProtoMessage() {}
 
 func (x *CopyPointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[32]
+	mi := &file_driver_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +2888,7 @@ func (x *CopyPointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyPointRequest.ProtoReflect.Descriptor instead.
 func (*CopyPointRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{32}
+	return file_driver_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CopyPointRequest) GetCall() *Call {
@@ -2802,7 +2931,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2814,7 +2943,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[33]
+	mi := &file_driver_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2827,7 +2956,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{33}
+	return file_driver_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *TransferRequest) GetCall() *Call {
@@ -2869,7 +2998,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +3010,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[34]
+	mi := &file_driver_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +3023,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{34}
+	return file_driver_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Owner) GetProjectId() string {
@@ -2929,7 +3058,7 @@ type OwnerRequest struct {
 
 func (x *OwnerRequest) Reset() {
 	*x = OwnerRequest{}
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2941,7 +3070,7 @@ func (x *OwnerRequest) String() string {
 func (*OwnerRequest) ProtoMessage() {}
 
 func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[35]
+	mi := &file_driver_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2954,7 +3083,7 @@ func (x *OwnerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnerRequest.ProtoReflect.Descriptor instead.
 func (*OwnerRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{35}
+	return file_driver_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnerRequest) GetCall() *Call {
@@ -2991,7 +3120,7 @@ type Stray struct {
 
 func (x *Stray) Reset() {
 	*x = Stray{}
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3003,7 +3132,7 @@ func (x *Stray) String() string {
 func (*Stray) ProtoMessage() {}
 
 func (x *Stray) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[36]
+	mi := &file_driver_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3016,7 +3145,7 @@ func (x *Stray) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stray.ProtoReflect.Descriptor instead.
 func (*Stray) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{36}
+	return file_driver_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Stray) GetStorageId() string {
@@ -3053,7 +3182,7 @@ type LostWritesRequest struct {
 
 func (x *LostWritesRequest) Reset() {
 	*x = LostWritesRequest{}
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3065,7 +3194,7 @@ func (x *LostWritesRequest) String() string {
 func (*LostWritesRequest) ProtoMessage() {}
 
 func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[37]
+	mi := &file_driver_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3078,7 +3207,7 @@ func (x *LostWritesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesRequest.ProtoReflect.Descriptor instead.
 func (*LostWritesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{37}
+	return file_driver_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LostWritesRequest) GetCall() *Call {
@@ -3119,7 +3248,7 @@ type LostWritesResponse struct {
 
 func (x *LostWritesResponse) Reset() {
 	*x = LostWritesResponse{}
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3131,7 +3260,7 @@ func (x *LostWritesResponse) String() string {
 func (*LostWritesResponse) ProtoMessage() {}
 
 func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[38]
+	mi := &file_driver_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3144,7 +3273,7 @@ func (x *LostWritesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostWritesResponse.ProtoReflect.Descriptor instead.
 func (*LostWritesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{38}
+	return file_driver_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LostWritesResponse) GetFailure() *Failure {
@@ -3174,7 +3303,7 @@ type LostCopy struct {
 
 func (x *LostCopy) Reset() {
 	*x = LostCopy{}
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3186,7 +3315,7 @@ func (x *LostCopy) String() string {
 func (*LostCopy) ProtoMessage() {}
 
 func (x *LostCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[39]
+	mi := &file_driver_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3199,7 +3328,7 @@ func (x *LostCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostCopy.ProtoReflect.Descriptor instead.
 func (*LostCopy) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{39}
+	return file_driver_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LostCopy) GetReference() string {
@@ -3242,7 +3371,7 @@ type RescueRequest struct {
 
 func (x *RescueRequest) Reset() {
 	*x = RescueRequest{}
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3383,7 @@ func (x *RescueRequest) String() string {
 func (*RescueRequest) ProtoMessage() {}
 
 func (x *RescueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[40]
+	mi := &file_driver_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3396,7 @@ func (x *RescueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescueRequest.ProtoReflect.Descriptor instead.
 func (*RescueRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{40}
+	return file_driver_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RescueRequest) GetCall() *Call {
@@ -3312,7 +3441,7 @@ type NextSaveRequest struct {
 
 func (x *NextSaveRequest) Reset() {
 	*x = NextSaveRequest{}
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3324,7 +3453,7 @@ func (x *NextSaveRequest) String() string {
 func (*NextSaveRequest) ProtoMessage() {}
 
 func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[41]
+	mi := &file_driver_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3337,7 +3466,7 @@ func (x *NextSaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NextSaveRequest.ProtoReflect.Descriptor instead.
 func (*NextSaveRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{41}
+	return file_driver_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *NextSaveRequest) GetId() uint64 {
@@ -3402,7 +3531,7 @@ type Save struct {
 
 func (x *Save) Reset() {
 	*x = Save{}
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3414,7 +3543,7 @@ func (x *Save) String() string {
 func (*Save) ProtoMessage() {}
 
 func (x *Save) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[42]
+	mi := &file_driver_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3427,7 +3556,7 @@ func (x *Save) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Save.ProtoReflect.Descriptor instead.
 func (*Save) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{42}
+	return file_driver_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Save) GetId() uint64 {
@@ -3554,7 +3683,7 @@ type PairChanges struct {
 
 func (x *PairChanges) Reset() {
 	*x = PairChanges{}
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3566,7 +3695,7 @@ func (x *PairChanges) String() string {
 func (*PairChanges) ProtoMessage() {}
 
 func (x *PairChanges) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[43]
+	mi := &file_driver_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3579,7 +3708,7 @@ func (x *PairChanges) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PairChanges.ProtoReflect.Descriptor instead.
 func (*PairChanges) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{43}
+	return file_driver_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PairChanges) GetSet() map[string]string {
@@ -3649,7 +3778,7 @@ type Capabilities struct {
 
 func (x *Capabilities) Reset() {
 	*x = Capabilities{}
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3661,7 +3790,7 @@ func (x *Capabilities) String() string {
 func (*Capabilities) ProtoMessage() {}
 
 func (x *Capabilities) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[44]
+	mi := &file_driver_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3674,7 +3803,7 @@ func (x *Capabilities) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Capabilities.ProtoReflect.Descriptor instead.
 func (*Capabilities) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{44}
+	return file_driver_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Capabilities) GetFailover() bool {
@@ -3977,7 +4106,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3989,7 +4118,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[45]
+	mi := &file_driver_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4002,7 +4131,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{45}
+	return file_driver_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Token) GetEpoch() uint64 {
@@ -4042,7 +4171,7 @@ type Call struct {
 
 func (x *Call) Reset() {
 	*x = Call{}
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4054,7 +4183,7 @@ func (x *Call) String() string {
 func (*Call) ProtoMessage() {}
 
 func (x *Call) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[46]
+	mi := &file_driver_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4067,7 +4196,7 @@ func (x *Call) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Call.ProtoReflect.Descriptor instead.
 func (*Call) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{46}
+	return file_driver_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Call) GetId() uint64 {
@@ -4124,7 +4253,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4136,7 +4265,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[47]
+	mi := &file_driver_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4149,7 +4278,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{47}
+	return file_driver_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Failure) GetCodes() []Code {
@@ -4186,7 +4315,7 @@ type VolumeType struct {
 
 func (x *VolumeType) Reset() {
 	*x = VolumeType{}
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4198,7 +4327,7 @@ func (x *VolumeType) String() string {
 func (*VolumeType) ProtoMessage() {}
 
 func (x *VolumeType) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[48]
+	mi := &file_driver_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4211,7 +4340,7 @@ func (x *VolumeType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeType.ProtoReflect.Descriptor instead.
 func (*VolumeType) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{48}
+	return file_driver_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *VolumeType) GetId() string {
@@ -4285,7 +4414,7 @@ type Volume struct {
 
 func (x *Volume) Reset() {
 	*x = Volume{}
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4426,7 @@ func (x *Volume) String() string {
 func (*Volume) ProtoMessage() {}
 
 func (x *Volume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[49]
+	mi := &file_driver_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4439,7 @@ func (x *Volume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Volume.ProtoReflect.Descriptor instead.
 func (*Volume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{49}
+	return file_driver_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Volume) GetId() string {
@@ -4486,7 +4615,7 @@ type Details struct {
 
 func (x *Details) Reset() {
 	*x = Details{}
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4627,7 @@ func (x *Details) String() string {
 func (*Details) ProtoMessage() {}
 
 func (x *Details) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[50]
+	mi := &file_driver_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4640,7 @@ func (x *Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Details.ProtoReflect.Descriptor instead.
 func (*Details) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{50}
+	return file_driver_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Details) GetProjectId() string {
@@ -4653,7 +4782,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4665,7 +4794,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[51]
+	mi := &file_driver_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4678,7 +4807,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{51}
+	return file_driver_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Attachment) GetId() string {
@@ -4778,7 +4907,7 @@ type VolumeUpdate struct {
 
 func (x *VolumeUpdate) Reset() {
 	*x = VolumeUpdate{}
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4919,7 @@ func (x *VolumeUpdate) String() string {
 func (*VolumeUpdate) ProtoMessage() {}
 
 func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[52]
+	mi := &file_driver_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4932,7 @@ func (x *VolumeUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeUpdate.ProtoReflect.Descriptor instead.
 func (*VolumeUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{52}
+	return file_driver_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *VolumeUpdate) GetProviderId() string {
@@ -4871,7 +5000,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4883,7 +5012,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[53]
+	mi := &file_driver_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4896,7 +5025,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{53}
+	return file_driver_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Snapshot) GetId() string {
@@ -4959,7 +5088,7 @@ type SnapshotUpdate struct {
 
 func (x *SnapshotUpdate) Reset() {
 	*x = SnapshotUpdate{}
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4971,7 +5100,7 @@ func (x *SnapshotUpdate) String() string {
 func (*SnapshotUpdate) ProtoMessage() {}
 
 func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[54]
+	mi := &file_driver_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4984,7 +5113,7 @@ func (x *SnapshotUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotUpdate.ProtoReflect.Descriptor instead.
 func (*SnapshotUpdate) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{54}
+	return file_driver_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SnapshotUpdate) GetProviderId() string {
@@ -5025,7 +5154,7 @@ type OpenRequest struct {
 
 func (x *OpenRequest) Reset() {
 	*x = OpenRequest{}
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5037,7 +5166,7 @@ func (x *OpenRequest) String() string {
 func (*OpenRequest) ProtoMessage() {}
 
 func (x *OpenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[55]
+	mi := &file_driver_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5050,7 +5179,7 @@ func (x *OpenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenRequest.ProtoReflect.Descriptor instead.
 func (*OpenRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{55}
+	return file_driver_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *OpenRequest) GetCall() *Call {
@@ -5155,7 +5284,7 @@ type OpenResponse struct {
 
 func (x *OpenResponse) Reset() {
 	*x = OpenResponse{}
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5167,7 +5296,7 @@ func (x *OpenResponse) String() string {
 func (*OpenResponse) ProtoMessage() {}
 
 func (x *OpenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[56]
+	mi := &file_driver_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5180,7 +5309,7 @@ func (x *OpenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResponse.ProtoReflect.Descriptor instead.
 func (*OpenResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{56}
+	return file_driver_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *OpenResponse) GetFailure() *Failure {
@@ -5219,7 +5348,7 @@ type About struct {
 
 func (x *About) Reset() {
 	*x = About{}
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5231,7 +5360,7 @@ func (x *About) String() string {
 func (*About) ProtoMessage() {}
 
 func (x *About) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[57]
+	mi := &file_driver_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5244,7 +5373,7 @@ func (x *About) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use About.ProtoReflect.Descriptor instead.
 func (*About) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{57}
+	return file_driver_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *About) GetName() string {
@@ -5299,7 +5428,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5311,7 +5440,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[58]
+	mi := &file_driver_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5324,7 +5453,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{58}
+	return file_driver_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RenewRequest) GetDeadline() int64 {
@@ -5350,7 +5479,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5362,7 +5491,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[59]
+	mi := &file_driver_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5375,7 +5504,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{59}
+	return file_driver_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CancelRequest) GetId() uint64 {
@@ -5393,7 +5522,7 @@ type CloseRequest struct {
 
 func (x *CloseRequest) Reset() {
 	*x = CloseRequest{}
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5534,7 @@ func (x *CloseRequest) String() string {
 func (*CloseRequest) ProtoMessage() {}
 
 func (x *CloseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[60]
+	mi := &file_driver_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5418,7 +5547,7 @@ func (x *CloseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseRequest.ProtoReflect.Descriptor instead.
 func (*CloseRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{60}
+	return file_driver_proto_rawDescGZIP(), []int{62}
 }
 
 type WantedLocksRequest struct {
@@ -5430,7 +5559,7 @@ type WantedLocksRequest struct {
 
 func (x *WantedLocksRequest) Reset() {
 	*x = WantedLocksRequest{}
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5442,7 +5571,7 @@ func (x *WantedLocksRequest) String() string {
 func (*WantedLocksRequest) ProtoMessage() {}
 
 func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[61]
+	mi := &file_driver_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5455,7 +5584,7 @@ func (x *WantedLocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksRequest.ProtoReflect.Descriptor instead.
 func (*WantedLocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{61}
+	return file_driver_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WantedLocksRequest) GetVersion() uint64 {
@@ -5477,7 +5606,7 @@ type WantedLocksResponse struct {
 
 func (x *WantedLocksResponse) Reset() {
 	*x = WantedLocksResponse{}
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5489,7 +5618,7 @@ func (x *WantedLocksResponse) String() string {
 func (*WantedLocksResponse) ProtoMessage() {}
 
 func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[62]
+	mi := &file_driver_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5502,7 +5631,7 @@ func (x *WantedLocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantedLocksResponse.ProtoReflect.Descriptor instead.
 func (*WantedLocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{62}
+	return file_driver_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WantedLocksResponse) GetVersion() uint64 {
@@ -5529,7 +5658,7 @@ type GrantLockRequest struct {
 
 func (x *GrantLockRequest) Reset() {
 	*x = GrantLockRequest{}
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5541,7 +5670,7 @@ func (x *GrantLockRequest) String() string {
 func (*GrantLockRequest) ProtoMessage() {}
 
 func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[63]
+	mi := &file_driver_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5554,7 +5683,7 @@ func (x *GrantLockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantLockRequest.ProtoReflect.Descriptor instead.
 func (*GrantLockRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{63}
+	return file_driver_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *GrantLockRequest) GetId() uint64 {
@@ -5584,7 +5713,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5596,7 +5725,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[64]
+	mi := &file_driver_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5609,7 +5738,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{64}
+	return file_driver_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Done) GetFailure() *Failure {
@@ -5636,7 +5765,7 @@ type BackendRequest struct {
 
 func (x *BackendRequest) Reset() {
 	*x = BackendRequest{}
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5648,7 +5777,7 @@ func (x *BackendRequest) String() string {
 func (*BackendRequest) ProtoMessage() {}
 
 func (x *BackendRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[65]
+	mi := &file_driver_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5661,7 +5790,7 @@ func (x *BackendRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackendRequest.ProtoReflect.Descriptor instead.
 func (*BackendRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{65}
+	return file_driver_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *BackendRequest) GetCall() *Call {
@@ -5681,7 +5810,7 @@ type VolumeRequest struct {
 
 func (x *VolumeRequest) Reset() {
 	*x = VolumeRequest{}
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5693,7 +5822,7 @@ func (x *VolumeRequest) String() string {
 func (*VolumeRequest) ProtoMessage() {}
 
 func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[66]
+	mi := &file_driver_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5706,7 +5835,7 @@ func (x *VolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeRequest.ProtoReflect.Descriptor instead.
 func (*VolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{66}
+	return file_driver_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *VolumeRequest) GetCall() *Call {
@@ -5733,7 +5862,7 @@ type VolumeResponse struct {
 
 func (x *VolumeResponse) Reset() {
 	*x = VolumeResponse{}
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5745,7 +5874,7 @@ func (x *VolumeResponse) String() string {
 func (*VolumeResponse) ProtoMessage() {}
 
 func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[67]
+	mi := &file_driver_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5758,7 +5887,7 @@ func (x *VolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResponse.ProtoReflect.Descriptor instead.
 func (*VolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{67}
+	return file_driver_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *VolumeResponse) GetFailure() *Failure {
@@ -5788,7 +5917,7 @@ type CopyRequest struct {
 
 func (x *CopyRequest) Reset() {
 	*x = CopyRequest{}
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5800,7 +5929,7 @@ func (x *CopyRequest) String() string {
 func (*CopyRequest) ProtoMessage() {}
 
 func (x *CopyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[68]
+	mi := &file_driver_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5813,7 +5942,7 @@ func (x *CopyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRequest.ProtoReflect.Descriptor instead.
 func (*CopyRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{68}
+	return file_driver_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CopyRequest) GetCall() *Call {
@@ -5855,7 +5984,7 @@ type ExtendVolumeRequest struct {
 
 func (x *ExtendVolumeRequest) Reset() {
 	*x = ExtendVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +5996,7 @@ func (x *ExtendVolumeRequest) String() string {
 func (*ExtendVolumeRequest) ProtoMessage() {}
 
 func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[69]
+	mi := &file_driver_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +6009,7 @@ func (x *ExtendVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ExtendVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{69}
+	return file_driver_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ExtendVolumeRequest) GetCall() *Call {
@@ -5914,7 +6043,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5926,7 +6055,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[70]
+	mi := &file_driver_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5939,7 +6068,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{70}
+	return file_driver_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SnapshotRequest) GetCall() *Call {
@@ -5966,7 +6095,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5978,7 +6107,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[71]
+	mi := &file_driver_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5991,7 +6120,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{71}
+	return file_driver_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *SnapshotResponse) GetFailure() *Failure {
@@ -6019,7 +6148,7 @@ type ManageVolumeRequest struct {
 
 func (x *ManageVolumeRequest) Reset() {
 	*x = ManageVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6031,7 +6160,7 @@ func (x *ManageVolumeRequest) String() string {
 func (*ManageVolumeRequest) ProtoMessage() {}
 
 func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[72]
+	mi := &file_driver_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6044,7 +6173,7 @@ func (x *ManageVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeRequest.ProtoReflect.Descriptor instead.
 func (*ManageVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{72}
+	return file_driver_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ManageVolumeRequest) GetCall() *Call {
@@ -6079,7 +6208,7 @@ type ManageVolumeResponse struct {
 
 func (x *ManageVolumeResponse) Reset() {
 	*x = ManageVolumeResponse{}
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6091,7 +6220,7 @@ func (x *ManageVolumeResponse) String() string {
 func (*ManageVolumeResponse) ProtoMessage() {}
 
 func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[73]
+	mi := &file_driver_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6104,7 +6233,7 @@ func (x *ManageVolumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageVolumeResponse.ProtoReflect.Descriptor instead.
 func (*ManageVolumeResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{73}
+	return file_driver_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *ManageVolumeResponse) GetFailure() *Failure {
@@ -6143,7 +6272,7 @@ type ManageableVolumesRequest struct {
 
 func (x *ManageableVolumesRequest) Reset() {
 	*x = ManageableVolumesRequest{}
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6284,7 @@ func (x *ManageableVolumesRequest) String() string {
 func (*ManageableVolumesRequest) ProtoMessage() {}
 
 func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[74]
+	mi := &file_driver_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6297,7 @@ func (x *ManageableVolumesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesRequest.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{74}
+	return file_driver_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *ManageableVolumesRequest) GetCall() *Call {
@@ -6209,7 +6338,7 @@ type ManageableVolumesResponse struct {
 
 func (x *ManageableVolumesResponse) Reset() {
 	*x = ManageableVolumesResponse{}
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6221,7 +6350,7 @@ func (x *ManageableVolumesResponse) String() string {
 func (*ManageableVolumesResponse) ProtoMessage() {}
 
 func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[75]
+	mi := &file_driver_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6234,7 +6363,7 @@ func (x *ManageableVolumesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolumesResponse.ProtoReflect.Descriptor instead.
 func (*ManageableVolumesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{75}
+	return file_driver_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ManageableVolumesResponse) GetFailure() *Failure {
@@ -6263,7 +6392,7 @@ type ManageableVolume struct {
 
 func (x *ManageableVolume) Reset() {
 	*x = ManageableVolume{}
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6275,7 +6404,7 @@ func (x *ManageableVolume) String() string {
 func (*ManageableVolume) ProtoMessage() {}
 
 func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[76]
+	mi := &file_driver_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6288,7 +6417,7 @@ func (x *ManageableVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ManageableVolume.ProtoReflect.Descriptor instead.
 func (*ManageableVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{76}
+	return file_driver_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ManageableVolume) GetReference() string {
@@ -6325,7 +6454,7 @@ type RetypeVolumeRequest struct {
 
 func (x *RetypeVolumeRequest) Reset() {
 	*x = RetypeVolumeRequest{}
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6337,7 +6466,7 @@ func (x *RetypeVolumeRequest) String() string {
 func (*RetypeVolumeRequest) ProtoMessage() {}
 
 func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[77]
+	mi := &file_driver_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6350,7 +6479,7 @@ func (x *RetypeVolumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetypeVolumeRequest.ProtoReflect.Descriptor instead.
 func (*RetypeVolumeRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{77}
+	return file_driver_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RetypeVolumeRequest) GetCall() *Call {
@@ -6403,7 +6532,7 @@ type ConnectionRequest struct {
 
 func (x *ConnectionRequest) Reset() {
 	*x = ConnectionRequest{}
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6415,7 +6544,7 @@ func (x *ConnectionRequest) String() string {
 func (*ConnectionRequest) ProtoMessage() {}
 
 func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[78]
+	mi := &file_driver_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6428,7 +6557,7 @@ func (x *ConnectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionRequest.ProtoReflect.Descriptor instead.
 func (*ConnectionRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{78}
+	return file_driver_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ConnectionRequest) GetCall() *Call {
@@ -6488,7 +6617,7 @@ type ConnectionResponse struct {
 
 func (x *ConnectionResponse) Reset() {
 	*x = ConnectionResponse{}
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6500,7 +6629,7 @@ func (x *ConnectionResponse) String() string {
 func (*ConnectionResponse) ProtoMessage() {}
 
 func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[79]
+	mi := &file_driver_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6513,7 +6642,7 @@ func (x *ConnectionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConnectionResponse.ProtoReflect.Descriptor instead.
 func (*ConnectionResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{79}
+	return file_driver_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *ConnectionResponse) GetFailure() *Failure {
@@ -6562,7 +6691,7 @@ type SiteRequest struct {
 
 func (x *SiteRequest) Reset() {
 	*x = SiteRequest{}
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6574,7 +6703,7 @@ func (x *SiteRequest) String() string {
 func (*SiteRequest) ProtoMessage() {}
 
 func (x *SiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[80]
+	mi := &file_driver_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6587,7 +6716,7 @@ func (x *SiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteRequest.ProtoReflect.Descriptor instead.
 func (*SiteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{80}
+	return file_driver_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SiteRequest) GetCall() *Call {
@@ -6643,7 +6772,7 @@ type ResyncResponse struct {
 
 func (x *ResyncResponse) Reset() {
 	*x = ResyncResponse{}
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6655,7 +6784,7 @@ func (x *ResyncResponse) String() string {
 func (*ResyncResponse) ProtoMessage() {}
 
 func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[81]
+	mi := &file_driver_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6668,7 +6797,7 @@ func (x *ResyncResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncResponse.ProtoReflect.Descriptor instead.
 func (*ResyncResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{81}
+	return file_driver_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ResyncResponse) GetFailure() *Failure {
@@ -6703,7 +6832,7 @@ type SitesRequest struct {
 
 func (x *SitesRequest) Reset() {
 	*x = SitesRequest{}
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6715,7 +6844,7 @@ func (x *SitesRequest) String() string {
 func (*SitesRequest) ProtoMessage() {}
 
 func (x *SitesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[82]
+	mi := &file_driver_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6728,7 +6857,7 @@ func (x *SitesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesRequest.ProtoReflect.Descriptor instead.
 func (*SitesRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{82}
+	return file_driver_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SitesRequest) GetOptions() []byte {
@@ -6755,7 +6884,7 @@ type SitesResponse struct {
 
 func (x *SitesResponse) Reset() {
 	*x = SitesResponse{}
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6767,7 +6896,7 @@ func (x *SitesResponse) String() string {
 func (*SitesResponse) ProtoMessage() {}
 
 func (x *SitesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[83]
+	mi := &file_driver_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6780,7 +6909,7 @@ func (x *SitesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SitesResponse.ProtoReflect.Descriptor instead.
 func (*SitesResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{83}
+	return file_driver_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SitesResponse) GetFailure() *Failure {
@@ -6822,7 +6951,7 @@ type Site struct {
 
 func (x *Site) Reset() {
 	*x = Site{}
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6834,7 +6963,7 @@ func (x *Site) String() string {
 func (*Site) ProtoMessage() {}
 
 func (x *Site) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[84]
+	mi := &file_driver_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6847,7 +6976,7 @@ func (x *Site) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Site.ProtoReflect.Descriptor instead.
 func (*Site) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{84}
+	return file_driver_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Site) GetBackendId() string {
@@ -6939,7 +7068,7 @@ type Aside struct {
 
 func (x *Aside) Reset() {
 	*x = Aside{}
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6951,7 +7080,7 @@ func (x *Aside) String() string {
 func (*Aside) ProtoMessage() {}
 
 func (x *Aside) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[85]
+	mi := &file_driver_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6964,7 +7093,7 @@ func (x *Aside) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aside.ProtoReflect.Descriptor instead.
 func (*Aside) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{85}
+	return file_driver_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Aside) GetCopies() uint64 {
@@ -6999,7 +7128,7 @@ type DiscardRequest struct {
 
 func (x *DiscardRequest) Reset() {
 	*x = DiscardRequest{}
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7011,7 +7140,7 @@ func (x *DiscardRequest) String() string {
 func (*DiscardRequest) ProtoMessage() {}
 
 func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[86]
+	mi := &file_driver_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7024,7 +7153,7 @@ func (x *DiscardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardRequest.ProtoReflect.Descriptor instead.
 func (*DiscardRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{86}
+	return file_driver_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *DiscardRequest) GetCall() *Call {
@@ -7062,7 +7191,7 @@ type FindRequest struct {
 
 func (x *FindRequest) Reset() {
 	*x = FindRequest{}
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7074,7 +7203,7 @@ func (x *FindRequest) String() string {
 func (*FindRequest) ProtoMessage() {}
 
 func (x *FindRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[87]
+	mi := &file_driver_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7087,7 +7216,7 @@ func (x *FindRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRequest.ProtoReflect.Descriptor instead.
 func (*FindRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{87}
+	return file_driver_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FindRequest) GetCall() *Call {
@@ -7139,7 +7268,7 @@ type FindResponse struct {
 
 func (x *FindResponse) Reset() {
 	*x = FindResponse{}
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7151,7 +7280,7 @@ func (x *FindResponse) String() string {
 func (*FindResponse) ProtoMessage() {}
 
 func (x *FindResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[88]
+	mi := &file_driver_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7164,7 +7293,7 @@ func (x *FindResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindResponse.ProtoReflect.Descriptor instead.
 func (*FindResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{88}
+	return file_driver_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *FindResponse) GetFailure() *Failure {
@@ -7212,7 +7341,7 @@ type GroupSite struct {
 
 func (x *GroupSite) Reset() {
 	*x = GroupSite{}
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7224,7 +7353,7 @@ func (x *GroupSite) String() string {
 func (*GroupSite) ProtoMessage() {}
 
 func (x *GroupSite) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[89]
+	mi := &file_driver_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7237,7 +7366,7 @@ func (x *GroupSite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupSite.ProtoReflect.Descriptor instead.
 func (*GroupSite) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{89}
+	return file_driver_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *GroupSite) GetId() string {
@@ -7269,7 +7398,7 @@ type FoundVolume struct {
 
 func (x *FoundVolume) Reset() {
 	*x = FoundVolume{}
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7281,7 +7410,7 @@ func (x *FoundVolume) String() string {
 func (*FoundVolume) ProtoMessage() {}
 
 func (x *FoundVolume) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[90]
+	mi := &file_driver_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7294,7 +7423,7 @@ func (x *FoundVolume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundVolume.ProtoReflect.Descriptor instead.
 func (*FoundVolume) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{90}
+	return file_driver_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *FoundVolume) GetId() string {
@@ -7356,7 +7485,7 @@ type FoundSnapshot struct {
 
 func (x *FoundSnapshot) Reset() {
 	*x = FoundSnapshot{}
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7368,7 +7497,7 @@ func (x *FoundSnapshot) String() string {
 func (*FoundSnapshot) ProtoMessage() {}
 
 func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[91]
+	mi := &file_driver_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7381,7 +7510,7 @@ func (x *FoundSnapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundSnapshot.ProtoReflect.Descriptor instead.
 func (*FoundSnapshot) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{91}
+	return file_driver_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *FoundSnapshot) GetId() string {
@@ -7450,7 +7579,7 @@ type StatsResponse struct {
 
 func (x *StatsResponse) Reset() {
 	*x = StatsResponse{}
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7462,7 +7591,7 @@ func (x *StatsResponse) String() string {
 func (*StatsResponse) ProtoMessage() {}
 
 func (x *StatsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[92]
+	mi := &file_driver_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7475,7 +7604,7 @@ func (x *StatsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsResponse.ProtoReflect.Descriptor instead.
 func (*StatsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{92}
+	return file_driver_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *StatsResponse) GetProblem() *Failure {
@@ -7631,7 +7760,7 @@ type JournalStats struct {
 
 func (x *JournalStats) Reset() {
 	*x = JournalStats{}
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7643,7 +7772,7 @@ func (x *JournalStats) String() string {
 func (*JournalStats) ProtoMessage() {}
 
 func (x *JournalStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[93]
+	mi := &file_driver_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7656,7 +7785,7 @@ func (x *JournalStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JournalStats.ProtoReflect.Descriptor instead.
 func (*JournalStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{93}
+	return file_driver_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *JournalStats) GetBackendId() string {
@@ -7696,7 +7825,7 @@ type ReplicaStats struct {
 
 func (x *ReplicaStats) Reset() {
 	*x = ReplicaStats{}
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7708,7 +7837,7 @@ func (x *ReplicaStats) String() string {
 func (*ReplicaStats) ProtoMessage() {}
 
 func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[94]
+	mi := &file_driver_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7721,7 +7850,7 @@ func (x *ReplicaStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaStats.ProtoReflect.Descriptor instead.
 func (*ReplicaStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{94}
+	return file_driver_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ReplicaStats) GetStorageId() string {
@@ -7775,7 +7904,7 @@ type SetupFault struct {
 
 func (x *SetupFault) Reset() {
 	*x = SetupFault{}
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7787,7 +7916,7 @@ func (x *SetupFault) String() string {
 func (*SetupFault) ProtoMessage() {}
 
 func (x *SetupFault) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[95]
+	mi := &file_driver_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7800,7 +7929,7 @@ func (x *SetupFault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetupFault.ProtoReflect.Descriptor instead.
 func (*SetupFault) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{95}
+	return file_driver_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *SetupFault) GetCode() string {
@@ -7851,7 +7980,7 @@ type Pool struct {
 
 func (x *Pool) Reset() {
 	*x = Pool{}
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7863,7 +7992,7 @@ func (x *Pool) String() string {
 func (*Pool) ProtoMessage() {}
 
 func (x *Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[96]
+	mi := &file_driver_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7876,7 +8005,7 @@ func (x *Pool) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pool.ProtoReflect.Descriptor instead.
 func (*Pool) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{96}
+	return file_driver_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Pool) GetName() string {
@@ -7965,7 +8094,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7977,7 +8106,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[97]
+	mi := &file_driver_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7990,7 +8119,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{97}
+	return file_driver_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Offer) GetValues() []string {
@@ -8018,7 +8147,7 @@ type TargetStats struct {
 
 func (x *TargetStats) Reset() {
 	*x = TargetStats{}
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8030,7 +8159,7 @@ func (x *TargetStats) String() string {
 func (*TargetStats) ProtoMessage() {}
 
 func (x *TargetStats) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[98]
+	mi := &file_driver_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8043,7 +8172,7 @@ func (x *TargetStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TargetStats.ProtoReflect.Descriptor instead.
 func (*TargetStats) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{98}
+	return file_driver_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *TargetStats) GetBackendId() string {
@@ -8146,7 +8275,7 @@ type FailoverRequest struct {
 
 func (x *FailoverRequest) Reset() {
 	*x = FailoverRequest{}
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8158,7 +8287,7 @@ func (x *FailoverRequest) String() string {
 func (*FailoverRequest) ProtoMessage() {}
 
 func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[99]
+	mi := &file_driver_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8171,7 +8300,7 @@ func (x *FailoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverRequest.ProtoReflect.Descriptor instead.
 func (*FailoverRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{99}
+	return file_driver_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *FailoverRequest) GetCall() *Call {
@@ -8264,7 +8393,7 @@ type GroupMove struct {
 
 func (x *GroupMove) Reset() {
 	*x = GroupMove{}
-	mi := &file_driver_proto_msgTypes[100]
+	mi := &file_driver_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8276,7 +8405,7 @@ func (x *GroupMove) String() string {
 func (*GroupMove) ProtoMessage() {}
 
 func (x *GroupMove) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[100]
+	mi := &file_driver_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8289,7 +8418,7 @@ func (x *GroupMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMove.ProtoReflect.Descriptor instead.
 func (*GroupMove) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{100}
+	return file_driver_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *GroupMove) GetId() string {
@@ -8333,7 +8462,7 @@ type FailoverResponse struct {
 
 func (x *FailoverResponse) Reset() {
 	*x = FailoverResponse{}
-	mi := &file_driver_proto_msgTypes[101]
+	mi := &file_driver_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8345,7 +8474,7 @@ func (x *FailoverResponse) String() string {
 func (*FailoverResponse) ProtoMessage() {}
 
 func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[101]
+	mi := &file_driver_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8358,7 +8487,7 @@ func (x *FailoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverResponse.ProtoReflect.Descriptor instead.
 func (*FailoverResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{101}
+	return file_driver_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *FailoverResponse) GetFailure() *Failure {
@@ -8411,7 +8540,7 @@ type VolumeResult struct {
 
 func (x *VolumeResult) Reset() {
 	*x = VolumeResult{}
-	mi := &file_driver_proto_msgTypes[102]
+	mi := &file_driver_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8423,7 +8552,7 @@ func (x *VolumeResult) String() string {
 func (*VolumeResult) ProtoMessage() {}
 
 func (x *VolumeResult) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[102]
+	mi := &file_driver_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8436,7 +8565,7 @@ func (x *VolumeResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VolumeResult.ProtoReflect.Descriptor instead.
 func (*VolumeResult) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{102}
+	return file_driver_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *VolumeResult) GetVolumeId() string {
@@ -8505,7 +8634,7 @@ type FailoverCompletedRequest struct {
 
 func (x *FailoverCompletedRequest) Reset() {
 	*x = FailoverCompletedRequest{}
-	mi := &file_driver_proto_msgTypes[103]
+	mi := &file_driver_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8517,7 +8646,7 @@ func (x *FailoverCompletedRequest) String() string {
 func (*FailoverCompletedRequest) ProtoMessage() {}
 
 func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[103]
+	mi := &file_driver_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8530,7 +8659,7 @@ func (x *FailoverCompletedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailoverCompletedRequest.ProtoReflect.Descriptor instead.
 func (*FailoverCompletedRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{103}
+	return file_driver_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *FailoverCompletedRequest) GetCall() *Call {
@@ -8584,7 +8713,7 @@ type DemoteRequest struct {
 
 func (x *DemoteRequest) Reset() {
 	*x = DemoteRequest{}
-	mi := &file_driver_proto_msgTypes[104]
+	mi := &file_driver_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8596,7 +8725,7 @@ func (x *DemoteRequest) String() string {
 func (*DemoteRequest) ProtoMessage() {}
 
 func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[104]
+	mi := &file_driver_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8609,7 +8738,7 @@ func (x *DemoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DemoteRequest.ProtoReflect.Descriptor instead.
 func (*DemoteRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{104}
+	return file_driver_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DemoteRequest) GetCall() *Call {
@@ -8684,7 +8813,7 @@ type BlocksJob struct {
 
 func (x *BlocksJob) Reset() {
 	*x = BlocksJob{}
-	mi := &file_driver_proto_msgTypes[105]
+	mi := &file_driver_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8696,7 +8825,7 @@ func (x *BlocksJob) String() string {
 func (*BlocksJob) ProtoMessage() {}
 
 func (x *BlocksJob) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[105]
+	mi := &file_driver_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8709,7 +8838,7 @@ func (x *BlocksJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksJob.ProtoReflect.Descriptor instead.
 func (*BlocksJob) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{105}
+	return file_driver_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *BlocksJob) GetCall() *Call {
@@ -8805,7 +8934,7 @@ type OpenBlocksResponse struct {
 
 func (x *OpenBlocksResponse) Reset() {
 	*x = OpenBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[106]
+	mi := &file_driver_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8817,7 +8946,7 @@ func (x *OpenBlocksResponse) String() string {
 func (*OpenBlocksResponse) ProtoMessage() {}
 
 func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[106]
+	mi := &file_driver_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8830,7 +8959,7 @@ func (x *OpenBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenBlocksResponse.ProtoReflect.Descriptor instead.
 func (*OpenBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{106}
+	return file_driver_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *OpenBlocksResponse) GetFailure() *Failure {
@@ -8876,7 +9005,7 @@ type BlocksRequest struct {
 
 func (x *BlocksRequest) Reset() {
 	*x = BlocksRequest{}
-	mi := &file_driver_proto_msgTypes[107]
+	mi := &file_driver_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8888,7 +9017,7 @@ func (x *BlocksRequest) String() string {
 func (*BlocksRequest) ProtoMessage() {}
 
 func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[107]
+	mi := &file_driver_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8901,7 +9030,7 @@ func (x *BlocksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksRequest.ProtoReflect.Descriptor instead.
 func (*BlocksRequest) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{107}
+	return file_driver_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *BlocksRequest) GetCall() *Call {
@@ -8956,7 +9085,7 @@ type Extent struct {
 
 func (x *Extent) Reset() {
 	*x = Extent{}
-	mi := &file_driver_proto_msgTypes[108]
+	mi := &file_driver_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8968,7 +9097,7 @@ func (x *Extent) String() string {
 func (*Extent) ProtoMessage() {}
 
 func (x *Extent) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[108]
+	mi := &file_driver_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8981,7 +9110,7 @@ func (x *Extent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Extent.ProtoReflect.Descriptor instead.
 func (*Extent) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{108}
+	return file_driver_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Extent) GetOffset() int64 {
@@ -9008,7 +9137,7 @@ type ExtentsResponse struct {
 
 func (x *ExtentsResponse) Reset() {
 	*x = ExtentsResponse{}
-	mi := &file_driver_proto_msgTypes[109]
+	mi := &file_driver_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9020,7 +9149,7 @@ func (x *ExtentsResponse) String() string {
 func (*ExtentsResponse) ProtoMessage() {}
 
 func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[109]
+	mi := &file_driver_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9033,7 +9162,7 @@ func (x *ExtentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtentsResponse.ProtoReflect.Descriptor instead.
 func (*ExtentsResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{109}
+	return file_driver_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ExtentsResponse) GetFailure() *Failure {
@@ -9061,7 +9190,7 @@ type ReadBlocksResponse struct {
 
 func (x *ReadBlocksResponse) Reset() {
 	*x = ReadBlocksResponse{}
-	mi := &file_driver_proto_msgTypes[110]
+	mi := &file_driver_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9073,7 +9202,7 @@ func (x *ReadBlocksResponse) String() string {
 func (*ReadBlocksResponse) ProtoMessage() {}
 
 func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_driver_proto_msgTypes[110]
+	mi := &file_driver_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9086,7 +9215,7 @@ func (x *ReadBlocksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadBlocksResponse.ProtoReflect.Descriptor instead.
 func (*ReadBlocksResponse) Descriptor() ([]byte, []int) {
-	return file_driver_proto_rawDescGZIP(), []int{110}
+	return file_driver_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ReadBlocksResponse) GetFailure() *Failure {
@@ -9310,7 +9439,16 @@ const file_driver_proto_rawDesc = "" +
 	"\vPointVolume\x12\x18\n" +
 	"\amissing\x18\x01 \x01(\bR\amissing\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x1c\n" +
-	"\tabandoned\x18\x03 \x01(\bR\tabandoned\"\x8c\x01\n" +
+	"\tabandoned\x18\x03 \x01(\bR\tabandoned\"\x8b\x01\n" +
+	"\x16EstimateReturnResponse\x125\n" +
+	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12:\n" +
+	"\ademands\x18\x02 \x03(\v2 .lockstep.driver.v1.ReturnDemandR\ademands\"\x80\x01\n" +
+	"\fReturnDemand\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12\x18\n" +
+	"\aobjects\x18\x02 \x01(\bR\aobjects\x12\x16\n" +
+	"\x06needed\x18\x03 \x01(\x04R\x06needed\x12\x12\n" +
+	"\x04free\x18\x04 \x01(\x04R\x04free\x12\x14\n" +
+	"\x05total\x18\x05 \x01(\x04R\x05total\"\x8c\x01\n" +
 	"\fPruneRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12:\n" +
@@ -10038,13 +10176,14 @@ const file_driver_proto_rawDesc = "" +
 	"\x0fQuarantineDisks\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
 	"\x14RemoveResizeSnapshot\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse2f\n" +
 	"\fVerification\x12V\n" +
-	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xf4\x03\n" +
+	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xd4\x04\n" +
 	"\x06Points\x12G\n" +
 	"\tTakePoint\x12 .lockstep.driver.v1.PointRequest\x1a\x18.lockstep.driver.v1.Done\x12V\n" +
 	"\n" +
 	"CheckPoint\x12 .lockstep.driver.v1.PointRequest\x1a&.lockstep.driver.v1.CheckPointResponse\x12Z\n" +
 	"\fInspectPoint\x12 .lockstep.driver.v1.PointRequest\x1a(.lockstep.driver.v1.InspectPointResponse\x12K\n" +
-	"\rReturnToPoint\x12 .lockstep.driver.v1.PointRequest\x1a\x18.lockstep.driver.v1.Done\x12I\n" +
+	"\rReturnToPoint\x12 .lockstep.driver.v1.PointRequest\x1a\x18.lockstep.driver.v1.Done\x12^\n" +
+	"\x0eEstimateReturn\x12 .lockstep.driver.v1.PointRequest\x1a*.lockstep.driver.v1.EstimateReturnResponse\x12I\n" +
 	"\vPrunePoints\x12 .lockstep.driver.v1.PruneRequest\x1a\x18.lockstep.driver.v1.Done\x12U\n" +
 	"\tCopyPoint\x12$.lockstep.driver.v1.CopyPointRequest\x1a\".lockstep.driver.v1.VolumeResponse2\xaf\x03\n" +
 	"\x06Copies\x12K\n" +
@@ -10083,7 +10222,7 @@ func file_driver_proto_rawDescGZIP() []byte {
 }
 
 var file_driver_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 124)
+var file_driver_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
 var file_driver_proto_goTypes = []any{
 	(Code)(0),                           // 0: lockstep.driver.v1.Code
 	(ReplicaState)(0),                   // 1: lockstep.driver.v1.ReplicaState
@@ -10118,441 +10257,447 @@ var file_driver_proto_goTypes = []any{
 	(*CheckPointResponse)(nil),          // 30: lockstep.driver.v1.CheckPointResponse
 	(*InspectPointResponse)(nil),        // 31: lockstep.driver.v1.InspectPointResponse
 	(*PointVolume)(nil),                 // 32: lockstep.driver.v1.PointVolume
-	(*PruneRequest)(nil),                // 33: lockstep.driver.v1.PruneRequest
-	(*PrunedVolume)(nil),                // 34: lockstep.driver.v1.PrunedVolume
-	(*CopyPointRequest)(nil),            // 35: lockstep.driver.v1.CopyPointRequest
-	(*TransferRequest)(nil),             // 36: lockstep.driver.v1.TransferRequest
-	(*Owner)(nil),                       // 37: lockstep.driver.v1.Owner
-	(*OwnerRequest)(nil),                // 38: lockstep.driver.v1.OwnerRequest
-	(*Stray)(nil),                       // 39: lockstep.driver.v1.Stray
-	(*LostWritesRequest)(nil),           // 40: lockstep.driver.v1.LostWritesRequest
-	(*LostWritesResponse)(nil),          // 41: lockstep.driver.v1.LostWritesResponse
-	(*LostCopy)(nil),                    // 42: lockstep.driver.v1.LostCopy
-	(*RescueRequest)(nil),               // 43: lockstep.driver.v1.RescueRequest
-	(*NextSaveRequest)(nil),             // 44: lockstep.driver.v1.NextSaveRequest
-	(*Save)(nil),                        // 45: lockstep.driver.v1.Save
-	(*PairChanges)(nil),                 // 46: lockstep.driver.v1.PairChanges
-	(*Capabilities)(nil),                // 47: lockstep.driver.v1.Capabilities
-	(*Token)(nil),                       // 48: lockstep.driver.v1.Token
-	(*Call)(nil),                        // 49: lockstep.driver.v1.Call
-	(*Failure)(nil),                     // 50: lockstep.driver.v1.Failure
-	(*VolumeType)(nil),                  // 51: lockstep.driver.v1.VolumeType
-	(*Volume)(nil),                      // 52: lockstep.driver.v1.Volume
-	(*Details)(nil),                     // 53: lockstep.driver.v1.Details
-	(*Attachment)(nil),                  // 54: lockstep.driver.v1.Attachment
-	(*VolumeUpdate)(nil),                // 55: lockstep.driver.v1.VolumeUpdate
-	(*Snapshot)(nil),                    // 56: lockstep.driver.v1.Snapshot
-	(*SnapshotUpdate)(nil),              // 57: lockstep.driver.v1.SnapshotUpdate
-	(*OpenRequest)(nil),                 // 58: lockstep.driver.v1.OpenRequest
-	(*OpenResponse)(nil),                // 59: lockstep.driver.v1.OpenResponse
-	(*About)(nil),                       // 60: lockstep.driver.v1.About
-	(*RenewRequest)(nil),                // 61: lockstep.driver.v1.RenewRequest
-	(*CancelRequest)(nil),               // 62: lockstep.driver.v1.CancelRequest
-	(*CloseRequest)(nil),                // 63: lockstep.driver.v1.CloseRequest
-	(*WantedLocksRequest)(nil),          // 64: lockstep.driver.v1.WantedLocksRequest
-	(*WantedLocksResponse)(nil),         // 65: lockstep.driver.v1.WantedLocksResponse
-	(*GrantLockRequest)(nil),            // 66: lockstep.driver.v1.GrantLockRequest
-	(*Done)(nil),                        // 67: lockstep.driver.v1.Done
-	(*BackendRequest)(nil),              // 68: lockstep.driver.v1.BackendRequest
-	(*VolumeRequest)(nil),               // 69: lockstep.driver.v1.VolumeRequest
-	(*VolumeResponse)(nil),              // 70: lockstep.driver.v1.VolumeResponse
-	(*CopyRequest)(nil),                 // 71: lockstep.driver.v1.CopyRequest
-	(*ExtendVolumeRequest)(nil),         // 72: lockstep.driver.v1.ExtendVolumeRequest
-	(*SnapshotRequest)(nil),             // 73: lockstep.driver.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),            // 74: lockstep.driver.v1.SnapshotResponse
-	(*ManageVolumeRequest)(nil),         // 75: lockstep.driver.v1.ManageVolumeRequest
-	(*ManageVolumeResponse)(nil),        // 76: lockstep.driver.v1.ManageVolumeResponse
-	(*ManageableVolumesRequest)(nil),    // 77: lockstep.driver.v1.ManageableVolumesRequest
-	(*ManageableVolumesResponse)(nil),   // 78: lockstep.driver.v1.ManageableVolumesResponse
-	(*ManageableVolume)(nil),            // 79: lockstep.driver.v1.ManageableVolume
-	(*RetypeVolumeRequest)(nil),         // 80: lockstep.driver.v1.RetypeVolumeRequest
-	(*ConnectionRequest)(nil),           // 81: lockstep.driver.v1.ConnectionRequest
-	(*ConnectionResponse)(nil),          // 82: lockstep.driver.v1.ConnectionResponse
-	(*SiteRequest)(nil),                 // 83: lockstep.driver.v1.SiteRequest
-	(*ResyncResponse)(nil),              // 84: lockstep.driver.v1.ResyncResponse
-	(*SitesRequest)(nil),                // 85: lockstep.driver.v1.SitesRequest
-	(*SitesResponse)(nil),               // 86: lockstep.driver.v1.SitesResponse
-	(*Site)(nil),                        // 87: lockstep.driver.v1.Site
-	(*Aside)(nil),                       // 88: lockstep.driver.v1.Aside
-	(*DiscardRequest)(nil),              // 89: lockstep.driver.v1.DiscardRequest
-	(*FindRequest)(nil),                 // 90: lockstep.driver.v1.FindRequest
-	(*FindResponse)(nil),                // 91: lockstep.driver.v1.FindResponse
-	(*GroupSite)(nil),                   // 92: lockstep.driver.v1.GroupSite
-	(*FoundVolume)(nil),                 // 93: lockstep.driver.v1.FoundVolume
-	(*FoundSnapshot)(nil),               // 94: lockstep.driver.v1.FoundSnapshot
-	(*StatsResponse)(nil),               // 95: lockstep.driver.v1.StatsResponse
-	(*JournalStats)(nil),                // 96: lockstep.driver.v1.JournalStats
-	(*ReplicaStats)(nil),                // 97: lockstep.driver.v1.ReplicaStats
-	(*SetupFault)(nil),                  // 98: lockstep.driver.v1.SetupFault
-	(*Pool)(nil),                        // 99: lockstep.driver.v1.Pool
-	(*Offer)(nil),                       // 100: lockstep.driver.v1.Offer
-	(*TargetStats)(nil),                 // 101: lockstep.driver.v1.TargetStats
-	(*FailoverRequest)(nil),             // 102: lockstep.driver.v1.FailoverRequest
-	(*GroupMove)(nil),                   // 103: lockstep.driver.v1.GroupMove
-	(*FailoverResponse)(nil),            // 104: lockstep.driver.v1.FailoverResponse
-	(*VolumeResult)(nil),                // 105: lockstep.driver.v1.VolumeResult
-	(*FailoverCompletedRequest)(nil),    // 106: lockstep.driver.v1.FailoverCompletedRequest
-	(*DemoteRequest)(nil),               // 107: lockstep.driver.v1.DemoteRequest
-	(*BlocksJob)(nil),                   // 108: lockstep.driver.v1.BlocksJob
-	(*OpenBlocksResponse)(nil),          // 109: lockstep.driver.v1.OpenBlocksResponse
-	(*BlocksRequest)(nil),               // 110: lockstep.driver.v1.BlocksRequest
-	(*Extent)(nil),                      // 111: lockstep.driver.v1.Extent
-	(*ExtentsResponse)(nil),             // 112: lockstep.driver.v1.ExtentsResponse
-	(*ReadBlocksResponse)(nil),          // 113: lockstep.driver.v1.ReadBlocksResponse
-	nil,                                 // 114: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	nil,                                 // 115: lockstep.driver.v1.DrillRequest.PointsEntry
-	nil,                                 // 116: lockstep.driver.v1.PairChanges.SetEntry
-	nil,                                 // 117: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	nil,                                 // 118: lockstep.driver.v1.VolumeType.QosEntry
-	nil,                                 // 119: lockstep.driver.v1.Volume.MetadataEntry
-	nil,                                 // 120: lockstep.driver.v1.Details.MetadataEntry
-	nil,                                 // 121: lockstep.driver.v1.Details.AdminMetadataEntry
-	nil,                                 // 122: lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	nil,                                 // 123: lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	nil,                                 // 124: lockstep.driver.v1.StatsResponse.OffersEntry
-	nil,                                 // 125: lockstep.driver.v1.Pool.OffersEntry
-	nil,                                 // 126: lockstep.driver.v1.Pool.FiguresEntry
+	(*EstimateReturnResponse)(nil),      // 33: lockstep.driver.v1.EstimateReturnResponse
+	(*ReturnDemand)(nil),                // 34: lockstep.driver.v1.ReturnDemand
+	(*PruneRequest)(nil),                // 35: lockstep.driver.v1.PruneRequest
+	(*PrunedVolume)(nil),                // 36: lockstep.driver.v1.PrunedVolume
+	(*CopyPointRequest)(nil),            // 37: lockstep.driver.v1.CopyPointRequest
+	(*TransferRequest)(nil),             // 38: lockstep.driver.v1.TransferRequest
+	(*Owner)(nil),                       // 39: lockstep.driver.v1.Owner
+	(*OwnerRequest)(nil),                // 40: lockstep.driver.v1.OwnerRequest
+	(*Stray)(nil),                       // 41: lockstep.driver.v1.Stray
+	(*LostWritesRequest)(nil),           // 42: lockstep.driver.v1.LostWritesRequest
+	(*LostWritesResponse)(nil),          // 43: lockstep.driver.v1.LostWritesResponse
+	(*LostCopy)(nil),                    // 44: lockstep.driver.v1.LostCopy
+	(*RescueRequest)(nil),               // 45: lockstep.driver.v1.RescueRequest
+	(*NextSaveRequest)(nil),             // 46: lockstep.driver.v1.NextSaveRequest
+	(*Save)(nil),                        // 47: lockstep.driver.v1.Save
+	(*PairChanges)(nil),                 // 48: lockstep.driver.v1.PairChanges
+	(*Capabilities)(nil),                // 49: lockstep.driver.v1.Capabilities
+	(*Token)(nil),                       // 50: lockstep.driver.v1.Token
+	(*Call)(nil),                        // 51: lockstep.driver.v1.Call
+	(*Failure)(nil),                     // 52: lockstep.driver.v1.Failure
+	(*VolumeType)(nil),                  // 53: lockstep.driver.v1.VolumeType
+	(*Volume)(nil),                      // 54: lockstep.driver.v1.Volume
+	(*Details)(nil),                     // 55: lockstep.driver.v1.Details
+	(*Attachment)(nil),                  // 56: lockstep.driver.v1.Attachment
+	(*VolumeUpdate)(nil),                // 57: lockstep.driver.v1.VolumeUpdate
+	(*Snapshot)(nil),                    // 58: lockstep.driver.v1.Snapshot
+	(*SnapshotUpdate)(nil),              // 59: lockstep.driver.v1.SnapshotUpdate
+	(*OpenRequest)(nil),                 // 60: lockstep.driver.v1.OpenRequest
+	(*OpenResponse)(nil),                // 61: lockstep.driver.v1.OpenResponse
+	(*About)(nil),                       // 62: lockstep.driver.v1.About
+	(*RenewRequest)(nil),                // 63: lockstep.driver.v1.RenewRequest
+	(*CancelRequest)(nil),               // 64: lockstep.driver.v1.CancelRequest
+	(*CloseRequest)(nil),                // 65: lockstep.driver.v1.CloseRequest
+	(*WantedLocksRequest)(nil),          // 66: lockstep.driver.v1.WantedLocksRequest
+	(*WantedLocksResponse)(nil),         // 67: lockstep.driver.v1.WantedLocksResponse
+	(*GrantLockRequest)(nil),            // 68: lockstep.driver.v1.GrantLockRequest
+	(*Done)(nil),                        // 69: lockstep.driver.v1.Done
+	(*BackendRequest)(nil),              // 70: lockstep.driver.v1.BackendRequest
+	(*VolumeRequest)(nil),               // 71: lockstep.driver.v1.VolumeRequest
+	(*VolumeResponse)(nil),              // 72: lockstep.driver.v1.VolumeResponse
+	(*CopyRequest)(nil),                 // 73: lockstep.driver.v1.CopyRequest
+	(*ExtendVolumeRequest)(nil),         // 74: lockstep.driver.v1.ExtendVolumeRequest
+	(*SnapshotRequest)(nil),             // 75: lockstep.driver.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),            // 76: lockstep.driver.v1.SnapshotResponse
+	(*ManageVolumeRequest)(nil),         // 77: lockstep.driver.v1.ManageVolumeRequest
+	(*ManageVolumeResponse)(nil),        // 78: lockstep.driver.v1.ManageVolumeResponse
+	(*ManageableVolumesRequest)(nil),    // 79: lockstep.driver.v1.ManageableVolumesRequest
+	(*ManageableVolumesResponse)(nil),   // 80: lockstep.driver.v1.ManageableVolumesResponse
+	(*ManageableVolume)(nil),            // 81: lockstep.driver.v1.ManageableVolume
+	(*RetypeVolumeRequest)(nil),         // 82: lockstep.driver.v1.RetypeVolumeRequest
+	(*ConnectionRequest)(nil),           // 83: lockstep.driver.v1.ConnectionRequest
+	(*ConnectionResponse)(nil),          // 84: lockstep.driver.v1.ConnectionResponse
+	(*SiteRequest)(nil),                 // 85: lockstep.driver.v1.SiteRequest
+	(*ResyncResponse)(nil),              // 86: lockstep.driver.v1.ResyncResponse
+	(*SitesRequest)(nil),                // 87: lockstep.driver.v1.SitesRequest
+	(*SitesResponse)(nil),               // 88: lockstep.driver.v1.SitesResponse
+	(*Site)(nil),                        // 89: lockstep.driver.v1.Site
+	(*Aside)(nil),                       // 90: lockstep.driver.v1.Aside
+	(*DiscardRequest)(nil),              // 91: lockstep.driver.v1.DiscardRequest
+	(*FindRequest)(nil),                 // 92: lockstep.driver.v1.FindRequest
+	(*FindResponse)(nil),                // 93: lockstep.driver.v1.FindResponse
+	(*GroupSite)(nil),                   // 94: lockstep.driver.v1.GroupSite
+	(*FoundVolume)(nil),                 // 95: lockstep.driver.v1.FoundVolume
+	(*FoundSnapshot)(nil),               // 96: lockstep.driver.v1.FoundSnapshot
+	(*StatsResponse)(nil),               // 97: lockstep.driver.v1.StatsResponse
+	(*JournalStats)(nil),                // 98: lockstep.driver.v1.JournalStats
+	(*ReplicaStats)(nil),                // 99: lockstep.driver.v1.ReplicaStats
+	(*SetupFault)(nil),                  // 100: lockstep.driver.v1.SetupFault
+	(*Pool)(nil),                        // 101: lockstep.driver.v1.Pool
+	(*Offer)(nil),                       // 102: lockstep.driver.v1.Offer
+	(*TargetStats)(nil),                 // 103: lockstep.driver.v1.TargetStats
+	(*FailoverRequest)(nil),             // 104: lockstep.driver.v1.FailoverRequest
+	(*GroupMove)(nil),                   // 105: lockstep.driver.v1.GroupMove
+	(*FailoverResponse)(nil),            // 106: lockstep.driver.v1.FailoverResponse
+	(*VolumeResult)(nil),                // 107: lockstep.driver.v1.VolumeResult
+	(*FailoverCompletedRequest)(nil),    // 108: lockstep.driver.v1.FailoverCompletedRequest
+	(*DemoteRequest)(nil),               // 109: lockstep.driver.v1.DemoteRequest
+	(*BlocksJob)(nil),                   // 110: lockstep.driver.v1.BlocksJob
+	(*OpenBlocksResponse)(nil),          // 111: lockstep.driver.v1.OpenBlocksResponse
+	(*BlocksRequest)(nil),               // 112: lockstep.driver.v1.BlocksRequest
+	(*Extent)(nil),                      // 113: lockstep.driver.v1.Extent
+	(*ExtentsResponse)(nil),             // 114: lockstep.driver.v1.ExtentsResponse
+	(*ReadBlocksResponse)(nil),          // 115: lockstep.driver.v1.ReadBlocksResponse
+	nil,                                 // 116: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	nil,                                 // 117: lockstep.driver.v1.DrillRequest.PointsEntry
+	nil,                                 // 118: lockstep.driver.v1.PairChanges.SetEntry
+	nil,                                 // 119: lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	nil,                                 // 120: lockstep.driver.v1.VolumeType.QosEntry
+	nil,                                 // 121: lockstep.driver.v1.Volume.MetadataEntry
+	nil,                                 // 122: lockstep.driver.v1.Details.MetadataEntry
+	nil,                                 // 123: lockstep.driver.v1.Details.AdminMetadataEntry
+	nil,                                 // 124: lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	nil,                                 // 125: lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	nil,                                 // 126: lockstep.driver.v1.StatsResponse.OffersEntry
+	nil,                                 // 127: lockstep.driver.v1.Pool.OffersEntry
+	nil,                                 // 128: lockstep.driver.v1.Pool.FiguresEntry
 }
 var file_driver_proto_depIdxs = []int32{
-	49,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
-	51,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
-	51,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
-	49,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 0: lockstep.driver.v1.TendRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 1: lockstep.driver.v1.TendRequest.in_use:type_name -> lockstep.driver.v1.Volume
+	53,  // 2: lockstep.driver.v1.Group.type:type_name -> lockstep.driver.v1.VolumeType
+	53,  // 3: lockstep.driver.v1.Group.volume_types:type_name -> lockstep.driver.v1.VolumeType
+	51,  // 4: lockstep.driver.v1.ChangeGroupRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 5: lockstep.driver.v1.ChangeGroupRequest.group:type_name -> lockstep.driver.v1.Group
-	52,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	52,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
-	50,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
+	54,  // 6: lockstep.driver.v1.ChangeGroupRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	54,  // 7: lockstep.driver.v1.ChangeGroupRequest.removed:type_name -> lockstep.driver.v1.Volume
+	52,  // 8: lockstep.driver.v1.GroupResponse.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 9: lockstep.driver.v1.ImageRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 10: lockstep.driver.v1.ImageRequest.volume:type_name -> lockstep.driver.v1.Volume
 	7,   // 11: lockstep.driver.v1.ImageRequest.image:type_name -> lockstep.driver.v1.Image
-	49,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	56,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	57,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	49,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
-	56,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 12: lockstep.driver.v1.ManageSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	58,  // 13: lockstep.driver.v1.ManageSnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 14: lockstep.driver.v1.ManageSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	59,  // 15: lockstep.driver.v1.ManageSnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	51,  // 16: lockstep.driver.v1.ManageableSnapshotsRequest.call:type_name -> lockstep.driver.v1.Call
+	58,  // 17: lockstep.driver.v1.ManageableSnapshotsRequest.known:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 18: lockstep.driver.v1.ManageableSnapshotsResponse.failure:type_name -> lockstep.driver.v1.Failure
 	13,  // 19: lockstep.driver.v1.ManageableSnapshotsResponse.snapshots:type_name -> lockstep.driver.v1.ManageableSnapshot
-	49,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 20: lockstep.driver.v1.GroupSnapshotRequest.call:type_name -> lockstep.driver.v1.Call
 	4,   // 21: lockstep.driver.v1.GroupSnapshotRequest.group:type_name -> lockstep.driver.v1.Group
-	56,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	114, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
-	49,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	56,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
+	58,  // 22: lockstep.driver.v1.GroupSnapshotRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 23: lockstep.driver.v1.GroupSnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	116, // 24: lockstep.driver.v1.GroupSnapshotResponse.updates:type_name -> lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry
+	51,  // 25: lockstep.driver.v1.InheritRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 26: lockstep.driver.v1.InheritRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	58,  // 27: lockstep.driver.v1.InheritRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 28: lockstep.driver.v1.InheritResponse.failure:type_name -> lockstep.driver.v1.Failure
 	19,  // 29: lockstep.driver.v1.InheritResponse.flaws:type_name -> lockstep.driver.v1.Flaw
-	52,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	56,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	115, // 34: lockstep.driver.v1.DrillRequest.points:type_name -> lockstep.driver.v1.DrillRequest.PointsEntry
-	50,  // 35: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	54,  // 30: lockstep.driver.v1.PreviewRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	58,  // 31: lockstep.driver.v1.PreviewRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	51,  // 32: lockstep.driver.v1.DrillRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 33: lockstep.driver.v1.DrillRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	117, // 34: lockstep.driver.v1.DrillRequest.points:type_name -> lockstep.driver.v1.DrillRequest.PointsEntry
+	52,  // 35: lockstep.driver.v1.BeginDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
 	22,  // 36: lockstep.driver.v1.BeginDrillResponse.copies:type_name -> lockstep.driver.v1.DrillCopy
-	50,  // 37: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 38: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
-	50,  // 39: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	52,  // 37: lockstep.driver.v1.ConnectDrillResponse.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 38: lockstep.driver.v1.DisksRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 39: lockstep.driver.v1.DisksResponse.failure:type_name -> lockstep.driver.v1.Failure
 	26,  // 40: lockstep.driver.v1.DisksResponse.disks:type_name -> lockstep.driver.v1.Disk
-	49,  // 41: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 42: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	56,  // 43: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 44: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 45: lockstep.driver.v1.PointRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 46: lockstep.driver.v1.PointRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	50,  // 47: lockstep.driver.v1.CheckPointResponse.failure:type_name -> lockstep.driver.v1.Failure
-	50,  // 48: lockstep.driver.v1.InspectPointResponse.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 41: lockstep.driver.v1.VerifyRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 42: lockstep.driver.v1.VerifyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	58,  // 43: lockstep.driver.v1.VerifyRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 44: lockstep.driver.v1.VerifyResponse.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 45: lockstep.driver.v1.PointRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 46: lockstep.driver.v1.PointRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	52,  // 47: lockstep.driver.v1.CheckPointResponse.failure:type_name -> lockstep.driver.v1.Failure
+	52,  // 48: lockstep.driver.v1.InspectPointResponse.failure:type_name -> lockstep.driver.v1.Failure
 	32,  // 49: lockstep.driver.v1.InspectPointResponse.volumes:type_name -> lockstep.driver.v1.PointVolume
-	49,  // 50: lockstep.driver.v1.PruneRequest.call:type_name -> lockstep.driver.v1.Call
-	34,  // 51: lockstep.driver.v1.PruneRequest.volumes:type_name -> lockstep.driver.v1.PrunedVolume
-	52,  // 52: lockstep.driver.v1.PrunedVolume.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 53: lockstep.driver.v1.CopyPointRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 54: lockstep.driver.v1.CopyPointRequest.volume:type_name -> lockstep.driver.v1.Volume
-	52,  // 55: lockstep.driver.v1.CopyPointRequest.source:type_name -> lockstep.driver.v1.Volume
-	49,  // 56: lockstep.driver.v1.TransferRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 57: lockstep.driver.v1.TransferRequest.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 58: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 59: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
-	37,  // 60: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
-	49,  // 61: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
-	50,  // 62: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	42,  // 63: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
-	49,  // 64: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 65: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
-	50,  // 66: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
-	56,  // 67: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	48,  // 68: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
-	55,  // 69: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	46,  // 70: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
-	46,  // 71: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
-	116, // 72: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
-	48,  // 73: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
-	0,   // 74: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
-	117, // 75: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
-	118, // 76: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
-	51,  // 77: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
-	119, // 78: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
-	53,  // 79: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
-	120, // 80: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
-	121, // 81: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
-	54,  // 82: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
-	4,   // 83: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
-	52,  // 84: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
-	53,  // 85: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
-	49,  // 86: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
-	122, // 87: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
-	50,  // 88: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
-	47,  // 89: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
-	60,  // 90: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
-	123, // 91: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
-	50,  // 92: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
-	50,  // 93: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 94: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
-	49,  // 95: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 96: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	50,  // 97: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	55,  // 98: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	49,  // 99: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 100: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
-	52,  // 101: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
-	56,  // 102: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 103: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 104: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	49,  // 105: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
-	56,  // 106: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 107: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
-	57,  // 108: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
-	49,  // 109: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 110: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	50,  // 111: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
-	55,  // 112: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	49,  // 113: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 114: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
-	50,  // 115: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	79,  // 116: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
-	49,  // 117: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 118: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
-	51,  // 119: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
-	56,  // 120: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	49,  // 121: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 122: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
-	50,  // 123: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
-	55,  // 124: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	49,  // 125: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 126: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	52,  // 127: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
-	50,  // 128: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
-	50,  // 129: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
-	87,  // 130: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
-	48,  // 131: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
-	48,  // 132: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
-	88,  // 133: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
-	49,  // 134: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
-	49,  // 135: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 136: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	56,  // 137: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
-	92,  // 138: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	50,  // 139: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
-	93,  // 140: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
-	94,  // 141: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
-	92,  // 142: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
-	55,  // 143: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	37,  // 144: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
-	50,  // 145: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
-	101, // 146: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
-	124, // 147: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
-	101, // 148: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
-	39,  // 149: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
-	99,  // 150: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
-	97,  // 151: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
-	98,  // 152: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
-	96,  // 153: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
-	1,   // 154: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
-	125, // 155: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
-	126, // 156: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
-	49,  // 157: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 158: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	103, // 159: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	52,  // 160: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
-	4,   // 161: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
-	50,  // 162: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
-	105, // 163: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
-	2,   // 164: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
-	55,  // 165: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
-	49,  // 166: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
-	92,  // 167: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
-	49,  // 168: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
-	52,  // 169: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
-	103, // 170: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
-	49,  // 171: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
-	52,  // 172: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
-	56,  // 173: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
-	50,  // 174: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	49,  // 175: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
-	50,  // 176: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
-	111, // 177: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
-	50,  // 178: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
-	57,  // 179: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
-	100, // 180: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	100, // 181: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
-	58,  // 182: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
-	61,  // 183: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
-	62,  // 184: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
-	63,  // 185: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
-	85,  // 186: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
-	64,  // 187: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
-	66,  // 188: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
-	68,  // 189: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
-	68,  // 190: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
-	68,  // 191: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
-	69,  // 192: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	69,  // 193: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	72,  // 194: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
-	73,  // 195: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	73,  // 196: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	102, // 197: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
-	106, // 198: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
-	107, // 199: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
-	71,  // 200: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
-	75,  // 201: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
-	69,  // 202: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	77,  // 203: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
-	80,  // 204: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
-	81,  // 205: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	81,  // 206: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
-	83,  // 207: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
-	83,  // 208: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
-	90,  // 209: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
-	89,  // 210: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
-	3,   // 211: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
-	107, // 212: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
-	5,   // 213: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
-	8,   // 214: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 215: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
-	8,   // 216: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
-	73,  // 217: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
-	9,   // 218: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
-	73,  // 219: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
-	11,  // 220: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
-	14,  // 221: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	14,  // 222: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
-	69,  // 223: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	16,  // 224: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
-	18,  // 225: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
-	20,  // 226: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 227: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
-	20,  // 228: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
-	24,  // 229: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 230: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 231: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 232: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 233: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 234: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
-	24,  // 235: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
-	27,  // 236: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
-	29,  // 237: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 238: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 239: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 240: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
-	33,  // 241: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
-	35,  // 242: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
-	69,  // 243: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	40,  // 244: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	43,  // 245: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	38,  // 246: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	36,  // 247: lockstep.driver.v1.Copies.TransferVolume:input_type -> lockstep.driver.v1.TransferRequest
-	44,  // 248: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	108, // 249: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	110, // 250: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	110, // 251: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	110, // 252: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	110, // 253: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	110, // 254: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	110, // 255: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	108, // 256: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	108, // 257: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	59,  // 258: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	67,  // 259: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	67,  // 260: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	67,  // 261: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	86,  // 262: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	65,  // 263: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	67,  // 264: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	95,  // 265: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	67,  // 266: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	67,  // 267: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	70,  // 268: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	67,  // 269: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	70,  // 270: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	74,  // 271: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	67,  // 272: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	104, // 273: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	67,  // 274: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	67,  // 275: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	70,  // 276: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	76,  // 277: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	67,  // 278: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	78,  // 279: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	70,  // 280: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	82,  // 281: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	67,  // 282: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	67,  // 283: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	84,  // 284: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	91,  // 285: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	67,  // 286: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	67,  // 287: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	67,  // 288: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 289: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	70,  // 290: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	67,  // 291: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	70,  // 292: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	70,  // 293: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 294: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	67,  // 295: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 296: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 297: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	67,  // 298: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	67,  // 299: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 300: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 301: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 302: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 303: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	67,  // 304: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	25,  // 305: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
-	25,  // 306: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
-	67,  // 307: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
-	25,  // 308: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
-	67,  // 309: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
-	67,  // 310: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
-	25,  // 311: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
-	28,  // 312: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
-	67,  // 313: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
-	30,  // 314: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
-	31,  // 315: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
-	67,  // 316: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
-	67,  // 317: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
-	70,  // 318: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
-	67,  // 319: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	41,  // 320: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	70,  // 321: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	67,  // 322: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	70,  // 323: lockstep.driver.v1.Copies.TransferVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	45,  // 324: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	109, // 325: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	112, // 326: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	112, // 327: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	113, // 328: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	67,  // 329: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	67,  // 330: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	67,  // 331: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	67,  // 332: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	70,  // 333: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	258, // [258:334] is the sub-list for method output_type
-	182, // [182:258] is the sub-list for method input_type
-	182, // [182:182] is the sub-list for extension type_name
-	182, // [182:182] is the sub-list for extension extendee
-	0,   // [0:182] is the sub-list for field type_name
+	52,  // 50: lockstep.driver.v1.EstimateReturnResponse.failure:type_name -> lockstep.driver.v1.Failure
+	34,  // 51: lockstep.driver.v1.EstimateReturnResponse.demands:type_name -> lockstep.driver.v1.ReturnDemand
+	51,  // 52: lockstep.driver.v1.PruneRequest.call:type_name -> lockstep.driver.v1.Call
+	36,  // 53: lockstep.driver.v1.PruneRequest.volumes:type_name -> lockstep.driver.v1.PrunedVolume
+	54,  // 54: lockstep.driver.v1.PrunedVolume.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 55: lockstep.driver.v1.CopyPointRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 56: lockstep.driver.v1.CopyPointRequest.volume:type_name -> lockstep.driver.v1.Volume
+	54,  // 57: lockstep.driver.v1.CopyPointRequest.source:type_name -> lockstep.driver.v1.Volume
+	51,  // 58: lockstep.driver.v1.TransferRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 59: lockstep.driver.v1.TransferRequest.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 60: lockstep.driver.v1.OwnerRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 61: lockstep.driver.v1.OwnerRequest.volume:type_name -> lockstep.driver.v1.Volume
+	39,  // 62: lockstep.driver.v1.OwnerRequest.owner:type_name -> lockstep.driver.v1.Owner
+	51,  // 63: lockstep.driver.v1.LostWritesRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 64: lockstep.driver.v1.LostWritesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	44,  // 65: lockstep.driver.v1.LostWritesResponse.copies:type_name -> lockstep.driver.v1.LostCopy
+	51,  // 66: lockstep.driver.v1.RescueRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 67: lockstep.driver.v1.RescueRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 68: lockstep.driver.v1.NextSaveRequest.failure:type_name -> lockstep.driver.v1.Failure
+	58,  // 69: lockstep.driver.v1.NextSaveRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	50,  // 70: lockstep.driver.v1.Save.token:type_name -> lockstep.driver.v1.Token
+	57,  // 71: lockstep.driver.v1.Save.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	48,  // 72: lockstep.driver.v1.Save.metadata:type_name -> lockstep.driver.v1.PairChanges
+	48,  // 73: lockstep.driver.v1.Save.admin_metadata:type_name -> lockstep.driver.v1.PairChanges
+	118, // 74: lockstep.driver.v1.PairChanges.set:type_name -> lockstep.driver.v1.PairChanges.SetEntry
+	50,  // 75: lockstep.driver.v1.Call.token:type_name -> lockstep.driver.v1.Token
+	0,   // 76: lockstep.driver.v1.Failure.codes:type_name -> lockstep.driver.v1.Code
+	119, // 77: lockstep.driver.v1.VolumeType.extra_specs:type_name -> lockstep.driver.v1.VolumeType.ExtraSpecsEntry
+	120, // 78: lockstep.driver.v1.VolumeType.qos:type_name -> lockstep.driver.v1.VolumeType.QosEntry
+	53,  // 79: lockstep.driver.v1.Volume.type:type_name -> lockstep.driver.v1.VolumeType
+	121, // 80: lockstep.driver.v1.Volume.metadata:type_name -> lockstep.driver.v1.Volume.MetadataEntry
+	55,  // 81: lockstep.driver.v1.Volume.details:type_name -> lockstep.driver.v1.Details
+	122, // 82: lockstep.driver.v1.Details.metadata:type_name -> lockstep.driver.v1.Details.MetadataEntry
+	123, // 83: lockstep.driver.v1.Details.admin_metadata:type_name -> lockstep.driver.v1.Details.AdminMetadataEntry
+	56,  // 84: lockstep.driver.v1.Details.attachments:type_name -> lockstep.driver.v1.Attachment
+	4,   // 85: lockstep.driver.v1.Details.group:type_name -> lockstep.driver.v1.Group
+	54,  // 86: lockstep.driver.v1.Snapshot.volume:type_name -> lockstep.driver.v1.Volume
+	55,  // 87: lockstep.driver.v1.Snapshot.details:type_name -> lockstep.driver.v1.Details
+	51,  // 88: lockstep.driver.v1.OpenRequest.call:type_name -> lockstep.driver.v1.Call
+	124, // 89: lockstep.driver.v1.OpenRequest.identities:type_name -> lockstep.driver.v1.OpenRequest.IdentitiesEntry
+	52,  // 90: lockstep.driver.v1.OpenResponse.failure:type_name -> lockstep.driver.v1.Failure
+	49,  // 91: lockstep.driver.v1.OpenResponse.capabilities:type_name -> lockstep.driver.v1.Capabilities
+	62,  // 92: lockstep.driver.v1.OpenResponse.about:type_name -> lockstep.driver.v1.About
+	125, // 93: lockstep.driver.v1.WantedLocksResponse.locks:type_name -> lockstep.driver.v1.WantedLocksResponse.LocksEntry
+	52,  // 94: lockstep.driver.v1.GrantLockRequest.failure:type_name -> lockstep.driver.v1.Failure
+	52,  // 95: lockstep.driver.v1.Done.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 96: lockstep.driver.v1.BackendRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 97: lockstep.driver.v1.VolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 98: lockstep.driver.v1.VolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 99: lockstep.driver.v1.VolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	57,  // 100: lockstep.driver.v1.VolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	51,  // 101: lockstep.driver.v1.CopyRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 102: lockstep.driver.v1.CopyRequest.volume:type_name -> lockstep.driver.v1.Volume
+	54,  // 103: lockstep.driver.v1.CopyRequest.source_volume:type_name -> lockstep.driver.v1.Volume
+	58,  // 104: lockstep.driver.v1.CopyRequest.source_snapshot:type_name -> lockstep.driver.v1.Snapshot
+	51,  // 105: lockstep.driver.v1.ExtendVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 106: lockstep.driver.v1.ExtendVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	51,  // 107: lockstep.driver.v1.SnapshotRequest.call:type_name -> lockstep.driver.v1.Call
+	58,  // 108: lockstep.driver.v1.SnapshotRequest.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 109: lockstep.driver.v1.SnapshotResponse.failure:type_name -> lockstep.driver.v1.Failure
+	59,  // 110: lockstep.driver.v1.SnapshotResponse.update:type_name -> lockstep.driver.v1.SnapshotUpdate
+	51,  // 111: lockstep.driver.v1.ManageVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 112: lockstep.driver.v1.ManageVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 113: lockstep.driver.v1.ManageVolumeResponse.failure:type_name -> lockstep.driver.v1.Failure
+	57,  // 114: lockstep.driver.v1.ManageVolumeResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	51,  // 115: lockstep.driver.v1.ManageableVolumesRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 116: lockstep.driver.v1.ManageableVolumesRequest.known:type_name -> lockstep.driver.v1.Volume
+	52,  // 117: lockstep.driver.v1.ManageableVolumesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	81,  // 118: lockstep.driver.v1.ManageableVolumesResponse.volumes:type_name -> lockstep.driver.v1.ManageableVolume
+	51,  // 119: lockstep.driver.v1.RetypeVolumeRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 120: lockstep.driver.v1.RetypeVolumeRequest.volume:type_name -> lockstep.driver.v1.Volume
+	53,  // 121: lockstep.driver.v1.RetypeVolumeRequest.type:type_name -> lockstep.driver.v1.VolumeType
+	58,  // 122: lockstep.driver.v1.RetypeVolumeRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	51,  // 123: lockstep.driver.v1.ConnectionRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 124: lockstep.driver.v1.ConnectionRequest.volume:type_name -> lockstep.driver.v1.Volume
+	52,  // 125: lockstep.driver.v1.ConnectionResponse.failure:type_name -> lockstep.driver.v1.Failure
+	57,  // 126: lockstep.driver.v1.ConnectionResponse.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	51,  // 127: lockstep.driver.v1.SiteRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 128: lockstep.driver.v1.SiteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	54,  // 129: lockstep.driver.v1.SiteRequest.others:type_name -> lockstep.driver.v1.Volume
+	52,  // 130: lockstep.driver.v1.ResyncResponse.failure:type_name -> lockstep.driver.v1.Failure
+	52,  // 131: lockstep.driver.v1.SitesResponse.failure:type_name -> lockstep.driver.v1.Failure
+	89,  // 132: lockstep.driver.v1.SitesResponse.sites:type_name -> lockstep.driver.v1.Site
+	50,  // 133: lockstep.driver.v1.Site.token:type_name -> lockstep.driver.v1.Token
+	50,  // 134: lockstep.driver.v1.Site.since:type_name -> lockstep.driver.v1.Token
+	90,  // 135: lockstep.driver.v1.Site.aside:type_name -> lockstep.driver.v1.Aside
+	51,  // 136: lockstep.driver.v1.DiscardRequest.call:type_name -> lockstep.driver.v1.Call
+	51,  // 137: lockstep.driver.v1.FindRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 138: lockstep.driver.v1.FindRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	58,  // 139: lockstep.driver.v1.FindRequest.snapshots:type_name -> lockstep.driver.v1.Snapshot
+	94,  // 140: lockstep.driver.v1.FindRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	52,  // 141: lockstep.driver.v1.FindResponse.failure:type_name -> lockstep.driver.v1.Failure
+	95,  // 142: lockstep.driver.v1.FindResponse.volumes:type_name -> lockstep.driver.v1.FoundVolume
+	96,  // 143: lockstep.driver.v1.FindResponse.snapshots:type_name -> lockstep.driver.v1.FoundSnapshot
+	94,  // 144: lockstep.driver.v1.FindResponse.groups:type_name -> lockstep.driver.v1.GroupSite
+	57,  // 145: lockstep.driver.v1.FoundVolume.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	39,  // 146: lockstep.driver.v1.FoundVolume.owner:type_name -> lockstep.driver.v1.Owner
+	52,  // 147: lockstep.driver.v1.StatsResponse.problem:type_name -> lockstep.driver.v1.Failure
+	103, // 148: lockstep.driver.v1.StatsResponse.targets:type_name -> lockstep.driver.v1.TargetStats
+	126, // 149: lockstep.driver.v1.StatsResponse.offers:type_name -> lockstep.driver.v1.StatsResponse.OffersEntry
+	103, // 150: lockstep.driver.v1.StatsResponse.groups:type_name -> lockstep.driver.v1.TargetStats
+	41,  // 151: lockstep.driver.v1.StatsResponse.strays:type_name -> lockstep.driver.v1.Stray
+	101, // 152: lockstep.driver.v1.StatsResponse.pools:type_name -> lockstep.driver.v1.Pool
+	99,  // 153: lockstep.driver.v1.StatsResponse.replicas:type_name -> lockstep.driver.v1.ReplicaStats
+	100, // 154: lockstep.driver.v1.StatsResponse.setup_faults:type_name -> lockstep.driver.v1.SetupFault
+	98,  // 155: lockstep.driver.v1.StatsResponse.journals:type_name -> lockstep.driver.v1.JournalStats
+	1,   // 156: lockstep.driver.v1.ReplicaStats.state:type_name -> lockstep.driver.v1.ReplicaState
+	127, // 157: lockstep.driver.v1.Pool.offers:type_name -> lockstep.driver.v1.Pool.OffersEntry
+	128, // 158: lockstep.driver.v1.Pool.figures:type_name -> lockstep.driver.v1.Pool.FiguresEntry
+	51,  // 159: lockstep.driver.v1.FailoverRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 160: lockstep.driver.v1.FailoverRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	105, // 161: lockstep.driver.v1.FailoverRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	54,  // 162: lockstep.driver.v1.FailoverRequest.others:type_name -> lockstep.driver.v1.Volume
+	4,   // 163: lockstep.driver.v1.GroupMove.group:type_name -> lockstep.driver.v1.Group
+	52,  // 164: lockstep.driver.v1.FailoverResponse.failure:type_name -> lockstep.driver.v1.Failure
+	107, // 165: lockstep.driver.v1.FailoverResponse.volumes:type_name -> lockstep.driver.v1.VolumeResult
+	2,   // 166: lockstep.driver.v1.FailoverResponse.old_site:type_name -> lockstep.driver.v1.OldSite
+	57,  // 167: lockstep.driver.v1.VolumeResult.update:type_name -> lockstep.driver.v1.VolumeUpdate
+	51,  // 168: lockstep.driver.v1.FailoverCompletedRequest.call:type_name -> lockstep.driver.v1.Call
+	94,  // 169: lockstep.driver.v1.FailoverCompletedRequest.groups:type_name -> lockstep.driver.v1.GroupSite
+	51,  // 170: lockstep.driver.v1.DemoteRequest.call:type_name -> lockstep.driver.v1.Call
+	54,  // 171: lockstep.driver.v1.DemoteRequest.volumes:type_name -> lockstep.driver.v1.Volume
+	105, // 172: lockstep.driver.v1.DemoteRequest.groups:type_name -> lockstep.driver.v1.GroupMove
+	51,  // 173: lockstep.driver.v1.BlocksJob.call:type_name -> lockstep.driver.v1.Call
+	54,  // 174: lockstep.driver.v1.BlocksJob.volume:type_name -> lockstep.driver.v1.Volume
+	58,  // 175: lockstep.driver.v1.BlocksJob.snapshot:type_name -> lockstep.driver.v1.Snapshot
+	52,  // 176: lockstep.driver.v1.OpenBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	51,  // 177: lockstep.driver.v1.BlocksRequest.call:type_name -> lockstep.driver.v1.Call
+	52,  // 178: lockstep.driver.v1.ExtentsResponse.failure:type_name -> lockstep.driver.v1.Failure
+	113, // 179: lockstep.driver.v1.ExtentsResponse.extents:type_name -> lockstep.driver.v1.Extent
+	52,  // 180: lockstep.driver.v1.ReadBlocksResponse.failure:type_name -> lockstep.driver.v1.Failure
+	59,  // 181: lockstep.driver.v1.GroupSnapshotResponse.UpdatesEntry.value:type_name -> lockstep.driver.v1.SnapshotUpdate
+	102, // 182: lockstep.driver.v1.StatsResponse.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	102, // 183: lockstep.driver.v1.Pool.OffersEntry.value:type_name -> lockstep.driver.v1.Offer
+	60,  // 184: lockstep.driver.v1.Driver.Open:input_type -> lockstep.driver.v1.OpenRequest
+	63,  // 185: lockstep.driver.v1.Driver.Renew:input_type -> lockstep.driver.v1.RenewRequest
+	64,  // 186: lockstep.driver.v1.Driver.Cancel:input_type -> lockstep.driver.v1.CancelRequest
+	65,  // 187: lockstep.driver.v1.Driver.Close:input_type -> lockstep.driver.v1.CloseRequest
+	87,  // 188: lockstep.driver.v1.Driver.Sites:input_type -> lockstep.driver.v1.SitesRequest
+	66,  // 189: lockstep.driver.v1.Driver.WantedLocks:input_type -> lockstep.driver.v1.WantedLocksRequest
+	68,  // 190: lockstep.driver.v1.Driver.GrantLock:input_type -> lockstep.driver.v1.GrantLockRequest
+	70,  // 191: lockstep.driver.v1.Driver.Stats:input_type -> lockstep.driver.v1.BackendRequest
+	70,  // 192: lockstep.driver.v1.Driver.FreezeBackend:input_type -> lockstep.driver.v1.BackendRequest
+	70,  // 193: lockstep.driver.v1.Driver.ThawBackend:input_type -> lockstep.driver.v1.BackendRequest
+	71,  // 194: lockstep.driver.v1.Driver.CreateVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	71,  // 195: lockstep.driver.v1.Driver.DeleteVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	74,  // 196: lockstep.driver.v1.Driver.ExtendVolume:input_type -> lockstep.driver.v1.ExtendVolumeRequest
+	75,  // 197: lockstep.driver.v1.Driver.CreateSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	75,  // 198: lockstep.driver.v1.Driver.DeleteSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	104, // 199: lockstep.driver.v1.Driver.Failover:input_type -> lockstep.driver.v1.FailoverRequest
+	108, // 200: lockstep.driver.v1.Driver.FailoverCompleted:input_type -> lockstep.driver.v1.FailoverCompletedRequest
+	109, // 201: lockstep.driver.v1.Driver.Demote:input_type -> lockstep.driver.v1.DemoteRequest
+	73,  // 202: lockstep.driver.v1.Driver.CreateVolumeFrom:input_type -> lockstep.driver.v1.CopyRequest
+	77,  // 203: lockstep.driver.v1.Driver.ManageVolume:input_type -> lockstep.driver.v1.ManageVolumeRequest
+	71,  // 204: lockstep.driver.v1.Driver.UnmanageVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	79,  // 205: lockstep.driver.v1.Driver.ManageableVolumes:input_type -> lockstep.driver.v1.ManageableVolumesRequest
+	82,  // 206: lockstep.driver.v1.Driver.RetypeVolume:input_type -> lockstep.driver.v1.RetypeVolumeRequest
+	83,  // 207: lockstep.driver.v1.Driver.InitializeConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	83,  // 208: lockstep.driver.v1.Driver.TerminateConnection:input_type -> lockstep.driver.v1.ConnectionRequest
+	85,  // 209: lockstep.driver.v1.Driver.CloseSite:input_type -> lockstep.driver.v1.SiteRequest
+	85,  // 210: lockstep.driver.v1.Driver.ResyncSite:input_type -> lockstep.driver.v1.SiteRequest
+	92,  // 211: lockstep.driver.v1.Inventory.Find:input_type -> lockstep.driver.v1.FindRequest
+	91,  // 212: lockstep.driver.v1.Inventory.Discard:input_type -> lockstep.driver.v1.DiscardRequest
+	3,   // 213: lockstep.driver.v1.Upkeep.Tend:input_type -> lockstep.driver.v1.TendRequest
+	109, // 214: lockstep.driver.v1.Upkeep.Prepare:input_type -> lockstep.driver.v1.DemoteRequest
+	5,   // 215: lockstep.driver.v1.Groups.ChangeGroup:input_type -> lockstep.driver.v1.ChangeGroupRequest
+	8,   // 216: lockstep.driver.v1.Images.WriteImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 217: lockstep.driver.v1.Images.ReadImage:input_type -> lockstep.driver.v1.ImageRequest
+	8,   // 218: lockstep.driver.v1.Images.CloneImage:input_type -> lockstep.driver.v1.ImageRequest
+	75,  // 219: lockstep.driver.v1.Snapshots.RevertVolume:input_type -> lockstep.driver.v1.SnapshotRequest
+	9,   // 220: lockstep.driver.v1.Snapshots.ManageSnapshot:input_type -> lockstep.driver.v1.ManageSnapshotRequest
+	75,  // 221: lockstep.driver.v1.Snapshots.UnmanageSnapshot:input_type -> lockstep.driver.v1.SnapshotRequest
+	11,  // 222: lockstep.driver.v1.Snapshots.ManageableSnapshots:input_type -> lockstep.driver.v1.ManageableSnapshotsRequest
+	14,  // 223: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	14,  // 224: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:input_type -> lockstep.driver.v1.GroupSnapshotRequest
+	71,  // 225: lockstep.driver.v1.Connections.DisconnectVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	16,  // 226: lockstep.driver.v1.Imports.Inherit:input_type -> lockstep.driver.v1.InheritRequest
+	18,  // 227: lockstep.driver.v1.Previews.Preview:input_type -> lockstep.driver.v1.PreviewRequest
+	20,  // 228: lockstep.driver.v1.Drills.BeginDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 229: lockstep.driver.v1.Drills.ConnectDrill:input_type -> lockstep.driver.v1.DrillRequest
+	20,  // 230: lockstep.driver.v1.Drills.EndDrill:input_type -> lockstep.driver.v1.DrillRequest
+	24,  // 231: lockstep.driver.v1.Disks.ListDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 232: lockstep.driver.v1.Disks.InspectDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 233: lockstep.driver.v1.Disks.FlattenDisk:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 234: lockstep.driver.v1.Disks.ReplicateDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 235: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 236: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
+	24,  // 237: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
+	27,  // 238: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	29,  // 239: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 240: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 241: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 242: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 243: lockstep.driver.v1.Points.EstimateReturn:input_type -> lockstep.driver.v1.PointRequest
+	35,  // 244: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
+	37,  // 245: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
+	71,  // 246: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	42,  // 247: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	45,  // 248: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	40,  // 249: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	38,  // 250: lockstep.driver.v1.Copies.TransferVolume:input_type -> lockstep.driver.v1.TransferRequest
+	46,  // 251: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	110, // 252: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	112, // 253: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 254: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 255: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 256: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 257: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 258: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 259: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	110, // 260: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	61,  // 261: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	69,  // 262: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	69,  // 263: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	69,  // 264: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	88,  // 265: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	67,  // 266: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	69,  // 267: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	97,  // 268: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	69,  // 269: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	69,  // 270: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	72,  // 271: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 272: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	72,  // 273: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	76,  // 274: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	69,  // 275: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	106, // 276: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	69,  // 277: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	69,  // 278: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	72,  // 279: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	78,  // 280: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	69,  // 281: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	80,  // 282: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	72,  // 283: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	84,  // 284: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	69,  // 285: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	69,  // 286: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	86,  // 287: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	93,  // 288: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	69,  // 289: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	69,  // 290: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	69,  // 291: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 292: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	72,  // 293: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 294: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	72,  // 295: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	72,  // 296: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 297: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	69,  // 298: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 299: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 300: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	69,  // 301: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	69,  // 302: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 303: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 304: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 305: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 306: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	69,  // 307: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 308: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
+	25,  // 309: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
+	69,  // 310: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
+	25,  // 311: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
+	69,  // 312: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
+	69,  // 313: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
+	25,  // 314: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
+	28,  // 315: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	69,  // 316: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
+	30,  // 317: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
+	31,  // 318: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
+	69,  // 319: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
+	33,  // 320: lockstep.driver.v1.Points.EstimateReturn:output_type -> lockstep.driver.v1.EstimateReturnResponse
+	69,  // 321: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
+	72,  // 322: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 323: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	43,  // 324: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	72,  // 325: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 326: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	72,  // 327: lockstep.driver.v1.Copies.TransferVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	47,  // 328: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	111, // 329: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	114, // 330: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	114, // 331: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	115, // 332: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	69,  // 333: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 334: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 335: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 336: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	72,  // 337: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	261, // [261:338] is the sub-list for method output_type
+	184, // [184:261] is the sub-list for method input_type
+	184, // [184:184] is the sub-list for extension type_name
+	184, // [184:184] is the sub-list for extension extendee
+	0,   // [0:184] is the sub-list for field type_name
 }
 
 func init() { file_driver_proto_init() }
@@ -10561,17 +10706,17 @@ func file_driver_proto_init() {
 		return
 	}
 	file_driver_proto_msgTypes[3].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[42].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[52].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[44].OneofWrappers = []any{}
 	file_driver_proto_msgTypes[54].OneofWrappers = []any{}
-	file_driver_proto_msgTypes[90].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[56].OneofWrappers = []any{}
+	file_driver_proto_msgTypes[92].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_driver_proto_rawDesc), len(file_driver_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   124,
+			NumMessages:   126,
 			NumExtensions: 0,
 			NumServices:   16,
 		},

@@ -3299,12 +3299,13 @@ var Verification_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Points_TakePoint_FullMethodName     = "/lockstep.driver.v1.Points/TakePoint"
-	Points_CheckPoint_FullMethodName    = "/lockstep.driver.v1.Points/CheckPoint"
-	Points_InspectPoint_FullMethodName  = "/lockstep.driver.v1.Points/InspectPoint"
-	Points_ReturnToPoint_FullMethodName = "/lockstep.driver.v1.Points/ReturnToPoint"
-	Points_PrunePoints_FullMethodName   = "/lockstep.driver.v1.Points/PrunePoints"
-	Points_CopyPoint_FullMethodName     = "/lockstep.driver.v1.Points/CopyPoint"
+	Points_TakePoint_FullMethodName      = "/lockstep.driver.v1.Points/TakePoint"
+	Points_CheckPoint_FullMethodName     = "/lockstep.driver.v1.Points/CheckPoint"
+	Points_InspectPoint_FullMethodName   = "/lockstep.driver.v1.Points/InspectPoint"
+	Points_ReturnToPoint_FullMethodName  = "/lockstep.driver.v1.Points/ReturnToPoint"
+	Points_EstimateReturn_FullMethodName = "/lockstep.driver.v1.Points/EstimateReturn"
+	Points_PrunePoints_FullMethodName    = "/lockstep.driver.v1.Points/PrunePoints"
+	Points_CopyPoint_FullMethodName      = "/lockstep.driver.v1.Points/CopyPoint"
 )
 
 // PointsClient is the client API for Points service.
@@ -3335,7 +3336,13 @@ type PointsClient interface {
 	// Before the driver changes a volume, it saves the present data as the point keep_as, unless the volume
 	// has that point already. A call that finds no such point, and a server that has the volume open, fails
 	// with BUSY. The call reports progress, and may be repeated with any of the volumes.
+	//
+	// It must not fill the storage: without the capacity, it fails before it changes a volume.
 	ReturnToPoint(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*Done, error)
+	// EstimateReturn says what a ReturnToPoint would take now from each limit of the capacity at the site. The
+	// volumes there may still be replicas, so the request has no token. It changes nothing, takes no lock, and
+	// skips a volume that lacks the point. It should end within a second. A driver may leave it unimplemented.
+	EstimateReturn(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*EstimateReturnResponse, error)
 	// PrunePoints removes points from volumes. It may leave one for a later call, and skips a volume that
 	// does not exist. Most volumes have nothing to remove, and must then cost little.
 	PrunePoints(ctx context.Context, in *PruneRequest, opts ...grpc.CallOption) (*Done, error)
@@ -3392,6 +3399,16 @@ func (c *pointsClient) ReturnToPoint(ctx context.Context, in *PointRequest, opts
 	return out, nil
 }
 
+func (c *pointsClient) EstimateReturn(ctx context.Context, in *PointRequest, opts ...grpc.CallOption) (*EstimateReturnResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(EstimateReturnResponse)
+	err := c.cc.Invoke(ctx, Points_EstimateReturn_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *pointsClient) PrunePoints(ctx context.Context, in *PruneRequest, opts ...grpc.CallOption) (*Done, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(Done)
@@ -3440,7 +3457,13 @@ type PointsServer interface {
 	// Before the driver changes a volume, it saves the present data as the point keep_as, unless the volume
 	// has that point already. A call that finds no such point, and a server that has the volume open, fails
 	// with BUSY. The call reports progress, and may be repeated with any of the volumes.
+	//
+	// It must not fill the storage: without the capacity, it fails before it changes a volume.
 	ReturnToPoint(context.Context, *PointRequest) (*Done, error)
+	// EstimateReturn says what a ReturnToPoint would take now from each limit of the capacity at the site. The
+	// volumes there may still be replicas, so the request has no token. It changes nothing, takes no lock, and
+	// skips a volume that lacks the point. It should end within a second. A driver may leave it unimplemented.
+	EstimateReturn(context.Context, *PointRequest) (*EstimateReturnResponse, error)
 	// PrunePoints removes points from volumes. It may leave one for a later call, and skips a volume that
 	// does not exist. Most volumes have nothing to remove, and must then cost little.
 	PrunePoints(context.Context, *PruneRequest) (*Done, error)
@@ -3468,6 +3491,9 @@ func (UnimplementedPointsServer) InspectPoint(context.Context, *PointRequest) (*
 }
 func (UnimplementedPointsServer) ReturnToPoint(context.Context, *PointRequest) (*Done, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReturnToPoint not implemented")
+}
+func (UnimplementedPointsServer) EstimateReturn(context.Context, *PointRequest) (*EstimateReturnResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method EstimateReturn not implemented")
 }
 func (UnimplementedPointsServer) PrunePoints(context.Context, *PruneRequest) (*Done, error) {
 	return nil, status.Error(codes.Unimplemented, "method PrunePoints not implemented")
@@ -3568,6 +3594,24 @@ func _Points_ReturnToPoint_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Points_EstimateReturn_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PointRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PointsServer).EstimateReturn(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Points_EstimateReturn_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PointsServer).EstimateReturn(ctx, req.(*PointRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Points_PrunePoints_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PruneRequest)
 	if err := dec(in); err != nil {
@@ -3626,6 +3670,10 @@ var Points_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReturnToPoint",
 			Handler:    _Points_ReturnToPoint_Handler,
+		},
+		{
+			MethodName: "EstimateReturn",
+			Handler:    _Points_EstimateReturn_Handler,
 		},
 		{
 			MethodName: "PrunePoints",
