@@ -299,3 +299,29 @@ func TestFullAndReadOnlyFileSystems(t *testing.T) {
 	must(t, unix.Mount("", b.path(primary), "", unix.MS_REMOUNT, "size=256k"))
 	must(t, tell())
 }
+
+func TestAReturnWithoutCapacityChangesNothingAndIsForetold(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, secondary)
+	b.small()
+	p := newPointedIn(t, b)
+	b.writeMiB("v1", 0, 3, 7)
+	p.replicate()
+	b.fill(2 * mib)
+
+	atTarget := p.req
+	atTarget.Site = secondary
+	demands, err := p.d.EstimateReturn(t.Context(), atTarget)
+	if err != nil || len(demands) != 1 || demands[0].Needed != mib || demands[0].Fits() {
+		t.Errorf("got %+v, %v; want one block that does not fit", demands, err)
+	}
+
+	p.lose()
+	wantFull(t, p.d.ReturnToPoint(t.Context(), p.req))
+	p.wantFiles(0, secondary, "*", "kept-1.point")
+	p.wantChanged(true, false)
+
+	must(t, os.Remove(b.path(secondary, "filler")))
+	must(t, p.d.ReturnToPoint(t.Context(), p.req))
+	p.wantChanged(false, false)
+}

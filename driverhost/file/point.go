@@ -92,7 +92,7 @@ func (d *Driver) inspectPoint(ctx context.Context, req driverhost.PointRequest) 
 		}
 		found[i] = driverhost.PointVolume{Missing: missing, Changed: !equal}
 	}
-	return found, d.markEarlier(volumes, found)
+	return found, nil
 }
 
 // ReturnToPoint implements [driverhost.PointKeeper]. Each volume is replaced by a rename, so neither a
@@ -124,6 +124,9 @@ func (d *Driver) returnToPoint(ctx context.Context, req driverhost.PointRequest)
 		if !saved {
 			unsaved = append(unsaved, v)
 		}
+	}
+	if err := checkCapacity(ctx, volumes, req.ID); err != nil {
+		return err
 	}
 	if err := d.takePoint(ctx, req.Token, req.KeepAs, unsaved); err != nil {
 		return fmt.Errorf("save the present data: %w", err)

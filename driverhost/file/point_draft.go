@@ -74,11 +74,14 @@ func (p *pointDraft) put(index int64, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// checkSpace returns an error if so many more blocks would take the spared space. Kept writes may take
-// it, because a failover waits for them.
+// checkSpace returns an error if so many more blocks would take the spared space. Kept writes have the limit
+// of a return, because an instance waits for them.
 func (p *pointDraft) checkSpace(blocks int) error {
-	if isKept(p.id) || blocks == 0 {
+	if blocks == 0 {
 		return nil
+	}
+	if isKept(p.id) {
+		return p.site.checkDemand(uint64(blocks) * pointBlock)
 	}
 	var stat unix.Statfs_t
 	if err := unix.Fstatfs(int(p.pinned.f.Fd()), &stat); err != nil {

@@ -168,6 +168,9 @@ func (ps pointStore) restore(ctx context.Context, id string, dst *os.File) (err 
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return err
 		}
+		if err := ps.site.checkDemand(pointBlock); err != nil { // other returns take space at the same time
+			return err
+		}
 		if _, err := dst.WriteAt(data, index*m.BlockSize); err != nil {
 			return err
 		}

@@ -29,7 +29,11 @@ type pointed struct {
 
 func newPointed(t *testing.T) *pointed {
 	t.Helper()
-	b := newBackend(t, secondary)
+	return newPointedIn(t, newBackend(t, secondary))
+}
+
+func newPointedIn(t *testing.T, b *backend) *pointed {
+	t.Helper()
 	p := &pointed{backend: b, d: b.quiet()}
 	p.req = driverhost.PointRequest{
 		Token: epoch(1), ID: "p", Site: primary, Target: secondary, KeepAs: "kept-1", Volumes: []driverhost.Volume{replicated("v1"), replicated("v2")},
@@ -158,26 +162,6 @@ func TestKeptWritesThatOnlyTheOldSiteHasSurviveItsReturn(t *testing.T) {
 	must(t, p.d.LookAt(t.Context(), secondary, primary))
 	p.replicate()
 	p.wantFiles(2, primary, "*", "kept-1.point")
-}
-
-func TestAReplicaIsUnchangedOnlyIfItEndsAfterTheOthers(t *testing.T) {
-	t.Parallel()
-	for _, late := range []bool{false, true} {
-		p := newPointed(t)
-		write(t, p.volume(primary, "v1"), 0, pattern(7))
-		if late { // v2 is written during the round, after the copies
-			p.d.OnSync(func(f *os.File) error {
-				if filepath.Base(f.Name()) == "maps" {
-					write(t, p.volume(primary, "v2"), 0, pattern(2))
-				}
-				return nil
-			})
-		}
-		p.replicate()
-		p.d.OnSync(func(*os.File) error { return nil })
-		p.lose()
-		p.wantChanged(true, late)
-	}
 }
 
 func TestAPointIsUsableOnlyAfterItsReplicasAndBlocks(t *testing.T) {

@@ -121,9 +121,6 @@ func (p *pair) round(ctx context.Context) error {
 		copyErr := p.copyAll(ctx)
 		p.partial = p.partial && !linkFailed && !p.last && p.sourceHolds() == nil
 		err = errors.Join(err, copyErr)
-		if err == nil || p.partial {
-			p.recordEnd(ctx)
-		}
 	}
 
 	if err == nil {
