@@ -42,6 +42,16 @@ type poolUsage struct {
 }
 
 func (p *pool) readUsage(name string) (poolUsage, error) {
+	all, err := p.readUsageOfAll()
+	usage, listed := all[name]
+	if err == nil && !listed {
+		return usage, fmt.Errorf("the cluster does not list pool %s", name)
+	}
+	return usage, err
+}
+
+// readUsageOfAll returns the usage of the cluster's pools by name.
+func (p *pool) readUsageOfAll() (map[string]poolUsage, error) {
 	var df struct {
 		Pools []struct {
 			Name  string    `json:"name"`
@@ -49,12 +59,11 @@ func (p *pool) readUsage(name string) (poolUsage, error) {
 		} `json:"pools"`
 	}
 	if err := p.askMonitor(map[string]string{"prefix": "df", "detail": "detail"}, &df); err != nil {
-		return poolUsage{}, err
+		return nil, err
 	}
+	all := map[string]poolUsage{}
 	for _, one := range df.Pools {
-		if one.Name == name {
-			return one.Stats, nil
-		}
+		all[one.Name] = one.Stats
 	}
-	return poolUsage{}, fmt.Errorf("the cluster does not list pool %s", name)
+	return all, nil
 }

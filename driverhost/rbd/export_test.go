@@ -31,7 +31,7 @@ func (d *Driver) TimeRollback(ctx context.Context, site, name string) (took time
 		}
 		return p.viewImage(name, func(i *rbd.Image) error {
 			began := time.Now()
-			err := (&poolPromotion{d: d, p: p}).rollBack(ctx, i)
+			_, err := (&poolPromotion{d: d, p: p}).rollBack(ctx, i)
 			took = time.Since(began)
 			return err
 		})

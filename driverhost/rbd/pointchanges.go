@@ -129,38 +129,64 @@ func (h imageHistory) readMaps(ctx context.Context, snapshots []cls.Snapshot, fi
 	return maps, later, nil
 }
 
-// changedObject is an object of an image that may differ from a snapshot.
-type changedObject struct {
-	number uint64
-	hidden bool // it has data that librbd does not read, until a write enters it into the object map
-}
-
-// forEachChange calls do with batches of the objects that may differ from a snapshot, until do returns false.
+// imageChanges finds the objects of an image that differ from a snapshot.
 //
 // The object maps give the candidates, and the objects' versions decide. At a replica, the maps alone would
 // also name the objects that were written just before the snapshot.
-func (h imageHistory) forEachChange(ctx context.Context, snapshot uint64, do func([]changedObject) (more bool, err error)) (err error) {
-	var pt point // its source is the snapshot, and its replica is the image
-	if pt.source, err = h.contentAt(snapshot); err != nil {
-		return err
-	}
-	if pt.replica, err = h.contentAt(cls.Head); err != nil {
-		return err
-	}
+type imageChanges struct {
+	then, now  content // of the snapshot, and of the image; only set if there are candidates
+	candidates []uint64
+}
+
+// changedObject is an object of an image that may differ from a snapshot.
+type changedObject struct {
+	number    uint64
+	then, now replica.Object // as librbd sees them
+	hidden    bool           // it has data that librbd does not read, until a write enters it into the object map
+}
+
+func (h imageHistory) changesSince(ctx context.Context, snapshot uint64) (c imageChanges, err error) {
 	maps, err := h.mapsBetween(ctx, snapshot, cls.Head)
 	if err != nil {
-		return err
+		return c, err
 	}
-	pt.source.Layout.Objects = max(pt.source.Layout.Objects, pt.replica.Layout.Objects)
-	selected := selection(allObjects)
-	if maps != nil {
-		selected = someObjects(replica.ChangedObjects(maps))
+	if maps == nil {
+		return h.allocatedAsChanges(snapshot)
 	}
 
-	for first := uint64(0); first < pt.source.Layout.Objects; {
-		var objects []uint64
-		objects, first = selected(pt, first)
-		changed, err := changedAmong(pt, objects)
+	c.candidates = replica.ChangedObjects(maps)
+	if len(c.candidates) == 0 {
+		return c, nil
+	}
+	c.then = content{Objects: h.objectsAt(snapshot), objectMap: maps[0]}
+	c.now = content{Objects: h.objectsAt(cls.Head), objectMap: maps[len(maps)-1]}
+	if c.then.Layout, err = h.p.classes().Layout(h.id, snapshot); err != nil {
+		return c, err
+	}
+	c.now.Layout, err = h.p.classes().Layout(h.id, cls.Head)
+	return c, err
+}
+
+// allocatedAsChanges takes all objects for candidates that the snapshot or the image may have.
+func (h imageHistory) allocatedAsChanges(snapshot uint64) (c imageChanges, err error) {
+	if c.then, err = h.contentAt(snapshot); err != nil {
+		return c, err
+	}
+	if c.now, err = h.contentAt(cls.Head); err != nil {
+		return c, err
+	}
+	for object := range max(c.then.Layout.Objects, c.now.Layout.Objects) {
+		if c.then.objectMap.MayExist(object) || c.now.objectMap.MayExist(object) {
+			c.candidates = append(c.candidates, object)
+		}
+	}
+	return c, nil
+}
+
+// forEach calls do with batches of the changed objects, until do returns false.
+func (c imageChanges) forEach(ctx context.Context, do func([]changedObject) (more bool, err error)) error {
+	for batch := range slices.Chunk(c.candidates, statsAtOnce) {
+		changed, err := c.changedAmong(batch)
 		if err := errors.Join(err, driverhost.Allowed(ctx)); err != nil {
 			return err
 		}
@@ -175,15 +201,16 @@ func (h imageHistory) forEachChange(ctx context.Context, snapshot uint64, do fun
 	return nil
 }
 
-func changedAmong(pt point, objects []uint64) (changed []changedObject, err error) {
-	pairs, err := statPairs(pt, objects)
+func (c imageChanges) changedAmong(objects []uint64) (changed []changedObject, err error) {
+	pairs, err := statPairs(point{source: c.then, replica: c.now}, objects)
 	for _, pair := range pairs {
-		hidden := pair.Replica.Exists && !pt.replica.objectMap.MayExist(pair.number)
-		if hidden {
-			pair.Replica = replica.Object{}
+		object := changedObject{number: pair.number, then: pair.Source, now: pair.Replica}
+		object.hidden = object.now.Exists && !c.now.objectMap.MayExist(object.number)
+		if object.hidden {
+			object.now = replica.Object{}
 		}
-		if pair.Source.Exists != pair.Replica.Exists || pair.Source.Version != pair.Replica.Version {
-			changed = append(changed, changedObject{number: pair.number, hidden: hidden})
+		if object.then.Exists != object.now.Exists || object.then.Version != object.now.Version {
+			changed = append(changed, object)
 		}
 	}
 	return changed, err

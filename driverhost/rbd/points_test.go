@@ -179,7 +179,6 @@ func TestPointSurvivesASiteLossInTheMiddleOfACopy(t *testing.T) {
 		want := p.content("default", id)
 
 		// The site is lost while a later point is on its way.
-		time.Sleep(6 * time.Second) // copies that begin closer together count as one moment
 		p.change(p.disks[0], overwrite)
 		p.sendAll(p.disks[0])
 		p.eventually(time.Minute, "the root disk has followed", func() error {
@@ -207,10 +206,10 @@ func TestPointSurvivesASiteLossInTheMiddleOfACopy(t *testing.T) {
 			p.Errorf("%d disks have all writes, want none", got)
 		}
 
-		// The driver has not been told the new site. With snapshot mirroring, the idle replica ends too early.
+		// The driver has not been told the new site.
 		p.active = target
 		if p.program.name == oursWithSnapshots.name {
-			p.expectChanged(id, "ccc")
+			p.expectChanged(id, "c--") // the promotion has rolled the interrupted copy back
 		} else {
 			p.expectChanged(id, "cc-")
 		}

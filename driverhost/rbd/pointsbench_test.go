@@ -3,10 +3,17 @@
 package rbd_test
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -123,81 +130,193 @@ const (
 	pointCallsAtOnce = 32 // as in the agent
 )
 
-// BenchmarkPointFailover compares a forced failover of instances with two disks with the return to their points after it.
-// The return may double the time, or take twice as long as the bare calls, whichever is more.
+// failoverCalls are the two steps of a forced failover with points.
+type failoverCalls struct {
+	promote       func(*novaLab, []driverhost.Volume) error
+	returnToPoint func(*pointLab) error
+}
+
+// failoverTimes count from the begin of a failover. Without points, all instances are usable once they are promoted.
+type failoverTimes struct{ promoted, first, last time.Duration }
+
+// BenchmarkPointFailover times a forced failover of instances with two changed disks, and their returns to a point
+// after it. Its floor is the same with only the calls of librbd that are needed.
 func BenchmarkPointFailover(b *testing.B) {
-	var floor time.Duration
+	var floor failoverTimes
 	b.Run("floor", func(b *testing.B) {
-		_, floor = timePointFailover(b, (*pointLab).bareReturn)
+		floor = timePointFailover(b, failoverCalls{barePromotion, (*pointLab).bareReturn})
 	})
 	b.Run("driver", func(b *testing.B) {
-		failover, returning := timePointFailover(b, (*pointLab).inspectAndReturn)
-		if limit := max(failover, 2*floor); returning > limit {
-			b.Errorf("the return takes %v after a failover of %v, want at most %v", returning, failover, limit)
+		promote := func(n *novaLab, all []driverhost.Volume) error {
+			return failOverWith(n.leased(), n.driver, n.failoverOf(false, all))
 		}
+		got := timePointFailover(b, failoverCalls{promote, (*pointLab).inspectAndReturn})
+
+		expectWithin := func(what string, took time.Duration, factor float64, baseline time.Duration) {
+			if baseline > 0 && took.Seconds() > factor*baseline.Seconds() {
+				b.Errorf("%s after %v, want at most %v times %v; the floor has %+v", what, took, factor, baseline, floor)
+			}
+		}
+		expectWithin("the images are promoted", got.promoted, 1.2, floor.promoted)
+		expectWithin("the first instance is usable", got.first, 1.2, got.promoted)
+		expectWithin("the last instance is usable", got.last, 2, got.promoted)
 	})
 }
 
-// timePointFailover fails instances over, and returns each to its point. Both times need new images, because an image's
+// timePointFailover fails instances over, and returns each to its point. Each run needs new images, because an image's
 // calls get slower with the journal that a lost site no longer consumes.
-func timePointFailover(b *testing.B, returnToPoint func(*pointLab) error) (failover, returning time.Duration) {
+func timePointFailover(b *testing.B, calls failoverCalls) (times failoverTimes) {
 	b.Helper()
-	const id = benchmarkPoint
 	n := newNovaLab(newLab(b), busyProgram(b))
-	instances := make([]*pointLab, *pointInstances)
-	each := func(limit int, do func(*pointLab) error) {
-		var calls errgroup.Group
-		calls.SetLimit(limit)
-		for _, p := range instances {
-			calls.Go(func() error { return do(p) })
-		}
-		n.must(calls.Wait())
-	}
+	instances := n.instancesWithPoints(*pointInstances)
 	var all []driverhost.Volume
-	for i, v := range n.filled(len(instances)) {
-		instances[i] = &pointLab{novaLab: n, disks: []driverhost.Volume{diskNamed(uuid.NewString(), ""), v}}
-		all = append(all, instances[i].disks...)
-	}
-	token := n.token()
-	each(16, func(p *pointLab) error {
-		root := p.disks[0]
-		req := driverhost.DisksRequest{Token: token, Instance: instanceOf(root), Names: []string{root.Name}, Label: "first"}
-		if err := createDisk(n.vms["default"], root, "booted"); err != nil {
-			return err
-		}
-		_, err := n.replicator().ReplicateDisks(n.leased(), req)
-		return err
-	})
-	n.awaitReplication(all, "at the point")
-
-	// Both disks of each instance change after its point.
-	want := n.checksums("default", all)
-	each(16, func(p *pointLab) error {
-		return patient(func() error {
-			prune := driverhost.PruneRequest{Token: p.pointRequest(id).Token, Site: "default"}
-			prune.Volumes = []driverhost.PrunedVolume{{Volume: p.disks[0]}, {Volume: p.disks[1]}}
-			return errors.Join(p.keeper().PrunePoints(p.leased(), prune), p.keeper().TakePoint(p.leased(), p.pointRequest(id)))
-		})
-	})
 	for _, p := range instances {
-		p.awaitVerdict(id)
+		all = append(all, p.disks...)
 	}
-	n.awaitReplication(all, "after the point")
-
+	want := n.checksums("default", all)
+	n.changeAll(instances, "after the point")
 	n.control("kill a")
 	defer n.control("start a")
-	began := time.Now()
-	n.must(failOverWith(n.leased(), n.driver, n.failoverOf(false, all)))
-	failover = time.Since(began)
+
+	// Unlike times, the requests and the processor time of each instance do not depend on other load.
+	conn, _ := n.connection("b")
+	measure := func(step string, do func()) {
+		requests := n.workOfOSD(conn).Requests
+		processor := n.processorTime()
+		do()
+		b.ReportMetric(1000*(n.processorTime()-processor).Seconds()/float64(len(instances)), "cpu-ms/"+step)
+		b.ReportMetric(float64(n.workOfOSD(conn).Requests-requests)/float64(len(instances)), "requests/"+step)
+	}
+	measure("promotion", func() {
+		began := time.Now()
+		n.must(calls.promote(n, all))
+		times.promoted = time.Since(began)
+	})
 	n.active = target
-	each(pointCallsAtOnce, returnToPoint)
-	returning = time.Since(began) - failover
+	measure("return", func() {
+		began := time.Now()
+		noteFirst := sync.OnceFunc(func() { times.first = times.promoted + time.Since(began) })
+		n.must(eachOf(instances, pointCallsAtOnce, func(p *pointLab) error {
+			defer noteFirst()
+			return calls.returnToPoint(p)
+		}))
+		times.last = times.promoted + time.Since(began)
+	})
 	n.expectAt(target, all, want)
 
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(failover.Seconds(), "s/without")
-	b.ReportMetric((failover + returning).Seconds(), "s/with")
-	return failover, returning
+	b.ReportMetric(times.promoted.Seconds(), "s/promoted")
+	b.ReportMetric(times.first.Seconds(), "s/first")
+	b.ReportMetric(times.last.Seconds(), "s/last")
+	return times
+}
+
+func eachOf[T any](all []T, atOnce int, do func(T) error) error {
+	var calls errgroup.Group
+	calls.SetLimit(atOnce)
+	for _, one := range all {
+		calls.Go(func() error { return do(one) })
+	}
+	return calls.Wait()
+}
+
+// instancesWithPoints creates instances with a root disk, a volume, and a usable [benchmarkPoint].
+func (n *novaLab) instancesWithPoints(count int) (instances []*pointLab) {
+	n.Helper()
+	for _, v := range volumes(count) {
+		instances = append(instances, &pointLab{novaLab: n, disks: []driverhost.Volume{diskNamed(uuid.NewString(), ""), v}})
+	}
+	token := n.token()
+	n.must(eachOf(instances, pointCallsAtOnce, func(p *pointLab) error {
+		root := p.disks[0]
+		if err := createImage(n.vms["default"], root.Name, diskBytes); err != nil {
+			return err
+		}
+		disks := driverhost.DisksRequest{Token: token, Instance: instanceOf(root), Names: []string{root.Name}, Label: "first"}
+		_, diskErr := n.replicator().ReplicateDisks(n.leased(), disks)
+		_, volumeErr := n.driver.CreateVolume(n.leased(), driverhost.VolumeRequest{Token: token, Volume: p.disks[1]})
+		return errors.Join(diskErr, volumeErr)
+	}))
+	n.changeAll(instances, "at the point")
+
+	n.must(eachOf(instances, pointCallsAtOnce/2, func(p *pointLab) error {
+		return patient(func() error {
+			prune := driverhost.PruneRequest{Token: token, Site: "default"}
+			prune.Volumes = []driverhost.PrunedVolume{{Volume: p.disks[0]}, {Volume: p.disks[1]}}
+			return errors.Join(p.keeper().PrunePoints(p.leased(), prune), p.keeper().TakePoint(p.leased(), p.pointRequest(benchmarkPoint)))
+		})
+	}))
+	for _, p := range instances {
+		p.awaitVerdict(benchmarkPoint)
+	}
+	return instances
+}
+
+// changeAll writes to each disk of the instances, and waits until the target has that.
+func (n *novaLab) changeAll(instances []*pointLab, text string) {
+	n.Helper()
+	var all []driverhost.Volume
+	for _, p := range instances {
+		all = append(all, p.disks...)
+	}
+	n.must(eachOf(all, pointCallsAtOnce, func(v driverhost.Volume) error {
+		return onAll(n.poolAt("default", v), []driverhost.Volume{v}, func(i *ceph.Image) error {
+			_, err := i.WriteAt(bytes.Repeat([]byte(text+v.ID), written/len(v.ID))[:written], 0)
+			return errors.Join(err, i.Flush(), i.SetMetadata("sent", text), n.sendOne(i))
+		})
+	}))
+	n.eventually(10*time.Minute, "arrived: "+text, func() error {
+		for ; len(all) > 0; all = all[1:] {
+			if err := hasMetadata(n.poolAt(target, all[0]), all[0], "sent", text); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// processorTime returns the processor time of the test's process, and of the driver processes that it has started.
+func (l *lab) processorTime() (total time.Duration) {
+	l.Helper()
+	const tick = 10 * time.Millisecond
+	all, err := filepath.Glob("/proc/[0-9]*/stat")
+	l.check(err)
+	own := strconv.Itoa(os.Getpid())
+	for _, path := range all {
+		stat, err := os.ReadFile(path)
+		if err != nil {
+			continue // the process has ended
+		}
+		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])) // they begin with the state
+		if parent := fields[1]; parent != own && filepath.Base(filepath.Dir(path)) != own {
+			continue
+		}
+		for _, field := range fields[11:13] { // in user mode, and in the kernel
+			ticks, err := strconv.Atoi(field)
+			l.check(err)
+			total += time.Duration(ticks) * tick
+		}
+	}
+	return total
+}
+
+// barePromotion makes only the calls without which an image may stay read-only. See [lab.floor].
+func barePromotion(n *novaLab, all []driverhost.Volume) error {
+	const atOnce = 64 // as in the driver
+	conn, _ := n.connection("b")
+	pools := []string{"volumes", novaPool}
+	return eachOf(pools, len(pools), func(name string) error {
+		pool, err := conn.OpenIOContext(name)
+		if err != nil {
+			return err
+		}
+		defer pool.Destroy()
+		own := slices.DeleteFunc(slices.Clone(all), func(v driverhost.Volume) bool { return poolOf(v) != name })
+		if err := cutOffOwners(conn, pool, own); err != nil {
+			return err
+		}
+		return eachOf(own, atOnce, func(v driverhost.Volume) error { return promoteAndLock(pool, imageName(v), true) })
+	})
 }
 
 func (p *pointLab) inspectAndReturn() error {

@@ -44,13 +44,40 @@ func (o *poolPromotion) tryEach(ctx context.Context, images []string, stall time
 // forcePromoteAll promotes images by force, each with its newest complete data. It returns the errors
 // in the same order.
 func (o *poolPromotion) forcePromoteAll(ctx context.Context, images []string) []error {
+	return o.tryEach(ctx, images, promoteStall, o.forcePromote)
+}
+
+// forcePromote is [poolPromotion.makeWritable] with force, after [poolPromotion.prepareForce]. Most images need
+// no change before their promotion, and are opened only once.
+func (o *poolPromotion) forcePromote(ctx context.Context, name string) error {
 	byForce := func(i *rbd.Image) error { return i.MirrorPromote(true) }
-	return o.tryEach(ctx, images, promoteStall, func(ctx context.Context, name string) error {
-		if err := o.p.viewImage(name, func(i *rbd.Image) error { return o.prepareForce(ctx, i) }); err != nil {
+	verified := false
+	err := o.p.withImage(name, func(image *rbd.Image) error {
+		info, err := mirrorInfoOf(image)
+		if err != nil {
 			return err
 		}
-		return o.makeWritable(ctx, name, byForce)
+		if outdated, err := o.prepareForce(ctx, image, info); err != nil || outdated {
+			return err
+		}
+		if err := o.promoteOne(ctx, image, info, byForce); err != nil {
+			return err
+		}
+		verified = o.verifyWritable(ctx, image) == nil
+		return nil
 	})
+	if err != nil || verified {
+		return err
+	}
+	return o.makeWritable(ctx, name, byForce)
+}
+
+func mirrorInfoOf(image *rbd.Image) (*rbd.MirrorImageInfo, error) {
+	info, err := image.GetMirrorImageInfo()
+	if err != nil {
+		return nil, fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
+	}
+	return info, nil
 }
 
 // isTransient reports whether another try may promote an image.
@@ -59,46 +86,45 @@ func isTransient(err error) bool {
 }
 
 // prepareForce does what Ceph's forced promotion omits. It frees the exclusive lock, refuses an
-// incomplete replica, and rolls back an interrupted copy.
-func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image) error {
+// incomplete replica, and rolls back an interrupted copy. outdated says that the handle has missed such a change.
+func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image, info *rbd.MirrorImageInfo) (outdated bool, err error) {
 	name := image.GetName()
-	info, err := image.GetMirrorImageInfo()
-	if err != nil {
-		return fmt.Errorf("read the mirroring of %s: %w", name, err)
-	}
 
 	// During a long failover, the mirror daemon reconnects and locks the remaining images again.
 	owners, _, err := lockOwnersNow(image)
-	if err == nil && len(owners) > 0 {
+	outdated = len(owners) > 0
+	if err == nil && outdated {
 		err = o.d.blocklistClients(ctx, o.p, []string{name}, atTarget)
 	}
-	if err != nil {
-		return err
+
+	// If an earlier call has promoted this image, its data must not be rolled back now.
+	if err != nil || info.Primary {
+		return outdated, err
 	}
 
-	// An earlier call has promoted this image, so its data must not be rolled back now.
-	if info.Primary {
-		return nil
-	}
-
-	if info.State != rbd.MirrorImageEnabled && !o.returnsToItsSite(name) {
-		return fmt.Errorf("%w: %s is not mirrored", errAbsentReplica, name)
+	isMirrored := info.State == rbd.MirrorImageEnabled
+	if !isMirrored && !o.returnsToItsSite(name) {
+		return outdated, fmt.Errorf("%w: %s is not mirrored", errAbsentReplica, name)
 	}
 
 	// If an incomplete replica were promoted, a resync would overwrite the only complete image.
 	if err := checkComplete(image, o.volumes[name].Rewriting); err != nil {
-		return fmt.Errorf("promote %s: %w", name, err)
+		return outdated, fmt.Errorf("promote %s: %w", name, err)
+	}
+	if !isMirrored {
+		return outdated, nil
 	}
 
 	// Only snapshot mirroring can leave a mixture of two states at the replica.
-	mode, err := modeOf(image)
-	if err != nil || mode != Snapshot {
-		return err
+	mode, err := image.GetImageMirrorMode()
+	if err != nil || mode != rbd.ImageMirrorModeSnapshot {
+		return outdated, err
 	}
-	if err := o.rollBack(ctx, image); err != nil {
-		return fmt.Errorf("restore the last complete copy of %s: %w", name, err)
+	rolledBack, err := o.rollBack(ctx, image)
+	if err != nil {
+		return outdated, fmt.Errorf("restore the last complete copy of %s: %w", name, err)
 	}
-	return o.p.noteEnd(image)
+	return outdated || rolledBack, nil
 }
 
 // finishPromotion clears the feature "non-primary", which is the last step of Ceph's promotion. If an
@@ -123,7 +149,11 @@ func (p *pool) finishPromotion(image *rbd.Image) error {
 func (o *poolPromotion) makeWritable(ctx context.Context, name string, promote promoteFunc) error {
 	verified := false
 	err := o.p.withImage(name, func(image *rbd.Image) error {
-		if err := o.promoteOne(ctx, image, promote); err != nil {
+		info, err := mirrorInfoOf(image)
+		if err != nil {
+			return err
+		}
+		if err := o.promoteOne(ctx, image, info, promote); err != nil {
 			return err
 		}
 		verified = o.verifyWritable(ctx, image) == nil
@@ -168,11 +198,7 @@ func (o *poolPromotion) verifyWritable(ctx context.Context, image *rbd.Image) er
 }
 
 // promoteOne makes an image primary, or completes an earlier promotion. It does not verify the result.
-func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, promote promoteFunc) error {
-	info, err := image.GetMirrorImageInfo()
-	if err != nil {
-		return fmt.Errorf("read the mirroring of %s: %w", image.GetName(), err)
-	}
+func (o *poolPromotion) promoteOne(ctx context.Context, image *rbd.Image, info *rbd.MirrorImageInfo, promote promoteFunc) error {
 	if err := driverhost.Allowed(ctx); err != nil { // the call may have ended while the image did not answer
 		return err
 	}

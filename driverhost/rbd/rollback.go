@@ -72,35 +72,33 @@ func (p *pool) refuseUnfinishedCopy(image *rbd.Image) error {
 }
 
 // rollBack undoes an interrupted copy, so that Ceph's promotion finds nothing to roll back. After
-// a crash at any step, the next call makes the same plan, and repeats the steps.
-func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) error {
+// a crash at any step, the next call makes the same plan, and repeats the steps. It reports whether there
+// was such a copy.
+func (o *poolPromotion) rollBack(ctx context.Context, image *rbd.Image) (needed bool, err error) {
 	// Decide which snapshot has the last complete copy, and refuse if none has.
 	plan, err := o.p.planRollback(image)
-	if err != nil {
-		return err
+	if err == nil {
+		err = o.p.checkRollback(ctx, image, plan)
 	}
-	if err := o.p.checkRollback(ctx, image, plan); err != nil {
-		return err
-	}
-	if !plan.Needed() {
-		return nil
+	if err != nil || !plan.Needed() {
+		return false, err
 	}
 
 	r := rollback{p: o.p, log: o.d.log, plan: plan, failover: o.req.ID}
 	if r.imageID, err = image.GetId(); err != nil {
-		return err
+		return true, err
 	}
 	if r.data, err = o.p.openDataPool(r.imageID); err != nil {
-		return err
+		return true, err
 	}
 	defer r.data.Destroy()
 
 	// librbd can change the replica only after begin, so the rest needs a new handle.
 	o.d.log.Info("rolling back an interrupted copy", "image", image.GetName(), "snapshot", plan.To, "older", plan.Older)
 	if err := r.begin(ctx); err != nil {
-		return err
+		return true, err
 	}
-	return o.p.withImage(image.GetName(), func(writable *rbd.Image) error { return r.run(ctx, writable) })
+	return true, o.p.withImage(image.GetName(), func(writable *rbd.Image) error { return r.run(ctx, writable) })
 }
 
 // checkRollback returns an error if a plan would not lead to a state of the volume.
@@ -114,18 +112,19 @@ func (p *pool) checkRollback(ctx context.Context, image *rbd.Image, plan replica
 		return fmt.Errorf("its %w: rbd-mirror has changed it during a rollback: recover the volume from the former primary", replica.ErrIncomplete)
 	}
 
-	if !plan.Older {
+	if !plan.BeforeFirstCopy {
 		return nil
 	}
-	hasData, err := p.targetHasData(ctx, image, plan)
-	if err != nil || hasData {
+	empties, err := p.emptiesImage(ctx, image, plan)
+	if err != nil || !empties {
 		return err
 	}
 	return fmt.Errorf("its %w: an interrupted copy of a snapshot has overwritten the only complete state", replica.ErrIncomplete)
 }
 
-// targetHasData reports whether the snapshot that a plan leads to is more than the empty image.
-func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica.Rollback) (bool, error) {
+// emptiesImage reports whether a plan leads from a replica with data to the empty image. A volume that nobody has
+// written to loses nothing by that.
+func (p *pool) emptiesImage(ctx context.Context, image *rbd.Image, plan replica.Rollback) (bool, error) {
 	id, err := image.GetId()
 	if err != nil {
 		return false, err
@@ -140,14 +139,23 @@ func (p *pool) targetHasData(ctx context.Context, image *rbd.Image, plan replica
 		return false, err
 	}
 	if changes.Known() {
-		return changes.TargetHasData(), nil
+		return changes.EmptiesImage(), nil
 	}
 
-	// The object maps do not tell, so look for any allocated block in the snapshot.
+	// The object maps do not tell, so look at the objects.
+	targetHasData, err := p.snapshotHasData(ctx, image.GetName(), plan.To)
+	if err != nil || targetHasData {
+		return false, err
+	}
+	return p.snapshotHasData(ctx, image.GetName(), plan.Interrupted)
+}
+
+// snapshotHasData reports whether a snapshot has any allocated block.
+func (p *pool) snapshotHasData(ctx context.Context, name string, id uint64) (bool, error) {
 	used := map[int64]bool{}
-	err = p.viewSnapshotID(image.GetName(), plan.To, func(target disk) error {
-		for span := int64(0); span < target.size && len(used) == 0; span += spanSize {
-			if err := errors.Join(target.addAllocatedBlocks(span, used), driverhost.Allowed(ctx)); err != nil {
+	err := p.viewSnapshotID(name, id, func(snapshot disk) error {
+		for span := int64(0); span < snapshot.size && len(used) == 0; span += spanSize {
+			if err := errors.Join(snapshot.addAllocatedBlocks(span, used), driverhost.Allowed(ctx)); err != nil {
 				return err
 			}
 			driverhost.ReportProgress(ctx)

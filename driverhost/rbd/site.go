@@ -65,7 +65,8 @@ type pool struct {
 	granted  sync.Map   // its keys are the rights that the connection is known to have
 	breaking sync.Mutex // held while conn breaks locks without a blocklist
 
-	space atomic.Pointer[siteSpace] // as last read; nil before that
+	space  atomic.Pointer[siteSpace] // as last read; nil before that
+	limits recentLimits
 
 	// Exactly one of these is set. Each leads to the other handle of the same pool.
 	deletions *pool // works in a full pool; see [pool.openForDeletions]

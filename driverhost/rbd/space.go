@@ -37,6 +37,7 @@ type siteSpace struct {
 type poolSpace struct {
 	Name       string `json:"pool_name"`
 	Flags      string `json:"flags_names"`
+	CrushRule  int    `json:"crush_rule"`
 	MaxBytes   uint64 `json:"quota_max_bytes"`   // 0 without a quota
 	MaxObjects uint64 `json:"quota_max_objects"` // 0 without a quota
 
@@ -153,10 +154,8 @@ func (p *pool) readSpace() (siteSpace, error) {
 		if !slices.Contains([]string{own, data, journals}, one.Name) {
 			continue
 		}
-		if one.MaxBytes > 0 || one.MaxObjects > 0 {
-			if err := p.askMonitor(map[string]string{"prefix": "osd pool get-quota", "pool": one.Name}, &one); err != nil {
-				return siteSpace{}, fmt.Errorf("read the quota of pool %s: %w", one.Name, err)
-			}
+		if err := p.readQuotaUsage(&one); err != nil {
+			return siteSpace{}, err
 		}
 		byName[one.Name] = one
 	}
@@ -165,6 +164,17 @@ func (p *pool) readSpace() (siteSpace, error) {
 	space.journals = byName[cmp.Or(journals, own)]
 	p.space.Store(&space)
 	return space, nil
+}
+
+// readQuotaUsage sets the fields that only a pool with a quota has.
+func (p *pool) readQuotaUsage(space *poolSpace) error {
+	if space.MaxBytes == 0 && space.MaxObjects == 0 {
+		return nil
+	}
+	if err := p.askMonitor(map[string]string{"prefix": "osd pool get-quota", "pool": space.Name}, space); err != nil {
+		return fmt.Errorf("read the quota of pool %s: %w", space.Name, err)
+	}
+	return nil
 }
 
 // recentSpace is readSpace for periodic work.

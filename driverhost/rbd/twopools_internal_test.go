@@ -20,7 +20,7 @@ const onlyForVolumes = `
 
 // forBothPools are inherited too, and find the pool of each volume themselves.
 const forBothPools = `
-	CheckPoint CopyPoint InspectPoint PrunePoints ReturnToPoint TakePoint`
+	CheckPoint CopyPoint EstimateReturn InspectPoint PrunePoints ReturnToPoint TakePoint`
 
 // The test reads the source, so that it runs without Ceph's libraries.
 func TestEachCallSaysWhetherItConcernsNovasPool(t *testing.T) {

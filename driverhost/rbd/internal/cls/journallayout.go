@@ -53,3 +53,8 @@ func (l JournalLayout) Bytes(newestObject uint64) uint64 {
 	closedSets := l.activeSet - min(l.minimumSet, l.activeSet)
 	return (closedSets<<l.order + newestObject) * uint64(l.objectsPerSet)
 }
+
+// ObjectsFor returns how many objects some further bytes add to the journal, at most.
+func (l JournalLayout) ObjectsFor(bytes uint64) uint64 {
+	return bytes>>l.order + uint64(l.objectsPerSet)
+}

@@ -79,10 +79,11 @@ func (c Changes) Include(object uint64) bool {
 	return isMarked(c.head) || slices.ContainsFunc(c.later, isMarked) || slices.ContainsFunc(c.carried, isMarked)
 }
 
-// TargetHasData reports whether the snapshot that the rollback leads to has any object. The
-// changes must be [Changes.Known].
-func (c Changes) TargetHasData() bool {
-	return hasObjects(c.target) || slices.ContainsFunc(c.carried, hasObjects)
+// EmptiesImage reports whether the replica has any object, but the snapshot that the rollback leads to has none.
+// The changes must be [Changes.Known].
+func (c Changes) EmptiesImage() bool {
+	targetHasData := hasObjects(c.target) || slices.ContainsFunc(c.carried, hasObjects)
+	return !targetHasData && slices.ContainsFunc(c.later, hasObjects)
 }
 
 func hasObjects(m cls.ObjectMap) bool {

@@ -84,10 +84,28 @@ func TestAnUnreadableObjectMapStopsTheRollback(t *testing.T) {
 
 func TestG17_OnlyAUserSnapshotPutsDataIntoTheSnapshotOfAFirstCopy(t *testing.T) {
 	maps := objectMaps{1: "x.", 2: "..", 3: "x.", 4: "xx", cls.Head: "cc"}
-	for want, first := range map[bool]cls.Snapshot{false: copied(2, cls.Head), true: copied(2, cls.Head, 1)} {
+	for want, first := range map[bool]cls.Snapshot{true: copied(2, cls.Head), false: copied(2, cls.Head, 1)} {
 		changes, err := findChanges(t, []cls.Snapshot{first, {ID: 3}, copying(4, cls.Head, 3)}, maps.load)
-		if got := changes.TargetHasData(); err != nil || got != want {
+		if got := changes.EmptiesImage(); err != nil || got != want {
 			t.Errorf("with the destinations %v: got %t, %v; want %t", first.Destinations, got, err, want)
+		}
+	}
+}
+
+func TestARollbackDoesNotEmptyAVolumeThatNobodyHasWrittenTo(t *testing.T) {
+	maps := objectMaps{2: "..", 3: "..", 4: "..", cls.Head: ".."}
+	changes, err := findChanges(t, []cls.Snapshot{copied(2, cls.Head), {ID: 3}, copying(4, cls.Head, 3)}, maps.load)
+	if err != nil || !changes.Known() || changes.EmptiesImage() {
+		t.Errorf("got %+v, %v; want known changes that empty nothing", changes, err)
+	}
+}
+
+func TestG17_AnEarlierSnapshotProvesThatAnEmptyStateIsReal(t *testing.T) {
+	interrupted := []cls.Snapshot{copied(2, cls.Head), {ID: 3}, copying(4, cls.Head, 3)}
+	for name, earlier := range map[string][]cls.Snapshot{"none": nil, "a point": {{ID: 1}}, "a copy": {copied(1, cls.Head)}} {
+		plan, err := replica.PlanRollback(slices.Concat(earlier, interrupted))
+		if err != nil || plan.To != 2 || plan.BeforeFirstCopy != (earlier == nil) {
+			t.Errorf("%s: got %+v, %v", name, plan, err)
 		}
 	}
 }

@@ -17,8 +17,10 @@ type Rollback struct {
 	// LastComplete is the newest mirror snapshot whose copy has ended.
 	LastComplete cls.Snapshot
 	// Older means that the data of LastComplete may be overwritten, so To holds an earlier state.
-	// If LastComplete was the first copy, that can be the empty image.
 	Older bool
+	// BeforeFirstCopy means that To may be the empty image which the first copy has filled. Otherwise To is
+	// a state of the volume, even if it is empty.
+	BeforeFirstCopy bool
 	// Interrupted is the mirror snapshot whose copy is under way, or 0.
 	Interrupted uint64
 	// Partial names the user snapshots that exist at the replica without all their data.
@@ -39,6 +41,7 @@ func (r Rollback) Needed() bool { return r.Interrupted != 0 || len(r.Partial) > 
 func PlanRollback(snapshots []cls.Snapshot) (Rollback, error) {
 	plan := Rollback{To: cls.Head}
 	var interrupted cls.Snapshot
+	followsData := false // an earlier copy, or a user snapshot, has given LastComplete its data
 	for _, s := range snapshots {
 		switch {
 		case s.Namespace == cls.NamespaceUser:
@@ -49,6 +52,7 @@ func PlanRollback(snapshots []cls.Snapshot) (Rollback, error) {
 			interrupted = s
 			plan.Interrupted = s.ID
 		default:
+			followsData = plan.LastComplete.ID != 0 || len(plan.Partial) > 0
 			plan = Rollback{To: cls.Head, LastComplete: s}
 		}
 	}
@@ -65,6 +69,7 @@ func PlanRollback(snapshots []cls.Snapshot) (Rollback, error) {
 	default:
 		plan.To = plan.LastComplete.ID
 		plan.Older = true
+		plan.BeforeFirstCopy = !followsData
 	}
 	return plan, nil
 }
