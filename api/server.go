@@ -118,6 +118,10 @@ type Config struct {
 	// LostWrites is like Manageable, for the copies that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 
+	// EstimateReturns asks a member what capacity the returns to recovery points of a forced failover would need.
+	// If nil, a dry run lacks that check.
+	EstimateReturns func(ctx context.Context, scope preflight.ReturnScope) (preflight.ReturnCapacity, error)
+
 	// Disks asks a member of a cluster about the disks that Nova keeps itself. If nil, a dry run finds no disk.
 	Disks func(ctx context.Context, q DiskQuestion) (DiskAnswer, error)
 
@@ -329,7 +333,7 @@ func (s *Server) addSurfaces() error {
 		Ready:       s.whyNotReady, Replication: s.cfg.Replication, Keys: s.cfg.Keys, Sealer: s.cfg.Sealer, ConnectionInfo: s.cinder.ConnectionInfo,
 		LostWrites: s.cfg.LostWrites, PreviewImport: s.cfg.PreviewImport, Lags: s.cfg.Lags, RenewCertificate: s.cfg.RenewCertificate,
 		BackupCatalogs: s.cfg.BackupCatalogs, HourlyLags: s.cfg.HourlyLags, Measured: s.measured, KnownNodes: s.knownNodes, LastServerPlan: s.cfg.LastServerPlan,
-		LastUnselectedServers: s.cfg.LastUnselectedServers,
+		LastUnselectedServers: s.cfg.LastUnselectedServers, EstimateReturns: s.cfg.EstimateReturns,
 	}); err != nil {
 		return err
 	}

@@ -61,7 +61,7 @@ components:
         servers?: {is: server_plan, description: "Only if servers are to follow, and Nova has answered. The version does not cover them."}
     plan_check:
       record:
-        name: {type: string, enum: [request, quorum, reach, replication, points, copies, blocked, members, volumes, attachments, backups, migrations, keys, steps, servers, promise, replicas, setup, consistency, readiness, zone]}
+        name: {type: string, enum: [request, quorum, reach, replication, points, copies, blocked, members, volumes, attachments, backups, migrations, keys, steps, servers, promise, replicas, setup, consistency, readiness, zone, capacity]}
         result: {type: string, enum: [ok, warning, failed]}
         value: {is: text, description: "What was found, in a few words, such as a number or a duration."}
         threshold: {is: text, description: The values that pass.}

@@ -132,6 +132,9 @@ type Config struct {
 	// LostWrites returns the first copies after a reference that only one site has.
 	LostWrites func(ctx context.Context, cluster, site, after string, limit int) ([]LostCopy, error)
 
+	// EstimateReturns asks a member what capacity the returns to recovery points need. It may be nil.
+	EstimateReturns func(ctx context.Context, scope preflight.ReturnScope) (preflight.ReturnCapacity, error)
+
 	// Disks asks a member of a cluster about the disks that Nova keeps itself.
 	Disks func(ctx context.Context, q DiskQuestion) (DiskAnswer, error)
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -133,7 +134,14 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 		return err
 	}
 
+	// The capacity is measured beside the other checks, and is outside the version too.
 	before := x.Preflight(cmd)
+	state := x.Known()
+	var capacity []checkView
+	var measuring sync.WaitGroup
+	defer measuring.Wait()
+	measuring.Go(func() { capacity = h.checkCapacity(x.Context(), state, before.Request()) })
+
 	p, err := h.plan(x, before)
 	if err != nil {
 		return err
@@ -144,6 +152,8 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed
 	}
 
+	measuring.Wait()
+	p.Checks = append(p.Checks, capacity...)
 	p.AttachedClients = writersOf(x.State, before.Request(), p.Servers).Count
 	return x.JSON(http.StatusOK, p)
 }

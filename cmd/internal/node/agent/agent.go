@@ -394,6 +394,7 @@ func newServer(
 		Space:               ask.Space,
 		LogLevel:            ask.LogLevel,
 		LostWrites:          ask.LostWrites,
+		EstimateReturns:     ask.EstimateReturns,
 		Disks:               ask.Disks,
 		PreviewImport:       ask.PreviewImport,
 		VolumeKeys:          ask.VolumeKeys,

@@ -48,6 +48,7 @@ type Members struct {
 	preview     question[previewQuestion, fsm.ReportChecked]
 	connect     question[connectQuestion, json.RawMessage]
 	reaches     question[reachQuestion, struct{}]
+	returns     question[preflight.ReturnScope, preflight.ReturnCapacity]
 	prepare     question[worker.Preparation, struct{}]
 	replication question[struct{}, measurements]
 	lags        question[string, pastLags]
@@ -74,6 +75,7 @@ func New(process *raftnode.Process, hosts *worker.Host, peers raftnode.Asker, ke
 	m.preview = declare(m, "preview_import", anyNode, m.previewHere).withTimeout(client.PreviewTime)
 	m.connect = declare(m, "connect", forUsers, m.connectHere)
 	m.reaches = declare(m, "reaches", anyNode, m.reachesHere)
+	m.returns = declare(m, "estimate_returns", anyNode, m.returnsHere)
 	m.prepare = declare(m, "prepare", forUsers, m.prepareHere)
 	m.replication = declare(m, "replication", anyNode, m.replicationHere)
 	m.lags = declare(m, "lags", anyNode, m.lagsHere)
