@@ -48,9 +48,6 @@ type PointKeeper interface {
 }
 
 // PointRequest names a recovery point of some volumes.
-//
-// The executor of a forced failover calls InspectPoint and ReturnToPoint right after [Driver].Failover, with
-// the same token. The driver has not been told the new site then, so each call must use Site.
 type PointRequest struct {
 	Token   Token
 	ID      string   // at most 64 lower-case letters, digits and hyphens

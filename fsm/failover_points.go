@@ -1,13 +1,16 @@
 package fsm
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
-// The executor of a forced failover returns volumes to their recovery points between the promotion and the switch,
-// so no instance ever sees them torn. It first commits [BeginRollbacks], which fixes the point for every later
-// attempt. What it has returned counts with the switch. Any other volume of a rollback is blocked at its new
-// site, where a member continues (G27).
+// The switch of a forced failover waits for no rollback. Its executor only commits [BeginRollbacks], which fixes the
+// points for every later attempt. The switch then blocks those volumes, so no instance ever sees them torn, and the
+// members return them afterwards (G27).
 
-// FailoverPoints counts what a forced failover has done with the sets whose disks can tear, or have an earlier point.
+// FailoverPoints counts what a forced failover has done up to its switch with the sets whose disks can tear, or
+// have an earlier point. [RollbackEnds] continues it.
 type FailoverPoints struct {
 	Returned uint64 `cbor:"1,keyasint,omitempty" json:"returned,omitempty"`  // to a point; their later writes are kept
 	OldestAt Time   `cbor:"2,keyasint,omitempty" json:"oldest_at,omitempty"` // of those points
@@ -20,6 +23,75 @@ type FailoverPoints struct {
 
 	// NotEarlier counts the sets that had no point from before [RecoveryMoment].Before. They count above, too.
 	NotEarlier uint64 `cbor:"8,keyasint,omitempty" json:"not_earlier,omitempty"`
+}
+
+// RollbackEnds counts how the rollbacks have ended that a switch has left [FailoverPoints].Unfinished.
+type RollbackEnds struct {
+	Returned  uint64 `cbor:"1,keyasint,omitempty"` // their later writes are kept
+	Unchanged uint64 `cbor:"2,keyasint,omitempty"` // no disk had changed since the point
+
+	// Abandoned counts those with a disk that lacked the point at the storage, or that an operator has accepted.
+	Abandoned      uint64   `cbor:"3,keyasint,omitempty"`
+	NamedAbandoned []string `cbor:"4,keyasint,omitempty"` // the first of these sets
+}
+
+// countRollback adds the end of a set's rollback to the record of a failover, if the history has that.
+func (s *State) countRollback(failover, set string, end rollbackEnd, m Meta) {
+	f, exists := s.Failover(failover)
+	if !exists {
+		return
+	}
+	switch ends := &f.Rollbacks; end {
+	case rollbackReturned:
+		ends.Returned++
+	case rollbackUnchanged:
+		ends.Unchanged++
+	case rollbackAbandoned:
+		ends.Abandoned++
+		if len(ends.NamedAbandoned) < maxNamed {
+			ends.NamedAbandoned = append(slices.Clone(ends.NamedAbandoned), set)
+		}
+	}
+	s.putFailover(&f, m)
+}
+
+// RollbacksLeftBy yields the histories whose volumes a failover has left blocked, and that have yet to return.
+func (s *State) RollbacksLeftBy(f *Failover) iter.Seq[PointHistory] {
+	return func(yield func(PointHistory) bool) {
+		for h := range s.OpenRollbacks(f.Cluster) {
+			r := h.Rollback
+			isOfFailover := r.CountsFor == f.ID || (!r.Shared && r.Failover == f.ID)
+			if isOfFailover && len(s.DueVolumes(&h)) > 0 && !yield(h) {
+				return
+			}
+		}
+	}
+}
+
+// AwaitsRollbacks reports whether a failover has left a rollback that is open, and not stuck.
+func (s *State) AwaitsRollbacks(f *Failover) bool {
+	for h := range s.RollbacksLeftBy(f) {
+		if !h.Rollback.IsStuck() {
+			return true
+		}
+	}
+	return false
+}
+
+// leaveToRollbacks makes a failover count the rollbacks of the volumes that its switch has blocked. It returns the
+// other blocked volumes, which need an operator.
+func (s *State) leaveToRollbacks(f *Failover, blocked []BlockedVolume) []BlockedVolume {
+	if !s.has(sharesRollbacks) {
+		return blocked
+	}
+	for _, v := range blocked {
+		if h, isOpen := s.OpenRollbackOf(v.ID); isOpen && h.Rollback.CountsFor != f.ID {
+			next := h.editRollback()
+			next.Rollback.CountsFor = f.ID
+			s.putPointHistory(next)
+		}
+	}
+	return slices.DeleteFunc(blocked, func(v BlockedVolume) bool { return s.IsReturning(v.ID) })
 }
 
 // checkMoment validates the request's choice of recovery points.
@@ -38,7 +110,7 @@ type SetRollback struct {
 	Volumes []string `cbor:"4,keyasint,omitempty" items:"64"`
 }
 
-// BeginRollbacks records which volumes the executor is about to return to their points. It skips a set with
+// BeginRollbacks records which volumes return to their points after the switch. It skips a set with
 // a volume whose rollback has begun, because that must end on its own point.
 type BeginRollbacks struct {
 	Failover   string        `cbor:"1,keyasint"`
@@ -110,7 +182,7 @@ func (s *State) ContinuesRollback(h *PointHistory, volume, target string) bool {
 	return r.Site == target || (v.Blocked.Has(CauseRollback) && block.IntactAt != target) //mutant:intact-copy-is-rolled-back
 }
 
-// StageRollbacks records the volumes that the executor has returned.
+// StageRollbacks records volumes that an executor has returned before the switch. Only the executors of log format 7 do that.
 type StageRollbacks struct {
 	Failover   string        `cbor:"1,keyasint"`
 	Attempt    uint64        `cbor:"2,keyasint"`
@@ -130,8 +202,7 @@ func (c StageRollbacks) apply(s *State, _ Meta) error {
 		if !h.Rollback.IsOpen() || h.Rollback.KeepAs != done.KeepAs || !isSubset(done.Volumes, h.Rollback.Volumes) {
 			continue
 		}
-		next := h.edit()
-		next.Rollback = new(*h.Rollback)
+		next := h.editRollback()
 		next.Rollback.Staged = done.Volumes
 		next.Rollback.StagedAt = f.Target
 		s.putPointHistory(next)
@@ -174,6 +245,13 @@ func (s *State) switchRollback(h *PointHistory, f *Failover, moves func(volume s
 		}
 	}
 	s.releaseFromRollback(h, obsolete)
+	if r.Shared && r.Tries == 0 {
+		h.forgetKeptWrites(obsolete)
+	}
+
+	// The drain has ended every try, and the failures at another site say nothing about this one.
+	h.Rollback.Lock = 0
+	h.Rollback.Tries = min(r.Tries, 1)
 
 	// What the executor has rolled back counts only if it did so at the site that becomes active.
 	if r.StagedAt == f.Target { //mutant:rollback-at-another-site-counts

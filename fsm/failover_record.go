@@ -147,6 +147,9 @@ type Failover struct {
 	Blocked      []BlockedVolume `cbor:"76,keyasint,omitempty" json:"blocked,omitempty" since:"7"`
 
 	Moment RecoveryMoment `cbor:"90,keyasint,omitzero" json:"moment,omitzero" since:"7"` // as requested
+
+	// Rollbacks changes after the failover has ended, and so is no part of its JSON form.
+	Rollbacks RollbackEnds `cbor:"91,keyasint,omitzero" json:"-" since:"8"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked. It tells
@@ -159,10 +162,11 @@ type Contact struct {
 }
 
 // Frozen returns the part of a failover that never changes again. It reports false until
-// the failover has ended. The rest are the states of members that follow later.
+// the failover has ended. The rest are the states of members that follow later, and the ends of rollbacks.
 func (f *Failover) Frozen() (Failover, bool) {
 	frozen := *f
 	frozen.Index = 0
+	frozen.Rollbacks = RollbackEnds{}
 	frozen.Members = slices.Clone(f.Members)
 	for i, m := range f.Members {
 		frozen.Members[i] = Member{Host: m.Host, Reports: m.Reports}

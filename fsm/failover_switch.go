@@ -82,7 +82,8 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	s.putCluster(cl, m)
 
 	// Block the volumes whose data may be wrong at the new site (G26), and close unverified snapshots.
-	next.noteBlocked(s.blockMovedVolumes(doubtful, f.Mode, m))
+	blocked := s.blockMovedVolumes(doubtful, f.Mode, m)
+	next.noteBlocked(s.leaveToRollbacks(f, blocked))
 	s.closeUncomparedSnapshots(f, uncompared, m)
 	s.putFailover(next, m)
 	return nil

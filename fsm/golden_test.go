@@ -96,6 +96,9 @@ func (l *log) everything(format uint8) {
 		l.replicatesDefault()
 		l.followsATransfer()
 	}
+	if format > 7 {
+		l.claimsRollback()
+	}
 	l.leavesUnfinished(format)
 	if format > 3 {
 		l.notifies()

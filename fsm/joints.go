@@ -254,6 +254,11 @@ func (s *State) admitsLook(host string, epoch uint64) bool {
 	return s.Admit(host, epoch, CallLook) == nil
 }
 
+// rollbackEnded tells the failover that counts a set's rollback how that has ended.
+func (s *State) rollbackEnded(failover, set string, end rollbackEnd, m Meta) {
+	s.countRollback(failover, set, end, m)
+}
+
 // preparesFailover reports whether a run is listing or stopping the servers of a cluster for a planned failover.
 func (s *State) preparesFailover(cluster string) bool {
 	r, _ := s.OpenRun(cluster)

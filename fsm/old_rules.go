@@ -93,6 +93,8 @@ const (
 	countsCharacters  rule = 7 // the bound of a type's name counts characters, not bytes
 	namesCancellation rule = 7 // a cancelled backup has a reason, in place of its member's text
 	holdsLargeRuns    rule = 7 // see [State.ServerLimits]
+
+	sharesRollbacks rule = 8 // see volume_point_claims.go; the record of a failover follows its rollbacks
 )
 
 // has reports whether a rule applies.

@@ -131,6 +131,10 @@ func (s *State) mayBegin(r *Run, i int, m Meta) bool {
 		return r.Steps[i].Kind == StepEnable && s.mayEnableDuringMove(r)
 	}
 
+	if r.Steps[i].Kind == StepAfter {
+		return !s.delaysHooks(r)
+	}
+
 	// Two steps also wait for the runs of other clusters that share servers with this one.
 	if r.Steps[i].Kind == StepFailover {
 		return !s.awaitsPartners(r, m)

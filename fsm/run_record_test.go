@@ -229,7 +229,7 @@ func TestG18_ForcedFailoverBeginsAtOnceAndItsStepsWaitForTheOldRun(t *testing.T)
 	old, _ := l.s.Run("f1")
 	equal(t, "old run", old.State, fsm.RunSuperseded)
 	l.runsStep("list", fsm.RunServer{ID: "a", State: fsm.ServerWaiting})
-	equal(t, "server", l.lastRun().Servers[0], fsm.RunServer{ID: "a", State: fsm.ServerWaiting, Running: true, Sent: "shelve"})
+	equal(t, "server", l.lastRun().Servers[0], fsm.RunServer{ID: "a", State: fsm.ServerWaiting, Running: true, Sent: "shelve", Position: 1})
 }
 
 func TestG18_OnlyASuccessfulFenceNamesDeadHosts(t *testing.T) {

@@ -96,6 +96,10 @@ type RunServer struct {
 	AwaitsTier bool `cbor:"31,keyasint,omitempty" json:"awaits_tier,omitempty" since:"7"`
 	// StaysOff says that its owner wants it off after its move, although it ran.
 	StaysOff bool `cbor:"32,keyasint,omitempty" json:"stays_off,omitempty" since:"7"`
+
+	// Position is its place in the order in which the servers were first reported, from 1. That is the order of
+	// the recovery, which the rollbacks follow. The log sets it.
+	Position uint64 `cbor:"45,keyasint,omitempty" json:"-" since:"8"`
 }
 
 // EvacuationIntended reports whether Nova may have received a request to evacuate the server. A run commits
@@ -191,12 +195,14 @@ func (c ReportServers) apply(s *State, m Meta) error {
 	if len(r.Servers)+len(added) > most {
 		return refuse(ErrTooLarge, ServersTooMany, most)
 	}
+	lastPosition := uint64(len(r.Servers))
 	r.Servers = withBlankRecords(r.Servers, added)
 	for _, v := range c.Servers {
 		at, _ := findServer(r.Servers, v.ID)
 		v.Running = v.Running || (v.Tasks == "" && s.ranBeforeFence(&v)) //mutant:fenced-server-recovers-stopped
 		s.recordFollowedDisks(&v, &r.Servers[at])
 		s.noteMoveStart(&v, &r.Servers[at], m)
+		lastPosition = s.notePosition(&v, &r.Servers[at], lastPosition)
 		r.Servers[at] = v.mergedWith(r.Servers[at], st.Kind, m)
 	}
 	s.putRun(r, m)

@@ -237,6 +237,7 @@ var commands = [...]declaration{
 	214: bounded(aUser[UnfollowVolume]).since(7),
 	215: bounded(theLeader[TransferAtStorage]).since(7),
 	216: bounded(aUser[NamePrimary]).since(7),
+	217: bounded(theService[ClaimRollbacks]).since(8),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -52,6 +52,9 @@ func (s *State) RefuseBlockedInput(op Operation) error {
 		inputs = []string{op.VolumeID}
 	case op.Kind.rules().reads == itsSources:
 		inputs = s.sourcesOf(&op)
+	case op.Kind == OpCreateSnapshot, op.Kind == OpCreateGroupSnapshot:
+		// The snapshot of a blocked volume is closed with it, but would outlast a rollback with torn data.
+		inputs = slices.DeleteFunc(s.worksOn(&op), func(id string) bool { return !s.IsReturning(id) })
 	}
 	for _, id := range inputs {
 		if sn, isSnapshot := s.snapshots.Get(id); isSnapshot {
@@ -90,6 +93,9 @@ func (s *State) forgetIntactCopies(cluster, site string) {
 // refuseOverwritingIntact returns an error while a site has the only intact copy of a blocked volume.
 func (s *State) refuseOverwritingIntact(cluster, site string) error {
 	for d := range s.BlockedVolumes(cluster) {
+		if d.IntactAt == site && s.IsReturning(d.VolumeID) && s.has(sharesRollbacks) {
+			return s.RefuseBlocked(d.VolumeID) // it ends by itself, and must not be accepted for this
+		}
 		if d.IntactAt == site { //mutant:reprotect-overwrites-the-intact-copy
 			return refuseField(ErrConflict, SiteHasIntactCopy, "backend_id", site, cluster, d.VolumeID)
 		}
@@ -133,7 +139,7 @@ func (c AcceptVolume) apply(s *State, m Meta) error {
 		return err
 	}
 	s.divergences.Delete(d.key())
-	s.giveUpRollback(v.ID)
+	s.giveUpRollback(v.ID, m)
 	if d.Causes.Has(CauseTransfer) {
 		s.returnVolume(v, &d, m)
 	}

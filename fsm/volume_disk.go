@@ -138,7 +138,7 @@ func (c RecordDisks) apply(s *State, m Meta) error {
 	}
 
 	for _, old := range s.DisksOf(c.Owner.ID) {
-		c.dropOutdated(s, &old)
+		c.dropOutdated(s, &old, m)
 	}
 	for _, found := range c.Disks {
 		c.put(s, cl, found, m)
@@ -150,7 +150,7 @@ func (c RecordDisks) apply(s *State, m Meta) error {
 //
 // A resize begins a generation, but keeps the image and its replica. So the findings about a replica stay
 // until the disk is reported as not replicated, as a new image is, or until a verification clears them.
-func (c RecordDisks) dropOutdated(s *State, old *Volume) {
+func (c RecordDisks) dropOutdated(s *State, old *Volume, m Meta) {
 	keepsReplica := slices.ContainsFunc(c.Disks, func(found FoundDisk) bool {
 		return found.ID == old.ID && found.Replicated == old.Replicated
 	})
@@ -162,7 +162,7 @@ func (c RecordDisks) dropOutdated(s *State, old *Volume) {
 	}
 	if !keepsReplica {
 		s.dropDivergences(old.ID)
-		s.giveUpRollback(old.ID)
+		s.giveUpRollback(old.ID, m)
 	}
 	s.dropDisk(old.ID)
 }

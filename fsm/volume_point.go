@@ -17,6 +17,7 @@ import (
 //	volume_point_commands.go  a member takes and confirms points
 //	volume_point_thinning.go  which points stay
 //	volume_point_rollback.go  volumes return to a point, and new volumes are copied from one
+//	volume_point_claims.go    members share the rollbacks
 //	failover_points.go        what a failover does with points
 
 // PointHistory has the recovery points of one [PointSet]. It outlasts the set while it has a point.
@@ -124,14 +125,23 @@ func (h *PointHistory) edit() *PointHistory {
 	return next
 }
 
+// editRollback is like [PointHistory.edit], and also copies the rollback.
+func (h *PointHistory) editRollback() *PointHistory {
+	next := h.edit()
+	next.Rollback = new(*h.Rollback)
+	return next
+}
+
 type pointTable struct {
 	pointHistories tree.Map[string, *PointHistory] // cluster/set
+	openRollbacks  tree.Map[string, *PointHistory] // those of them with an open rollback
 	pointsOfVolume tree.Map[string, string]        // volume id/cluster/set -> cluster/set
 	clusterPoints  tree.Map[string, *ClusterPoints]
 }
 
 func (t *pointTable) copyFrom(s *State) {
 	t.pointHistories = tree.Copy(s.pointHistories)
+	t.openRollbacks = tree.Copy(s.openRollbacks)
 	t.pointsOfVolume = tree.Copy(s.pointsOfVolume)
 	t.clusterPoints = tree.Copy(s.clusterPoints)
 }
@@ -147,6 +157,7 @@ func (t *pointTable) sections(*State) []section {
 func (t *pointTable) putPointHistory(h *PointHistory) {
 	key := h.key()
 	if old, ok := t.pointHistories.Delete(key); ok {
+		t.openRollbacks.Delete(key)
 		for _, id := range old.Volumes() {
 			t.pointsOfVolume.Delete(tree.ChildKey(id, key))
 		}
@@ -167,6 +178,9 @@ func (t *pointTable) putPointHistory(h *PointHistory) {
 		}
 	}
 	t.pointHistories.Set(key, h)
+	if h.Rollback.IsOpen() {
+		t.openRollbacks.Set(key, h)
+	}
 	for _, id := range h.Volumes() {
 		t.pointsOfVolume.Set(tree.ChildKey(id, key), key)
 	}
@@ -275,13 +289,12 @@ func (s *State) noteDetached(ended *Attachment) {
 // distrustPoints follows the loss of a part of the log. It gives up each rollback of a cluster: that may have ended,
 // and a repeat would destroy newer data. Its volumes stay blocked.
 //
-// The lost part may also have outdated points. Without a history, a member has then removed them from the storage.
-// So only a history, or a loss of unknown length, outdates all points.
+// The lost part may also have outdated points. A loss of unknown length therefore outdates all of them. After the
+// recovery of a quorum they stay in use: torn disks are far likelier than a lost restore, and a rollback keeps what
+// it undoes.
 func (s *State) distrustPoints(cluster string, isLongLoss bool) {
-	policy := s.ClusterPoints(cluster).Policy
-	isOutdated := isLongLoss || policy.History > 0 || policy.Hold
 	for _, h := range slices.Collect(s.PointHistories(cluster)) {
-		next := h.outdated(func(string) bool { return isOutdated || h.Rollback.IsOpen() })
+		next := h.outdated(func(string) bool { return isLongLoss || h.Rollback.IsOpen() })
 		next.Rollback = nil //mutant:recovery-repeats-a-rollback
 		s.putPointHistory(next)
 	}

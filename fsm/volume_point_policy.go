@@ -14,9 +14,9 @@ type RecoveryChoice string
 
 // The choices. The empty one leaves the decision to the next level: see [PointSet].Choice.
 const (
-	// RecoverConsistent returns the disks to their newest usable point, unless only one of them has changed since.
+	// RecoverConsistent returns the disks to their newest usable point.
 	RecoverConsistent RecoveryChoice = "consistent"
-	// RecoverPoint returns them even then. Another disk may have changed in the last seconds, unseen by the target.
+	// RecoverPoint means the same.
 	RecoverPoint RecoveryChoice = "point"
 	// RecoverNewest leaves each disk with its newest replicated writes.
 	RecoverNewest RecoveryChoice = "newest"

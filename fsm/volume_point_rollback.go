@@ -8,7 +8,7 @@ import (
 
 // A rollback changes one volume after another, so an interrupted one leaves volumes from different moments. The
 // log therefore records the rollback before the storage changes, and blocks each volume with [CauseRollback]
-// until it has returned to the point. Any member that finds the record repeats the driver's call for the same
+// until it has returned to the point. Any member that claims the record repeats the driver's call for the same
 // point (G27).
 
 // KeptPrefix begins the ID of each point with [Point].Kept. Drivers never remove those by themselves.
@@ -31,13 +31,33 @@ type Rollback struct {
 	// Needed says that the volumes may be inconsistent even if this rollback has changed nothing.
 	Needed bool `cbor:"10,keyasint,omitempty"`
 
-	// Staged are the volumes that an executor has returned at the site StagedAt. That counts only with the switch.
+	// Staged are the volumes that an executor has returned at the site StagedAt, see [StageRollbacks].
 	Staged   []string `cbor:"8,keyasint,omitempty"`
 	StagedAt string   `cbor:"9,keyasint,omitempty"`
+
+	// Shared says that any member may claim it. One that began before log format 8 belongs to the holder of [PointsLock].
+	Shared bool   `cbor:"11,keyasint,omitempty" since:"8"`
+	Lock   uint64 `cbor:"12,keyasint,omitempty" since:"8"` // of the last claim, until that reports
+	Tries  uint64 `cbor:"13,keyasint,omitempty" since:"8"` // how often it was claimed
+
+	// CountsFor is the failover whose switch has left its volumes blocked, until that has counted its end.
+	CountsFor string `cbor:"14,keyasint,omitempty" since:"8"`
 }
+
+// rollbackEnd is how the rollback of a set has ended.
+type rollbackEnd uint8
+
+const (
+	rollbackReturned  rollbackEnd = iota
+	rollbackUnchanged             // the volumes had the point's data already
+	rollbackAbandoned             // a volume is in use without having returned
+)
 
 // IsOpen reports whether volumes have yet to return. The rollback may be nil.
 func (r *Rollback) IsOpen() bool { return r != nil && len(r.Volumes) > 0 }
+
+// HasFailed reports whether a try has failed, or several have ended without a report.
+func (r *Rollback) HasFailed() bool { return r.Problem != "" || r.IsStuck() }
 
 // RequestRollback returns the volumes of a set to one of its points. The caller must have made sure that no
 // instance runs on them. Repeating it with the same KeepAs is harmless. It replaces a rollback that is stuck.
@@ -87,7 +107,7 @@ func (c RequestRollback) check(s *State, h *PointHistory) error {
 	switch {
 	case !exists || p.Discarded || len(c.Volumes) == 0:
 		return refuseField(ErrNotFound, PointNotFound, "point", c.Point, c.Set)
-	case h.Rollback.IsOpen() && (h.Rollback.Problem == "" || !isSubset(h.Rollback.Volumes, c.Volumes)):
+	case h.Rollback.IsOpen() && (!h.Rollback.HasFailed() || !isSubset(h.Rollback.Volumes, c.Volumes)):
 		return refuseField(ErrConflict, RollbackUnderWay, "point", h.Rollback.Point, c.Set)
 	case len(kept) >= maxKeptPoints:
 		return refuseField(ErrConflict, TooManyKeptPoints, "point", c.Point, c.Set, len(kept))
@@ -164,10 +184,45 @@ func (s *State) beginRollback(h *PointHistory, r *Rollback, m Meta) {
 		s.putDivergence(&d)
 	}
 
+	r.Shared = s.has(sharesRollbacks)
+	s.succeedRollback(h, r)
+
 	next := h.edit()
 	next.Points = append(next.Points, kept)
 	next.Rollback = r
 	s.putPointHistory(next)
+}
+
+// succeedRollback gives a new rollback to the member whose driver may still be working on the last one of h.
+func (s *State) succeedRollback(h *PointHistory, r *Rollback) {
+	last := h.Rollback
+	if last.IsOpen() {
+		r.Shared = last.Shared
+		r.CountsFor = last.CountsFor
+	}
+	if s.IsClaimed(h) { //mutant:replaced-rollback-changes-hands
+		r.Lock = last.Lock
+		r.Tries = 1
+	}
+}
+
+// forgetKeptWrites takes volumes that no try has changed out of the kept writes of h, which must be a copy.
+func (h *PointHistory) forgetKeptWrites(volumes []string) {
+	at := h.indexOf(h.Rollback.KeepAs)
+	if at < 0 {
+		return
+	}
+	kept := &h.Points[at]
+	kept.Disks = slices.DeleteFunc(slices.Clone(kept.Disks), func(d PointDisk) bool { return slices.Contains(volumes, d.VolumeID) })
+	if len(kept.Disks) == 0 {
+		h.Points = slices.Delete(h.Points, at, at+1)
+	}
+}
+
+// countEnd has a failover count the end of the rollback of h, which must be a copy from [PointHistory.editRollback].
+func (s *State) countEnd(h *PointHistory, end rollbackEnd, m Meta) {
+	s.rollbackEnded(h.Rollback.CountsFor, h.Set, end, m)
+	h.Rollback.CountsFor = ""
 }
 
 // releaseFromRollback takes volumes out of the open rollback of h, which must be a copy, and ends their block.
@@ -192,13 +247,14 @@ func (s *State) finishRollback(h *PointHistory, volumes []string, site string) *
 }
 
 // giveUpRollback takes a volume out of its rollback, because an operator has accepted it as it is.
-func (s *State) giveUpRollback(volume string) {
+func (s *State) giveUpRollback(volume string, m Meta) {
 	for _, h := range s.PointHistoriesOf(volume) {
 		if !h.Rollback.IsOpen() || !slices.Contains(h.Rollback.Volumes, volume) {
 			continue
 		}
 		next := h.outdated(func(id string) bool { return id == volume })
 		s.releaseFromRollback(next, []string{volume})
+		s.countEnd(next, rollbackAbandoned, m)
 		s.putPointHistory(next)
 	}
 }
@@ -216,6 +272,13 @@ type ReportRollback struct {
 
 	// Unchanged says that no try has changed any volume. With a Problem, that ends a rollback that is not needed.
 	Unchanged bool `cbor:"7,keyasint,omitempty"`
+
+	Lock uint64 `cbor:"8,keyasint,omitempty" since:"8"` // of the member's claim
+
+	// Untouched are those of the Volumes that no try has changed, and that so have no kept writes. They had the
+	// point's data already, unless the storage LacksPoint for one of them.
+	Untouched  []string `cbor:"9,keyasint,omitempty" items:"64" since:"8"`
+	LacksPoint bool     `cbor:"10,keyasint,omitempty" since:"8"`
 }
 
 func (c ReportRollback) service() string { return c.Host }
@@ -229,27 +292,56 @@ func (c ReportRollback) apply(s *State, m Meta) error {
 	if !h.Rollback.IsOpen() || h.Rollback.KeepAs != c.KeepAs || !isSubset(c.Volumes, h.Rollback.Volumes) {
 		return overtaken()
 	}
+	if h.Rollback.Lock != c.Lock { //mutant:report-without-the-claim
+		return overtaken()
+	}
+
+	next := h.editRollback()
+	next.Rollback.Lock = 0
 	if c.Problem != "" {
-		s.putPointHistory(c.failed(s, &h))
+		s.putPointHistory(c.failed(s, next))
 		return nil
 	}
 
-	// The replicas may have a mixture until they have received the whole rollback (G26).
 	site := cl.ActiveBackendID
 	for _, id := range c.Volumes {
-		if v, exists := s.Volume(id); exists {
+		if v, exists := s.Volume(id); exists && !slices.Contains(c.Untouched, id) {
 			site = v.Site
-			s.noteChange(&v, CauseRevert, m) //mutant:rollback-ignores-the-replica
+			s.noteRollback(&v, m) //mutant:rollback-ignores-the-replica
 		}
 	}
-	s.putPointHistory(s.finishRollback(&h, c.Volumes, site))
+	next.forgetKeptWrites(c.Untouched)
+	s.countEnd(next, c.end(), m)
+	s.putPointHistory(s.finishRollback(next, c.Volumes, site))
 	return nil
+}
+
+func (c ReportRollback) end() rollbackEnd {
+	switch {
+	case c.LacksPoint:
+		return rollbackAbandoned
+	case len(c.Untouched) == len(c.Volumes):
+		return rollbackUnchanged
+	}
+	return rollbackReturned
+}
+
+// noteRollback records that the replicas of a volume may have a mixture until they have received its whole
+// rollback (G26). A former primary that keeps the volume as it was before the failover receives nothing.
+func (s *State) noteRollback(v *Volume, m Meta) {
+	block, _ := s.Divergence(v.ID, v.Site)
+	intact, _ := s.Divergence(v.ID, block.IntactAt)
+	s.noteChange(v, CauseRevert, m)
+	if block.IntactAt != "" && s.has(sharesRollbacks) {
+		intact.VolumeID = v.ID
+		intact.Site = block.IntactAt
+		s.putDivergence(&intact)
+	}
 }
 
 // failed returns the history after a try that has failed.
 func (c ReportRollback) failed(s *State, h *PointHistory) *PointHistory {
-	next := h.edit()
-	next.Rollback = new(*h.Rollback)
+	next := h.editRollback()
 	next.Rollback.Problem = c.Problem
 	if c.Unchanged && !h.Rollback.Needed {
 		s.releaseFromRollback(next, h.Rollback.Volumes)

@@ -147,7 +147,10 @@ func (g *generator) points(s *fsm.State) fsm.Command {
 		fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: p.ID},
 	}
 	if r := h.Rollback; r.IsOpen() {
-		commands = append(commands, fsm.ReportRollback{Host: g.host(), Epoch: cl.Epoch, Set: "db", KeepAs: r.KeepAs, Volumes: r.Volumes})
+		commands = append(commands, fsm.ReportRollback{Host: g.host(), Epoch: cl.Epoch, Set: "db", KeepAs: r.KeepAs, Volumes: r.Volumes, Lock: r.Lock})
+	}
+	for _, lock := range s.LocksOf(g.host()) {
+		commands = append(commands, fsm.ClaimRollbacks{Host: lock.Host, Epoch: cl.Epoch, Lock: lock.Index, Sets: []string{"db"}})
 	}
 	return pick(g, commands...)
 }
@@ -209,9 +212,9 @@ func TestG27_AFailoverUndoesOnlyTheWritesOfTheInstance(t *testing.T) {
 				l.promotesWith(id, fsm.OldSiteProtected)
 			}
 		},
-		"a recovery": func(l *log) {
+		"a recovery from a backup": func(l *log) {
 			l.index++
-			l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now}, fsm.Directory{})
+			l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now, Backup: true}, fsm.Directory{})
 		},
 	} {
 		l := withPoint(t)
@@ -432,6 +435,7 @@ func TestG27_PointsOutlastTheLossOfTheMajority(t *testing.T) {
 	t.Parallel()
 	for fromBackup, want := range map[bool]string{false: "p1[data log]", true: "no_point"} {
 		l := withPoint(t)
+		l.do(keepHistory(time.Hour))
 		l.index++
 		l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now, Backup: fromBackup}, fsm.Directory{})
 		equal(t, fmt.Sprint("from a backup: ", fromBackup), l.coverOfDB(fsm.RecoveryMoment{}), want)

@@ -200,7 +200,7 @@ func (p *promoter) executeAttempt(ctx context.Context, driver driverhost.Driver,
 	// Only a forced failover can leave the replicas of one instance at different moments (G27).
 	out := p.failOver(ctx, driver, a)
 	if out.err == nil && a.task.Mode == fsm.Forced {
-		out.points, out.err = p.returnToPoints(ctx, driver, a, out.result)
+		out.points, out.err = p.choosePoints(ctx, driver, a, out.result)
 	}
 
 	// Record the state of the site that the cluster has left, for a later reprotect.

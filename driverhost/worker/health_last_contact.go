@@ -35,9 +35,6 @@ type keptContact struct {
 
 	// Replicas is by target. With a report, the target's entry in Lags is the report's WorstLag.
 	Replicas map[string]*preflight.ReplicaReport `json:"replicas,omitempty"`
-
-	// Uneven has, by target, the IDs of the point sets whose replicas were not equally recent, sorted.
-	Uneven map[string][]string `json:"uneven,omitempty"`
 }
 
 // contactKeeper keeps the last measurement in which the active site worked, in memory and in

@@ -42,14 +42,13 @@ func (ms *measurementStore) noteStats(stats *driverhost.Stats, told uint64, prob
 	if ms.svc.Probe != nil {
 		stats.Targets = ms.prober.probedTargets(applied)
 	}
-	points, uneven := measurePoints(applied, ms.clusterName(applied), stats)
+	points := measurePoints(applied, ms.clusterName(applied))
 	replicas := ms.tracker.reports(applied, ms.clusterName(applied), stats, points)
 
 	var contact *keptContact
 	var switched []Switched
 	ms.state.View(func(s *fsm.State) {
 		contact = ms.contacts.contactIn(s, stats, replicas)
-		contact.Uneven = uneven
 		switched = ms.switchedOf(s, stats.Strays, told)
 	})
 	if problem == nil && told != contact.Token.Epoch {

@@ -2,48 +2,31 @@ package worker
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// evenLag is by how much the recovery points of an instance's replicas may differ, and still count as equally
-// recent. It covers the intervals at which drivers measure an idle replica.
-const evenLag = 45 * time.Second
-
 // pointAges has, for each replica that a forced failover would return to a recovery point, the time of that point.
 type pointAges map[replicaKey]time.Time
 
-// measurePoints returns the points that a forced failover would use, and the value for [keptContact].Uneven.
-func measurePoints(s *fsm.State, cluster string, stats *driverhost.Stats) (ages pointAges, uneven map[string][]string) {
+// measurePoints returns the points that a forced failover would use.
+func measurePoints(s *fsm.State, cluster string) pointAges {
 	if !s.ClusterPoints(cluster).Used {
-		return nil, nil
+		return nil
 	}
-	ages = pointAges{}
-	uneven = map[string][]string{}
-	replicas := newRecoveryPoints(stats)
+	ages := pointAges{}
 	for _, set := range s.PointSets(cluster) {
 		for _, target := range s.PointTargets(cluster, set.Site) {
 			cover := s.PointCover(&set, target, fsm.RecoveryMoment{})
-			if cover.Point == nil {
-				continue
-			}
-
-			var times []time.Time
 			for _, id := range cover.Volumes {
 				v, _ := s.Volume(id)
 				ages[replicaKey{cmp.Or(v.NameID, v.ID), target}] = cover.Point.At.Time()
-				times = append(times, replicas.ofVolume(s, &v, target))
-			}
-			slices.SortFunc(times, time.Time.Compare)
-			if times[0].IsZero() || times[len(times)-1].Sub(times[0]) > evenLag {
-				uneven[target] = append(uneven[target], set.ID)
 			}
 		}
 	}
-	return ages, uneven
+	return ages
 }
 
 // apply returns replicas with the times of their points, if any has one.

@@ -3,182 +3,238 @@ package worker
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// rollbackPause is the time between two tries of a rollback.
-const rollbackPause = 10 * time.Second
+const (
+	// rollbackPause is the time between a member's tries of a rollback. It doubles up to longestRollbackPause if
+	// the rollback seems to crash the driver.
+	rollbackPause        = 10 * time.Second
+	longestRollbackPause = 10 * time.Minute
 
-var errPointUnconfirmed = errors.New("a failover came before this site had all data of the point: choose another point")
+	// reorderEvery is how often a member reads the order of the rollbacks, which changes when a run lists its instances.
+	reorderEvery = time.Second
 
-// pointReturner makes the open rollbacks at the active site: those that operators have requested, and those that
-// a failover could not finish. Each has a goroutine, because a large volume may take long.
+	// firstRollbacks is how many rollbacks a member begins with, so that the first instances need not share the
+	// storage with many others. The number doubles with each reading of the order, up to [pointCallsAtOnce].
+	firstRollbacks = 4
+)
+
+// rollbackSharer makes this member take its share of the open rollbacks, see [fsm.ClaimRollbacks].
+type rollbackSharer struct {
+	*member
+
+	status *conditionReporter
+}
+
+// run works until ctx ends, if the driver can.
+func (r *rollbackSharer) run(ctx context.Context, driver driverhost.Driver) {
+	keeper, ok := driver.(driverhost.PointKeeper)
+	if !ok || !driver.Capabilities().Points {
+		return
+	}
+	for ctx.Err() == nil && r.state.waitUntil(ctx, r.isNeeded) {
+		r.gate.await(ctx, fsm.CallLook, r.isNeeded)
+		if err := r.runWithLock(ctx, keeper); err != nil {
+			_ = sleep.For(ctx, reorderEvery)
+		}
+	}
+}
+
+// isNeeded reports whether the cluster has open rollbacks, and this member could make them.
+func (r *rollbackSharer) isNeeded(s *fsm.State) bool {
+	cl, _ := s.Cluster(r.clusterName(s))
+	if !s.HasOpenRollbacks(cl.Name) || s.Supports(fsm.ClaimRollbacks{}) != nil {
+		return false
+	}
+	svc, _ := s.Service(r.svc.Host)
+	return svc.CannotWork(&cl) == nil && s.Admit(r.svc.Host, cl.Epoch, fsm.CallLook) == nil
+}
+
+// runWithLock works in one epoch, while it is needed. It gives up the lock, and so its claims, only after its last call.
+func (r *rollbackSharer) runWithLock(ctx context.Context, driver driverhost.PointKeeper) error {
+	s := r.cfg.State.Applied()
+	session := &pointSession{member: r.member, driver: driver, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch}
+	wanted, stopWanting := r.state.contextWhile(ctx, func(s *fsm.State) bool { return session.isCurrent(s) && r.isNeeded(s) })
+	defer stopWanting()
+
+	name := fsm.RollbackLock(r.svc.Host)
+	unlock, err := r.status.acquireLock(wanted, name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	// A lock that the leader has freed returns with another index.
+	lock, isHeld := r.cfg.State.Applied().Lock(session.cluster, name)
+	if !isHeld {
+		return errSuperseded
+	}
+	held, stopHolding := r.state.contextWhile(wanted, func(s *fsm.State) bool {
+		now, _ := s.Lock(session.cluster, name)
+		return now.Index == lock.Index
+	})
+	defer stopHolding()
+	newPointReturner(session, lock.Index).run(held)
+	return nil
+}
+
+// pointReturner makes open rollbacks at the active site, in the order of [fsm.State.RollbacksInOrder]. Each try has a
+// goroutine, because a large volume may take long. Only the goroutine of run uses the fields that change.
 type pointReturner struct {
 	*pointSession
 
-	tries     sync.WaitGroup
-	busyMu    sync.Mutex
+	// lock is the index of the lock under which it claims rollbacks. With 0, it makes those that are not shared.
+	lock uint64
+
+	queue     []string // sets
+	reorderAt time.Time
+	slots     int
+
 	busy      map[string]bool      // by set
-	nextTryAt map[string]time.Time // by [fsm.Rollback].KeepAs; guarded by busyMu
+	isAlone   bool                 // the running try may crash the driver, so no other begins
+	nextTryAt map[string]time.Time // by [fsm.Rollback].KeepAs
+	ended     chan endedTry        // has room for all running tries
 }
 
-func newPointReturner(session *pointSession) *pointReturner {
-	return &pointReturner{pointSession: session, busy: map[string]bool{}, nextTryAt: map[string]time.Time{}}
+type endedTry struct {
+	set    string
+	keepAs string
+	err    error
 }
 
-// run works until ctx ends.
+func newPointReturner(session *pointSession, lock uint64) *pointReturner {
+	return &pointReturner{
+		pointSession: session, lock: lock,
+		busy: map[string]bool{}, nextTryAt: map[string]time.Time{}, ended: make(chan endedTry, pointCallsAtOnce),
+	}
+}
+
+// run works until ctx ends, and then waits for its tries.
 func (r *pointReturner) run(ctx context.Context) {
-	defer r.tries.Wait()
-	r.repeat(ctx, r.round)
-}
-
-// round is a [pointRound]. It does not wait for the tries that it begins.
-func (r *pointReturner) round(s *fsm.State) func(context.Context) error {
-	var open []fsm.PointHistory
-	for h := range s.PointHistories(r.cluster) {
-		if h.Rollback.IsOpen() {
-			open = append(open, h)
+	var tries sync.WaitGroup
+	defer tries.Wait()
+	hasWork := func(s *fsm.State) bool { return s.HasOpenRollbacks(r.cluster) }
+	for ctx.Err() == nil && r.state.waitUntil(ctx, hasWork) {
+		r.gate.await(ctx, fsm.CallLook, r.isCurrent)
+		sets := r.nextSets(r.cfg.State.Applied())
+		if err := r.claim(ctx, sets); err != nil && ctx.Err() == nil {
+			r.logger.Debug("rollbacks not claimed", "error", err)
+			_ = sleep.For(ctx, reorderEvery)
 		}
-	}
-	return func(ctx context.Context) error {
-		for _, h := range open {
-			if r.reserve(&h) {
-				r.tries.Go(func() { r.release(&h, r.try(ctx, h.Set, h.Rollback.KeepAs)) })
+
+		s := r.cfg.State.Applied()
+		for _, set := range sets {
+			h := s.PointHistory(r.cluster, set)
+			if !r.owns(s, &h) {
+				continue // another member was faster
 			}
+			r.busy[set] = true
+			tries.Go(func() { r.ended <- endedTry{set: set, keepAs: h.Rollback.KeepAs, err: r.try(ctx, s, &h)} })
 		}
-		return nil
+		if len(sets) == 0 {
+			r.awaitEnds(ctx)
+		}
 	}
 }
 
-// reserve reports whether a try of a rollback may begin now.
-func (r *pointReturner) reserve(h *fsm.PointHistory) bool {
-	r.busyMu.Lock()
-	defer r.busyMu.Unlock()
-	if r.busy[h.Set] || len(r.busy) >= pointCallsAtOnce || time.Now().Before(r.nextTryAt[h.Rollback.KeepAs]) {
+// owns reports whether this member may work on the rollback of a history.
+func (r *pointReturner) owns(s *fsm.State, h *fsm.PointHistory) bool {
+	if !h.Rollback.IsOpen() || h.Rollback.Lock != r.lock {
 		return false
 	}
-	r.busy[h.Set] = true
-	return true
+	return !h.Rollback.Shared || s.IsClaimed(h)
 }
 
-// release ends a try, and delays the next one if it has failed.
-func (r *pointReturner) release(h *fsm.PointHistory, err error) {
-	if err != nil && !errors.Is(err, errNotAdmitted) && h.Rollback.Problem == "" {
-		r.logger.Warn("return to a recovery point failed", "set", h.Set, "point", h.Rollback.Point, "error", err)
+// nextSets takes as many sets from the queue as may begin now.
+func (r *pointReturner) nextSets(s *fsm.State) (sets []string) {
+	if !time.Now().Before(r.reorderAt) {
+		r.reorder(s)
 	}
-	r.busyMu.Lock()
-	defer r.busyMu.Unlock()
-	delete(r.busy, h.Set)
-	delete(r.nextTryAt, h.Rollback.KeepAs)
-	if err != nil {
-		r.nextTryAt[h.Rollback.KeepAs] = time.Now().Add(rollbackPause)
+	r.isAlone = r.isAlone && len(r.busy) > 0
+
+	for ; len(r.queue) > 0 && !r.isAlone && len(r.busy)+len(sets) < r.slots; r.queue = r.queue[1:] {
+		h := s.PointHistory(r.cluster, r.queue[0])
+		if !r.isDue(s, &h) {
+			continue
+		}
+		if r.mayCrashDriver(&h) {
+			if len(r.busy)+len(sets) > 0 {
+				break
+			}
+			r.isAlone = true
+		}
+		sets = append(sets, h.Set)
 	}
+	return sets
 }
 
-// try rolls back the volumes that the rollback still blocks, and reports the result.
-func (r *pointReturner) try(ctx context.Context, set, keepAs string) error {
-	s := r.cfg.State.Applied()
-	h := s.PointHistory(r.cluster, set)
+// reorder fills the queue again, and adjusts the number of slots.
+func (r *pointReturner) reorder(s *fsm.State) {
+	began := time.Now()
+	if hasBacklog := len(r.queue) > 0; hasBacklog {
+		r.slots = min(2*r.slots, pointCallsAtOnce)
+	} else if len(r.busy) == 0 {
+		r.slots = firstRollbacks
+	}
+	r.queue = s.RollbacksInOrder(r.cluster)
+	r.reorderAt = time.Now().Add(max(reorderEvery, restShare*time.Since(began)))
+}
+
+// isDue reports whether this member should try the rollback of a history now.
+func (r *pointReturner) isDue(s *fsm.State, h *fsm.PointHistory) bool {
 	rollback := h.Rollback
-	if !rollback.IsOpen() || rollback.KeepAs != keepAs {
+	if !rollback.IsOpen() || rollback.Shared != (r.lock != 0) || r.busy[h.Set] {
+		return false
+	}
+	if isOfAnother := s.IsClaimed(h) && rollback.Lock != r.lock; isOfAnother {
+		return false
+	}
+
+	// This driver has just started, or is the next one to crash.
+	if _, waits := r.nextTryAt[rollback.KeepAs]; !waits && r.mayCrashDriver(h) && rollback.Tries > 2 {
+		pause := sleep.Backoff(rollbackPause, longestRollbackPause, int(rollback.Tries)-3)
+		r.nextTryAt[rollback.KeepAs] = time.Now().Add(pause)
+	}
+	return !time.Now().Before(r.nextTryAt[rollback.KeepAs]) && len(s.DueVolumes(h)) > 0
+}
+
+// mayCrashDriver reports whether a repeated try of a rollback has lost its member. A first one may have had bad luck.
+func (r *pointReturner) mayCrashDriver(h *fsm.PointHistory) bool {
+	return h.Rollback.Tries > 1 && h.Rollback.Lock != 0 && h.Rollback.Lock != r.lock
+}
+
+// claim asks for the rollbacks of some sets, in one commit.
+func (r *pointReturner) claim(ctx context.Context, sets []string) error {
+	if r.lock == 0 || len(sets) == 0 {
 		return nil
 	}
-
-	// A volume that has missed the failover waits for its completion.
-	report := fsm.ReportRollback{Host: r.svc.Host, Epoch: r.epoch, Set: set, KeepAs: keepAs}
-	req := driverhost.PointRequest{ID: rollback.Point, KeepAs: keepAs}
-	for _, id := range rollback.Volumes {
-		switch v, exists := s.Volume(id); {
-		case !exists:
-			report.Volumes = append(report.Volumes, id)
-		case v.Blocked.Has(fsm.CauseRollback):
-			report.Volumes = append(report.Volumes, id)
-			req.Site = v.Site
-			req.Volumes = append(req.Volumes, volumeOf(v))
-		}
-	}
-	if len(report.Volumes) == 0 {
-		return nil
-	}
-
-	// An operator who accepts a volume ends its rollback at once, because servers may then use it.
-	isOpen := func(s *fsm.State) bool {
-		now := s.PointHistory(r.cluster, set).Rollback
-		return now.IsOpen() && now.KeepAs == keepAs && slices.Equal(now.Volumes, rollback.Volumes)
-	}
-	err := r.call(ctx, isOpen, func(ctx context.Context, token driverhost.Token) (err error) {
-		if point, _ := h.Point(req.ID); len(req.Volumes) > 0 && !point.UsableAt(req.Site) {
-			return errPointUnconfirmed
-		}
-		req.Token = token
-		report.Unchanged, err = returnOrRefuse(ctx, r.driver, req)
-		return err
-	})
-
-	if errors.Is(err, errNotAdmitted) {
-		return err
-	}
-	if err != nil {
-		report.Problem = sanitizeText(err.Error())
-	}
-	return errors.Join(err, r.report(ctx, report))
+	return r.report(ctx, fsm.ClaimRollbacks{Host: r.svc.Host, Epoch: r.epoch, Lock: r.lock, Sets: sets})
 }
 
-// returnOrRefuse returns volumes to a point, unless one of them lacks it. After an error, it also tells whether all
-// tries have left the volumes unchanged.
-func returnOrRefuse(ctx context.Context, driver driverhost.PointKeeper, req driverhost.PointRequest) (unchanged bool, err error) {
-	if len(req.Volumes) == 0 {
-		return false, nil
+// awaitEnds waits until a try ends or the order is due, and notes all tries that have ended.
+func (r *pointReturner) awaitEnds(ctx context.Context) {
+	select {
+	case end := <-r.ended:
+		r.noteEnd(end)
+	case <-time.After(time.Until(r.reorderAt)):
+	case <-ctx.Done():
 	}
-	found, err := inspectPoint(ctx, driver, req)
-	if at := slices.IndexFunc(found, isMissing); at >= 0 {
-		err = fmt.Errorf("the storage lacks the point for volume %s, as it does after a rebuild: choose a later point", req.Volumes[at].ID)
+	for len(r.ended) > 0 {
+		r.noteEnd(<-r.ended)
 	}
-	if err == nil {
-		err = driver.ReturnToPoint(ctx, req)
-	}
-	if err == nil {
-		return false, nil
-	}
-
-	// The driver changes no volume before it has kept its data.
-	req.ID = req.KeepAs
-	kept, keptErr := inspectPoint(ctx, driver, req)
-	hasKept := slices.ContainsFunc(kept, func(v driverhost.PointVolume) bool { return !v.Missing })
-	return keptErr == nil && !hasKept, err //mutant:half-rollback-counts-as-unchanged
 }
 
-func isMissing(v driverhost.PointVolume) bool { return v.Missing }
-
-// inspectPoint calls the driver, and checks the number of its results.
-func inspectPoint(ctx context.Context, driver driverhost.PointKeeper, req driverhost.PointRequest) ([]driverhost.PointVolume, error) {
-	found, err := driver.InspectPoint(ctx, req)
-	if err != nil {
-		return nil, err
+// noteEnd frees the slot of a try, and delays the next try if this one has failed.
+func (r *pointReturner) noteEnd(end endedTry) {
+	delete(r.busy, end.set)
+	delete(r.nextTryAt, end.keepAs)
+	if end.err != nil && !errors.Is(end.err, errNotAdmitted) {
+		r.nextTryAt[end.keepAs] = time.Now().Add(rollbackPause)
 	}
-	if len(found) != len(req.Volumes) {
-		return nil, fmt.Errorf("the driver returned %d results for %d volumes", len(found), len(req.Volumes))
-	}
-	return found, nil
-}
-
-// copyPoint creates a volume with the data of a point.
-func copyPoint(
-	ctx context.Context, driver driverhost.Driver, s describer, from fsm.PointSource, req driverhost.VolumeRequest,
-) (driverhost.VolumeUpdate, error) {
-	keeper, err := offered[driverhost.PointKeeper](driver, driver.Capabilities().Points, "points")
-	if err != nil {
-		return driverhost.VolumeUpdate{}, err
-	}
-	if err := s.inReach(from.VolumeID); err != nil {
-		return driverhost.VolumeUpdate{}, err
-	}
-	source, _ := s.Volume(from.VolumeID)
-	return keeper.CopyPoint(ctx, driverhost.CopyPointRequest{Token: req.Token, Volume: req.Volume, Source: s.volume(source), Point: from.ID})
 }

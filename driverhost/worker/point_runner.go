@@ -14,7 +14,7 @@ import (
 
 const (
 	// pointsLock is held by the member that looks after the recovery points of its cluster.
-	pointsLock = "lockstep:points"
+	pointsLock = fsm.PointsLock
 
 	// pointCallsAtOnce bounds each kind of call. Most of a call is a wait for the storage.
 	pointCallsAtOnce = 32
@@ -115,7 +115,7 @@ func (r *pointRunner) runSession(ctx context.Context, driver driverhost.PointKee
 	var loops sync.WaitGroup
 	loops.Go(func() { session.repeat(ctx, newPointTaker(session, r.measurements).round) })
 	loops.Go(func() { session.repeat(ctx, (&pointChecker{pointSession: session}).round) })
-	loops.Go(func() { newPointReturner(session).run(ctx) })
+	loops.Go(func() { newPointReturner(session, 0).run(ctx) })
 	loops.Wait()
 }
 

@@ -23,6 +23,15 @@ type database struct {
 	attached  []string
 	last      int // record
 	failovers int
+	peers     map[string]*node // further members, by host
+}
+
+func (db *database) live() map[string]bool {
+	live := map[string]bool{hostName: true}
+	for host := range db.peers {
+		live[host] = true
+	}
+	return live
 }
 
 // runningDatabase returns an instance with the disks a and b, of which a replicates more slowly.
@@ -109,7 +118,7 @@ func (db *database) coordinates(until func() bool) {
 		if until() {
 			return
 		}
-		sees := fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "n1", Live: map[string]bool{hostName: true}, Limits: fsm.DefaultLimits()}
+		sees := fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "n1", Live: db.live(), Limits: fsm.DefaultLimits()}
 		for _, cmd := range db.Applied().Plan(sees) {
 			_, _ = db.apply("", cmd)
 		}
@@ -118,6 +127,7 @@ func (db *database) coordinates(until func() bool) {
 	db.tb.Fatalf("gave up waiting, with the points %+v and the rollback %+v", db.history().Points, db.history().Rollback)
 }
 
+// awaitsEnd waits for a failover and its rollbacks, and returns what became of the sets.
 func (db *database) awaitsEnd(id string) fsm.FailoverPoints {
 	db.tb.Helper()
 	db.coordinates(func() bool { return db.failover(id).Phase.Terminal() })
@@ -125,14 +135,21 @@ func (db *database) awaitsEnd(id string) fsm.FailoverPoints {
 	if f.Phase != fsm.Done || f.Recovery == nil {
 		db.tb.Fatalf("the failover is %s, with %v and %+v", f.Phase, f.Error, f.Recovery)
 	}
-	f.Recovery = new(*f.Recovery)
-	f.Recovery.Points.OldestAt = 0
-	return f.Recovery.Points
+	db.awaitsRollback()
+
+	counted := f.Recovery.Points
+	ends := db.failover(id).Rollbacks
+	counted.OldestAt = 0
+	counted.Returned = ends.Returned
+	counted.OneChanged = ends.Unchanged
+	counted.Uncovered += ends.Abandoned
+	counted.Unfinished -= ends.Returned + ends.Unchanged + ends.Abandoned
+	return counted
 }
 
 func (db *database) awaitsRollback() {
 	db.tb.Helper()
-	db.coordinates(func() bool { return !db.history().Rollback.IsOpen() })
+	db.coordinates(func() bool { return !db.Applied().HasOpenRollbacks(clusterName) })
 }
 
 func (db *database) requestsRollback(point string) error {
@@ -230,9 +247,9 @@ func TestG27_TheNewestWritesStayIfThatIsConsistentOrChosen(t *testing.T) {
 		choice fsm.RecoveryChoice
 		want   fsm.FailoverPoints
 	}{
-		"one disk has changed":           {before: onlyB, want: fsm.FailoverPoints{OneChanged: 1}},
-		"the point is chosen regardless": {before: onlyB, choice: fsm.RecoverPoint, want: fsm.FailoverPoints{Returned: 1}},
-		"the operator has chosen":        {before: both, choice: fsm.RecoverNewest, want: fsm.FailoverPoints{Newest: 1}},
+		"one disk has changed":    {before: onlyB, want: fsm.FailoverPoints{Returned: 1}},
+		"the point is chosen":     {before: onlyB, choice: fsm.RecoverPoint, want: fsm.FailoverPoints{Returned: 1}},
+		"the operator has chosen": {before: both, choice: fsm.RecoverNewest, want: fsm.FailoverPoints{Newest: 1}},
 		"the other replica lags": {want: fsm.FailoverPoints{Returned: 1}, before: func(db *database) {
 			db.delays("a", 70*time.Second)
 			both(db)
@@ -375,6 +392,9 @@ func TestG27_AnyHistory(t *testing.T) {
 			steps := []func(){h.restart, h.changesThirdDisk, h.failsOver, h.failsOver, h.rollsBack, h.restoresState, h.failsPoints, h.changesDelay}
 			for range 15 {
 				h.writes(time.Duration(1+rng.IntN(60)) * time.Second)
+				if rng.IntN(3) == 0 {
+					h.idlesExceptForB()
+				}
 				steps[rng.IntN(len(steps))]()
 				h.checkKeptWrites()
 			}
@@ -419,6 +439,14 @@ func (h *pointHistory) changesThirdDisk() {
 	}
 }
 
+// idlesExceptForB lets the instance rest for several points, and then write a record that only one replica gets in time.
+func (h *pointHistory) idlesExceptForB() {
+	h.delays("a", 30*time.Second)
+	h.delays("b", time.Second)
+	time.Sleep(2 * time.Minute)
+	h.writes(2 * time.Second)
+}
+
 func (h *pointHistory) changesDelay() {
 	h.delays(h.attached[h.rng.IntN(len(h.attached))], time.Duration(1+h.rng.IntN(30))*time.Second)
 }
@@ -432,12 +460,26 @@ func (h *pointHistory) failsPoints() {
 // failsOver loses the site, and perhaps crashes in the rollback. The disks are torn only if the failover says so.
 func (h *pointHistory) failsOver() {
 	reached := h.interrupts(1+h.rng.Int32N(12), untilCancelled)
-	id := h.losesSite(fsm.RecoveryMoment{Choice: fsm.RecoverPoint})
-	h.coordinates(func() bool { return reached() || h.failover(id).Phase.Terminal() })
+	id := h.losesSite(fsm.RecoveryMoment{})
+	h.coordinates(func() bool { return h.failover(id).Phase.Terminal() && (reached() || !h.history().Rollback.IsOpen()) })
+	if h.volume("a").Blocked|h.volume("b").Blocked == 0 && h.failover(id).Recovery.Points.Uncovered == 0 {
+		h.checkMoment() // the instance may start
+	}
 	h.interrupts(0, nil)
-	h.restart()
+
+	// An open rollback outlasts a crash, and the loss of its lease.
+	if h.rng.IntN(2) == 0 {
+		h.restart()
+	} else {
+		h.lease.lapse()
+		synctest.Wait()
+		h.must(fsm.FreeLocks{Host: hostName, Term: 1})
+		h.lease.grant()
+	}
 	counted := h.awaitsEnd(id)
-	h.awaitsRollback()
+	if counted.Unfinished != 0 {
+		h.tb.Fatalf("the record of %s has lost a rollback: %+v", id, counted)
+	}
 
 	for _, id := range h.attached {
 		v := h.volume(id)

@@ -79,7 +79,7 @@ func (r *operationRunner) runOperation(ctx context.Context, driver driverhost.Pr
 	for ; ; first = false {
 		r.gate.await(ctx, fsm.CallVolume, r.owes(op))
 		still := false
-		r.state.View(func(s *fsm.State) { still = r.owes(op)(s) })
+		r.state.View(func(s *fsm.State) { still = r.owes(op)(s) && !s.AwaitsRollback(op) }) // which frees its slot
 		if !still || ctx.Err() != nil {
 			return
 		}

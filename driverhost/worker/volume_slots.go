@@ -79,7 +79,7 @@ func (sl *slots) fill(s *fsm.State, host string) (ops []fsm.Operation) {
 		if sl.full() {
 			break
 		}
-		if _, runs := sl.running[op.ID]; runs {
+		if _, runs := sl.running[op.ID]; runs || s.AwaitsRollback(op) {
 			continue
 		}
 		if q := queueOf(s, op); q.lane == laneCalls || sl.taken[q] < maxCopies {

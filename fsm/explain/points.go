@@ -25,22 +25,22 @@ func PointGap(gap fsm.PointGap, site string, n Naming) string {
 	}[gap]
 }
 
+// RollbackProblem says why the last try of a rollback has failed, or returns "".
+func RollbackProblem(r *fsm.Rollback) string {
+	if r.IsOpen() && r.IsStuck() && r.Problem == "" {
+		return "the driver or its node has stopped during each try: see the logs of the cluster's nodes"
+	}
+	return r.Problem
+}
+
 // Clock returns a time as commands show and accept it.
 func Clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 func pointForecast(f preflight.PointForecast) Words {
 	var parts []string
-	returning := Count(f.Returning, "instance")
-	switch {
-	case f.Returning == 0:
-	case f.Moment.Before != 0 || f.Moment.Choice == fsm.RecoverPoint:
-		parts = append(parts, returning+agree(f.Returning, " returns", " return")+" to a recovery point")
-	default:
-		parts = append(parts, returning+agree(f.Returning, " returns", " return")+" to a recovery point, unless only one disk has changed since")
-	}
-
 	if f.Returning > 0 {
 		parts = append(parts,
+			Count(f.Returning, "instance")+agree(f.Returning, " returns", " return")+" to a recovery point",
 			"the oldest is from "+Clock(f.OldestAt.Time()),
 			fmt.Sprintf("loss with points: %s, of which the replicated writes are kept", lossBound(f.Loss)),
 			fmt.Sprintf("loss with --recovery newest: %s, but disks may not match", lossBound(f.NewestLoss)))

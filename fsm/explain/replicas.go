@@ -115,6 +115,9 @@ func consistency(c preflight.Consistency, mode fsm.Mode) Words {
 	if c.Servers > 0 {
 		parts = append(parts, "the volumes of "+Count(c.Servers, "instance")+" replicate separately")
 	}
+	if c.Tears {
+		parts = append(parts, "the target lacks a recovery point that would align them (see lockstep points status)")
+	}
 	apart := "an unknown time apart"
 	if c.Skew >= 0 {
 		apart = "up to " + LagBound(c.Skew) + " apart"
@@ -126,5 +129,5 @@ func consistency(c preflight.Consistency, mode fsm.Mode) Words {
 	if mode == fsm.Planned {
 		parts = append(parts, "this planned failover copies all writes first")
 	}
-	return Words{Value: cmp.Or(Lag(c.Skew), "unknown"), Threshold: "no group demands more than the driver delivers", Message: strings.Join(parts, "; ")}
+	return Words{Value: cmp.Or(Lag(c.Skew), "unknown"), Threshold: "disks that belong together recover to one moment", Message: strings.Join(parts, "; ")}
 }

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -11,12 +12,14 @@ type Consistency struct {
 	Servers uint64      // see [fsm.State.InconsistentServers]
 	Groups  []fsm.Group // see [fsm.State.InconsistentGroups]
 
+	// Tears says that this failover can leave the disks of an instance at different moments, although nobody chose that.
+	Tears bool
+
 	Skew     time.Duration // how far apart a forced failover can leave replicating volumes; negative if unknown
 	Excluded int           // broken or syncing replicas, which can be further apart
 }
 
-// Only a group warns, because only its owner was led to expect consistency.
-func (c Consistency) warns() bool       { return len(c.Groups) > 0 }
+func (c Consistency) warns() bool       { return len(c.Groups) > 0 || c.Tears }
 func (Consistency) fingerprint() string { return "" }
 
 func (s subject) checkConsistency() Finding {
@@ -32,9 +35,17 @@ func (s subject) checkConsistency() Finding {
 		return nil
 	}
 
+	found.Tears = s.Mode == fsm.Forced && HasPoints(s.state) && slices.ContainsFunc(s.state.PointSets(s.Cluster), s.lacksPoint)
+
 	// A disk that its instance's point lacks stays as new as it is.
 	if points := s.forecastPoints(); points.Partial > 0 {
 		found.Skew = points.Loss
 	}
 	return found
+}
+
+// lacksPoint reports whether the failover moves a set that needs a recovery point of all its disks, and has none.
+func (s subject) lacksPoint(set fsm.PointSet) bool {
+	moves := set.Site != s.To && slices.ContainsFunc(set.Volumes, s.moves)
+	return moves && s.state.PointCover(&set, s.To, s.Moment).Gap != ""
 }

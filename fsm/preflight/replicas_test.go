@@ -145,7 +145,7 @@ func TestThePlanSaysHowFarApartRelatedVolumesCanBe(t *testing.T) {
 		s.create(fsm.Volume{ID: id, Replicated: true})
 		s.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: id, Instance: "db"}})
 	}
-	s.wantCheck(fsm.Forced, "consistency", preflight.Passed, "1 instance", "up to 1s apart")
+	s.wantCheck(fsm.Forced, "consistency", preflight.Warning, "1 instance", "lacks a recovery point", "up to 1s apart")
 
 	s.do(fsm.CreateGroupType{Type: fsm.GroupType{ID: "t", Name: "t", Specs: []fsm.KeyValue{{Key: fsm.ConsistentReplication, Value: "<is> True"}}}})
 	s.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "any", Name: "any"}})

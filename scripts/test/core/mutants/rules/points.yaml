@@ -103,7 +103,7 @@
 - name: half-rollback-counts-as-unchanged
   guarantee: G27
   rule: a rollback that has changed a volume stays open
-  new: 'return keptErr == nil || hasKept, err'
+  new: 'return err == nil || hasKept, err'
   tests: [./driverhost/worker TestG27_AnInterrupted]
 
 - name: lagging-replicas-count-as-complete
@@ -112,23 +112,41 @@
   new: 'case !lacksWrites || !set.Split:'
   tests: [./driverhost/worker TestG27_DisksComeBack]
 
-- name: two-changed-disks-stay-torn
+- name: changed-disk-stays-torn
   guarantee: G27
-  rule: two changed disks return to their point
-  new: 'case plan.cover.Choice == fsm.RecoverConsistent && f.replicatedEvenly(set):'
-  tests: [./driverhost/worker TestG27_DisksComeBack]
-
-- name: lagging-disk-counts-as-idle
-  guarantee: G27
-  rule: a replica that lags does not count as unchanged
-  new: 'return !isUneven || true'
+  rule: one changed disk returns its instance to the point
+  new: 'case hasChanged && !lacksPoint && found[0].Changed:'
   tests: [./driverhost/worker TestG27_TheNewestWrites]
 
-- name: failed-rollback-is-staged
+- name: half-rollback-is-left
   guarantee: G27
-  rule: only a finished rollback opens its volumes
-  new: 'if false {'
+  rule: a volume that a try has changed is never released as it is
+  new: 'case len(left) > 0 && (mayLeave || true):'
   tests: [./driverhost/worker TestG27_AnInterrupted]
+
+- name: two-members-return-one-set
+  guarantee: G27
+  rule: a claim holds while its lock does
+  new: 'if !h.Rollback.IsOpen() || !h.Rollback.Shared {'
+  tests: [./fsm TestG27_OneMemberAtATime]
+
+- name: report-without-the-claim
+  guarantee: G27
+  rule: only the member with the claim ends a rollback
+  new: 'if false {'
+  tests: [./fsm TestG27_OneMemberAtATime]
+
+- name: replaced-rollback-changes-hands
+  guarantee: G27
+  rule: a rollback stays with the member that may still work on the one it replaces
+  new: 'if false {'
+  tests: [./fsm TestG27_AReplacedRollback]
+
+- name: instance-starts-before-its-rollback
+  guarantee: G27
+  rule: no instance is recovered before its disks have returned
+  new: 'if ids := w.returningVolumes(&t.server); len(ids) < 0 {'
+  tests: [./api/instances TestG27_]
 
 - name: intact-copy-is-rolled-back
   guarantee: G27
