@@ -30,7 +30,8 @@ type cloud struct {
 	onAct  func(action instances.Action, deliver func() error) error // stands between the member and Nova
 	reject func(fsm.Command) bool                                    // answers Nova with 503
 
-	oldSite fsm.OldSiteState // as a failover finds it
+	oldSite   fsm.OldSiteState  // as a failover finds it
+	rollbacks []fsm.SetRollback // that a failover begins
 
 	movers sync.Map // by run; see [cloud.runStep]
 }
@@ -148,6 +149,9 @@ func (c *cloud) completeFailover(name, host string) {
 		c.do(fsm.MemberDrained{Failover: f.ID, Host: host}, fsm.Assign{Failover: f.ID, Executor: host, Term: 1})
 		cl, _ := c.Applied().Cluster(name)
 		claim, _ := c.Propose(c.t.Context(), "", fsm.Claim{Failover: f.ID, Attempt: 1, Host: host}) // a refusal fails the next command
+		if len(c.rollbacks) > 0 {
+			c.do(fsm.BeginRollbacks{Failover: f.ID, Attempt: 1, ClaimIndex: claim, Rollbacks: c.rollbacks})
+		}
 		c.do(fsm.FailoverCompleted{Failover: f.ID, Attempt: 1, ClaimIndex: claim, OldSite: c.oldSite}, fsm.MemberSwitched{Host: host, Epoch: cl.Epoch + 1, ActiveBackendID: f.Target})
 	}
 }

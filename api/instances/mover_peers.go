@@ -36,6 +36,9 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 	if f, switching := w.state.Unfinished(w.Cluster); switching { // the failover of a volume group
 		return &delay{reason: "failover " + f.ID + " has not ended"}
 	}
+	if ids := w.returningVolumes(&t.server); len(ids) > 0 { //mutant:instance-starts-before-its-rollback
+		return &delay{reason: "volume " + ids[0] + " is returning to its recovery point"}
+	}
 
 	for _, v := range w.otherVolumes(t) {
 		if d := w.delayByCluster(t, &v); d != nil { //mutant:server-moves-before-its-other-cluster

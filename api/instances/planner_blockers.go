@@ -197,13 +197,13 @@ func (p *planner) volumeStaysBlocker(s *Server, v *fsm.Volume) Note {
 		detach + "retype it while that site is active"}
 }
 
-// codeRollingBack marks a server whose volume has yet to return to its recovery point, which a member then finishes.
+// codeRollingBack marks a server whose volume has yet to return to its recovery point, if the recovery cannot wait for that.
 const codeRollingBack = "rolling_back"
 
 // blockedVolumeNote says why a server must not start with a volume or a disk. The alternative may be empty.
 func blockedVolumeNote(v *fsm.Volume, alternative string) Note {
 	if v.Blocked == fsm.CauseRollback {
-		return Note{codeRollingBack, fmt.Sprintf("volume %s is returning to a recovery point: if that lasts, see `lockstep points list %[1]s`", v.ID)}
+		return Note{codeRollingBack, fmt.Sprintf("volume %s has not returned to its recovery point: to see why, run `lockstep points list %[1]s`", v.ID)}
 	}
 	return Note{"volume_lost", fmt.Sprintf("volume %s is blocked, because %s: %srun `lockstep volume accept %[1]s`",
 		v.ID, explain.BlockCauses(v.Blocked.Names()), alternative)}

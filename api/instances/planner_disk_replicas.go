@@ -180,7 +180,7 @@ func diskRemedy(s *Server, problem *DiskError) string {
 // replicaBlockers returns why a server cannot follow its replicated disks.
 func (p *planner) replicaBlockers(c *candidate) []Note {
 	// No consent to other disks helps, because Nova would use the blocked disk that it finds.
-	if i := slices.IndexFunc(c.replicas.records, func(v fsm.Volume) bool { return v.Blocked != 0 }); i >= 0 {
+	if i := slices.IndexFunc(c.replicas.records, func(v fsm.Volume) bool { return p.staysBlocked(&v) }); i >= 0 {
 		return []Note{blockedVolumeNote(&c.replicas.records[i], "")}
 	}
 	if c.replicas.absent != nil {

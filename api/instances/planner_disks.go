@@ -109,7 +109,7 @@ func (p *planner) addVolume(d *disks, s *Server, v *fsm.Volume) {
 		d.localRoot = false
 		d.image = v.ImageMetadata
 	}
-	if stays || v.Blocked != 0 { // Nova would destroy the guest, and then fail to connect the volume
+	if stays || p.staysBlocked(v) { // Nova would destroy the guest, and then fail to connect the volume
 		d.diskBlockers = append(d.diskBlockers, p.volumeStaysBlocker(s, v))
 	}
 	if slices.ContainsFunc(v.ImageMetadata, func(property fsm.Property) bool { return property.Key == tpmProperty }) {

@@ -301,7 +301,7 @@ func (p *planner) whyNotReattached(c *candidate, a fsm.Attachment) string {
 	switch {
 	case former != "":
 		return "Nova lists it for instance " + former + " instead: " + removeMappings(former, []string{v.ID}) + ", and retry"
-	case v.Blocked != 0:
+	case p.staysBlocked(&v):
 		return blockedVolumeNote(&v, "").Message + ", and retry"
 	case isLeftBehind || !p.isStale(a):
 		return "the volume has not failed over: see `lockstep status`"
