@@ -22,7 +22,7 @@ func collectPoints(out chan<- prometheus.Metric, state *fsm.State) {
 
 		stuck := 0
 		for h := range state.PointHistories(cl.Name) {
-			if h.Rollback.IsOpen() && h.Rollback.Problem != "" {
+			if h.Rollback.IsOpen() && h.Rollback.HasFailed() {
 				stuck++
 			}
 		}

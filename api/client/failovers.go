@@ -69,6 +69,9 @@ type Failover struct {
 	// Blocked are the volumes that the switch has promoted, and that wait for an operator's consent.
 	Blocked BlockedVolumes `json:"blocked,omitzero"`
 
+	// Returning has the rollbacks to recovery points that are still open after the switch. Lists leave it out.
+	Returning Returning `json:"returning,omitzero"`
+
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -167,10 +170,14 @@ func (f Failover) Finished() bool {
 	return f.Phase == PhaseDone || f.Phase == PhaseFailed || f.Phase == PhaseAborted
 }
 
-// Partial reports whether the failover is done but left behind or blocked a volume, or left behind
-// a member that is up. A member that is down follows when it returns.
+// Settled reports whether the failover has ended, and all its rollbacks have too, apart from those that are stuck.
+func (f Failover) Settled() bool { return f.Finished() && f.Returning.Count == f.Returning.Stuck }
+
+// Partial reports whether the failover is done but left behind or blocked a volume, could not return an instance to
+// its recovery point, or left behind a member that is up. A member that is down follows when it returns.
 func (f Failover) Partial() bool {
-	volumesUnusable := f.Results.Failed > 0 || f.Blocked.Count > 0
+	missedPoints := f.Returning.Stuck > 0 || (f.Recovery != nil && f.Recovery.Points.Abandoned > 0)
+	volumesUnusable := f.Results.Failed > 0 || f.Blocked.Count > 0 || missedPoints
 	return f.Phase == PhaseDone && (volumesUnusable || slices.ContainsFunc(f.Members, FailoverMember.Stayed))
 }
 
@@ -345,10 +352,10 @@ func (c *Client) WaitFailover(ctx context.Context, id string, after uint64, wait
 }
 
 // FollowFailover yields a failover now, after each change and every two seconds, until it
-// ends. If nodes that have answered before become unreachable, it retries until ctx ends.
+// is [Failover.Settled]. If nodes that have answered before become unreachable, it retries until ctx ends.
 // An error is the last value that it yields.
 func (c *Client) FollowFailover(ctx context.Context, id string) iter.Seq2[Failover, error] {
-	return follow(ctx, c, "/v1/failovers/"+segment(id), func(f Failover) (uint64, bool) { return f.Index, f.Finished() })
+	return follow(ctx, c, "/v1/failovers/"+segment(id), func(f Failover) (uint64, bool) { return f.Index, f.Settled() })
 }
 
 // Failovers yields the failovers of a cluster, newest first. An empty name selects all

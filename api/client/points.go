@@ -17,8 +17,8 @@ const PointClockSkew = time.Minute
 
 // Which data the disks of an instance have after a forced failover.
 const (
-	RecoverConsistent = "consistent" // their recovery point, unless only one disk has changed since
-	RecoverPoint      = "point"      // their recovery point in any case
+	RecoverConsistent = "consistent" // their recovery point
+	RecoverPoint      = "point"      // the same
 	RecoverNewest     = "newest"     // the newest replicated writes of each
 )
 
@@ -142,16 +142,29 @@ type Rollback struct {
 	Failover  string   `json:"failover,omitempty"` // that has begun it
 }
 
+// Returning counts the sets whose volumes a failover has left blocked until they have returned to their points.
+type Returning struct {
+	Count      uint64     `json:"count"`
+	Stuck      uint64     `json:"stuck"`                // of those, the ones whose tries keep failing
+	Unattended bool       `json:"unattended,omitempty"` // no member works on them now
+	Rollbacks  []Rollback `json:"rollbacks"`            // the first 50, the stuck ones before the others
+}
+
 // FailoverPoints counts what a forced failover has done with the sets of disks that belong together.
 type FailoverPoints struct {
 	Returned uint64    `json:"returned,omitempty"` // to a recovery point; their later writes are kept
 	OldestAt time.Time `json:"oldest_at,omitzero"` // of those points
 
 	Complete   uint64 `json:"complete,omitempty"`    // all their writes had arrived
-	OneChanged uint64 `json:"one_changed,omitempty"` // at most one disk had changed since the point
+	OneChanged uint64 `json:"one_changed,omitempty"` // no disk had changed since the point
 	Newest     uint64 `json:"newest,omitempty"`      // the newest writes were chosen
 	Uncovered  uint64 `json:"uncovered,omitempty"`   // they had no point, or it lacked a disk
-	Unfinished uint64 `json:"unfinished,omitempty"`  // their rollback continued after the switch
+	Unfinished uint64 `json:"unfinished,omitempty"`  // they are still returning, or their end is not recorded
+
+	// Abandoned counts those that are in use without having returned: a disk lacked the point at the storage, or an
+	// operator has accepted one. NamedAbandoned has the first of these sets.
+	Abandoned      uint64   `json:"abandoned,omitempty"`
+	NamedAbandoned []string `json:"named_abandoned,omitempty"`
 
 	Before     time.Time `json:"before,omitzero"`       // as requested in [FailoverRequest].Point
 	NotEarlier uint64    `json:"not_earlier,omitempty"` // they had no point from before that time, and count above too

@@ -118,6 +118,13 @@ components:
         blocked?:
           is: {record: {count: number, volumes: [{record: {id: text, causes: [text]}}]}}
           description: Volumes that the switch has promoted, and blocked until an operator accepts them. It names the first 50.
+        returning?:
+          description: Sets of disks that are blocked until they have returned to their recovery points. Lists leave it out.
+          record:
+            count: number
+            stuck: {is: number, description: Those whose tries keep failing.}
+            unattended?: {const: true, description: No member works on them now.}
+            rollbacks: {is: [rollback], description: "The first 50, the stuck ones before the others."}
         changed_snapshot_count?: {is: number, description: Snapshots that the switch has promoted with other bytes.}
         changed_snapshots?: {is: [text], description: The IDs of the first 20.}
         damage_risk?: damage_risk

@@ -122,9 +122,11 @@ components:
         returned?: {is: number, description: To a recovery point. Their later writes are kept.}
         oldest_at?: {type: string, format: date-time, description: Of those points.}
         complete?: {is: number, description: All their writes had arrived.}
-        one_changed?: {is: number, description: At most one disk had changed since the point.}
+        one_changed?: {is: number, description: No disk had changed since the point.}
         newest?: {is: number, description: The newest writes were chosen.}
         uncovered?: {is: number, description: "They had no point, or it lacked a disk."}
-        unfinished?: {is: number, description: Their rollback continued after the switch.}
+        unfinished?: {is: number, description: "They are still returning, or their end is not recorded."}
+        abandoned?: {is: number, description: "They are in use without having returned: a disk lacked the point, or an operator has accepted one."}
+        named_abandoned?: {is: [text], description: The first of those sets.}
         before?: {type: string, format: date-time, description: The `point` of the request.}
         not_earlier?: {is: number, description: "They had no point from before that time, and count above too."}

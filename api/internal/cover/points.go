@@ -134,7 +134,7 @@ func addRollbacks(status *client.PointStatus, h *fsm.PointHistory) {
 func RollbackOf(h *fsm.PointHistory) client.Rollback {
 	r := h.Rollback
 	return client.Rollback{
-		Set: h.Set, Point: r.Point, KeptAs: r.KeepAs, Remaining: append([]string{}, r.Volumes...), Problem: r.Problem, Failover: r.Failover,
+		Set: h.Set, Point: r.Point, KeptAs: r.KeepAs, Remaining: append([]string{}, r.Volumes...), Problem: explain.RollbackProblem(r), Failover: r.Failover,
 	}
 }
 

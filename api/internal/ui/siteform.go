@@ -328,6 +328,9 @@ func (f *siteFailoverForm) request(ctx context.Context, c *client.Client) error 
 				return // the next request says what is wrong
 			}
 			m.Begun.Phase = now.Phase
+			if now.Finished() {
+				return // its rollbacks need not delay another cluster
+			}
 		}
 	})
 

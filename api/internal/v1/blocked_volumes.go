@@ -27,12 +27,19 @@ func blockedIn(state *fsm.State, cluster string) (all client.BlockedVolumes) {
 	return all
 }
 
-// blockedBy returns the volumes that a failover has blocked.
-func blockedBy(f *fsm.Failover) client.BlockedVolumes {
-	all := client.BlockedVolumes{Count: f.BlockedCount}
+// blockedBy returns the volumes that a failover has blocked until an operator accepts them. A record of log format 7
+// also has those that only had to return to a point. If they have displaced others from it, the present blocks count.
+func blockedBy(state *fsm.State, f *fsm.Failover) (all client.BlockedVolumes) {
 	for _, v := range f.Blocked {
-		all.Volumes = append(all.Volumes, client.BlockedVolume{ID: v.ID, Causes: v.Causes})
+		if !explain.OnlyRollback(v.Causes) {
+			all.Volumes = append(all.Volumes, client.BlockedVolume{ID: v.ID, Causes: v.Causes})
+		}
 	}
+	returning := uint64(len(f.Blocked) - len(all.Volumes))
+	if returning > 0 && f.BlockedCount > uint64(len(f.Blocked)) {
+		return blockedIn(state, f.Cluster)
+	}
+	all.Count = f.BlockedCount - returning
 	return all
 }
 

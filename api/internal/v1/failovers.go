@@ -322,7 +322,7 @@ func (h *Handlers) showFailover(x *web.Exchange) error {
 	x.AskPresence()
 	err := h.await(x, func(state *fsm.State, index uint64) bool {
 		f, ok := findFailover(state, id)
-		return !ok || f.Phase.Terminal() || f.Index > index
+		return !ok || f.Index > index || (f.Phase.Terminal() && !state.AwaitsRollbacks(&f))
 	})
 	if err != nil {
 		return err

@@ -89,6 +89,8 @@ type failoverView struct {
 
 	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
 
+	Returning client.Returning `json:"returning,omitzero"` // lists and events leave it out
+
 	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
 	// leave it out.
 	Record json.RawMessage `json:"record,omitempty"`
@@ -114,7 +116,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Naming: naming,
 	}
 
-	v.Blocked = blockedBy(f)
+	v.Blocked = blockedBy(t.State, f)
 	if r, ok := t.RunOfFailover(f.ID); ok {
 		v.Run = r.ID
 	}
@@ -172,6 +174,7 @@ func (t viewContext) moment(f *fsm.Failover) *client.Moment {
 func (t viewContext) withRecord(f *fsm.Failover) (v failoverView, err error) {
 	v = t.failover(f)
 	v.Now = t.moment(f)
+	v.Returning = returningAfter(t.State, f)
 	v.Unverified, _ = unverifiedVolumes(t.State, f, t.sees, "", maxNamedUnverified)
 	if v.Runs, err = runsOf(t.State, f.ID); err != nil {
 		return v, err

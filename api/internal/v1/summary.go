@@ -75,7 +75,7 @@ func summaryOf(state *fsm.State, f *fsm.Failover) *client.FailoverSummary {
 	record := client.Failover{Contact: contactOf(f), Recovery: web.RecoveryOf(f)}
 	summary.Lag, _ = record.LostWrites()
 	hasExceptions := record.Recovery != nil && (record.Recovery.ExceptionCount > 0 || record.Recovery.Unmeasured)
-	summary.MayLoseMore = hasExceptions || f.BlockedCount > 0 || f.ChangedSnapshotCount > 0 || f.DamageRisk.Volumes > 0
+	summary.MayLoseMore = hasExceptions || blockedBy(state, f).Count > 0 || f.ChangedSnapshotCount > 0 || f.DamageRisk.Volumes > 0
 	return summary
 }
 

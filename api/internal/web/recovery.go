@@ -24,10 +24,15 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 		InconsistentGroups:  r.InconsistentGroups,
 	}
 
+	// The rollbacks end after the switch.
 	p := r.Points
+	ends := f.Rollbacks
 	v.Points = client.FailoverPoints{
-		Returned: p.Returned, OldestAt: p.OldestAt.Time(), Complete: p.Complete, OneChanged: p.OneChanged, Newest: p.Newest,
-		Uncovered: p.Uncovered, Unfinished: p.Unfinished, Before: f.Moment.Before.Time(), NotEarlier: p.NotEarlier,
+		Returned: p.Returned + ends.Returned, OneChanged: p.OneChanged + ends.Unchanged,
+		Abandoned: ends.Abandoned, NamedAbandoned: ends.NamedAbandoned,
+		Unfinished: p.Unfinished - min(p.Unfinished, ends.Returned+ends.Unchanged+ends.Abandoned),
+		OldestAt:   p.OldestAt.Time(), Complete: p.Complete, Newest: p.Newest, Uncovered: p.Uncovered,
+		Before: f.Moment.Before.Time(), NotEarlier: p.NotEarlier,
 	}
 
 	// Without a reported recovery point, estimate it from the lag at the last contact. Disks that were rolled back

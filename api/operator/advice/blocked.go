@@ -56,10 +56,6 @@ func describeBlocked(v client.BlockedVolume) string {
 func blockedNotes(f client.Failover) (notes []string) {
 	named := f.Blocked.Volumes[:min(len(f.Blocked.Volumes), namedBlocked)]
 	for _, v := range named {
-		if explain.OnlyRollback(v.Causes) {
-			notes = append(notes, fmt.Sprintf("volume %[1]s was still returning to a recovery point; to check, type: lockstep points list %[1]s", v.ID))
-			continue
-		}
 		notes = append(notes, fmt.Sprintf("volume %[1]s was blocked, because %[2]s; to use it, type: lockstep volume accept %[1]s",
 			v.ID, explain.BlockCauses(v.Causes)))
 	}

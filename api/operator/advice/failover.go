@@ -27,6 +27,8 @@ func Failover(f client.Failover) Sentence {
 		return say(Bad, "The failover failed: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)
 	case Unneeded(f):
 		return say(Good, "%s was already active at %s: nothing has changed.", f.Subject(), f.SiteName(f.Target))
+	case !f.Settled():
+		return say(Busy, "%s switched to %s in %s: %s.", f.Subject(), f.SiteName(f.Target), took, Returning(f))
 	case f.Partial():
 		return say(Warn, "%s switched to %s in %s, but not everything failed over.", f.Subject(), f.SiteName(f.Target), took)
 	}

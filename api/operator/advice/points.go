@@ -3,6 +3,7 @@ package advice
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -150,6 +151,71 @@ func PointStakes(recovery string, before time.Time) (lines []string) {
 	return lines
 }
 
+// Returning says how far the rollbacks after a failover are, or returns "" once all have ended.
+func Returning(f client.Failover) string {
+	r := f.Returning
+	if r.Count == 0 {
+		return ""
+	}
+	text := explain.Count(r.Count, "instance") + " still returning to recovery points"
+	if f.Recovery != nil {
+		p := f.Recovery.Points
+		total := max(p.Returned+p.OneChanged+p.Abandoned+p.Unfinished, r.Count)
+		text = fmt.Sprintf("%d of %s back at their recovery points", total-r.Count, explain.Count(total, "instance"))
+	}
+	if r.Stuck > 0 {
+		text += fmt.Sprintf(", %d failing", r.Stuck)
+	}
+	if r.Unattended {
+		text += ", waiting for a member that can reach the storage"
+	}
+	return text
+}
+
+// MissedPoints names the instances that a failover could not return to their recovery points, or returns "".
+func MissedPoints(f client.Failover) string {
+	count := f.Returning.Stuck
+	var sets []string
+	for _, r := range stuckRollbacks(f) {
+		sets = append(sets, r.Set)
+	}
+	if f.Recovery != nil {
+		count += f.Recovery.Points.Abandoned
+		sets = append(sets, f.Recovery.Points.NamedAbandoned...)
+	}
+	if count == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s not at a recovery point (%s)", explain.Count(count, "instance"), someSets(sets, count))
+}
+
+func stuckRollbacks(f client.Failover) []client.Rollback {
+	return f.Returning.Rollbacks[:min(uint64(len(f.Returning.Rollbacks)), f.Returning.Stuck)]
+}
+
+// someSets lists the first of a number of sets.
+func someSets(sets []string, count uint64) string {
+	named := sets[:min(len(sets), namedBlocked)]
+	text := strings.Join(named, ", ")
+	if more := count - uint64(len(named)); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
+}
+
+// returningNotes says which instances are still blocked after a failover, and why.
+func returningNotes(f client.Failover) (notes []string) {
+	stuck := stuckRollbacks(f)
+	for _, r := range stuck[:min(len(stuck), namedBlocked)] {
+		notes = append(notes, fmt.Sprintf("%s cannot return to its recovery point, so its disks are blocked: %s; "+
+			"the members keep trying; to check, type: lockstep points list %[1]s", r.Set, r.Problem))
+	}
+	if f.Returning.Count > uint64(min(len(stuck), namedBlocked)) {
+		notes = append(notes, Returning(f)+"; the others are blocked; to list them, type: lockstep points status "+f.ClusterName())
+	}
+	return notes
+}
+
 // pointNotes says what a failover has done with the disks that belong together.
 func pointNotes(f client.Failover) (notes []string) {
 	p := f.Recovery.Points
@@ -162,10 +228,14 @@ func pointNotes(f client.Failover) (notes []string) {
 	note(p.Returned, "returned to a recovery point, the oldest from %s; the writes after it are kept: list them with '%s', "+
 		"rescue them with 'lockstep points copy INSTANCE POINT', and then use 'lockstep points discard INSTANCE POINT'",
 		explain.Clock(p.OldestAt), status)
-	note(p.Unfinished, "had not returned to a recovery point at the switch, and stayed blocked until then; to check, type: %s", status)
+	if f.Returning.Count == 0 {
+		note(p.Unfinished, "had yet to return to a recovery point after the switch; to check, type: %s", status)
+	}
+	note(p.Abandoned, "did not return to a recovery point, and may have disks that do not match: %s; "+
+		"the storage lacked the point, or an operator has accepted a disk", someSets(p.NamedAbandoned, p.Abandoned))
 	note(p.NotEarlier, "had no recovery point from before %s, and recovered with later data", explain.Clock(p.Before))
 	note(p.Complete, "needed no recovery point, because all writes had arrived")
-	note(p.OneChanged, "kept the newest writes, because at most one disk had changed since the recovery point")
+	note(p.OneChanged, "needed no rollback, because no disk had changed since the recovery point")
 	note(p.Newest, "kept the newest writes of each disk, as chosen")
 	note(p.Uncovered, "had no recovery point of all disks")
 	return notes

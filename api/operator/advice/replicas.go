@@ -125,7 +125,7 @@ func (s Site) Replicas() string {
 // apart related volumes can be. The notes have no final period.
 func RecoveryNotes(f client.Failover) []string {
 	r := f.Recovery
-	notes := append(blockedNotes(f), changedSnapshotNotes(f)...)
+	notes := slices.Concat(returningNotes(f), blockedNotes(f), changedSnapshotNotes(f))
 
 	if warning := damageWarning(f.DamageRisk); warning != "" {
 		notes = append(notes, warning)

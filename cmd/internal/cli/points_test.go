@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -90,5 +91,49 @@ func TestOnlyAShorterHistoryNeedsConsent(t *testing.T) {
 		"--history 1d": term.ExitUsage, "--history off": term.ExitUsage, "--hold=false": term.ExitUsage,
 	} {
 		s.expect("points set c "+flags, code, nil)
+	}
+}
+
+func TestAFailoverIsWatchedUntilItsVolumesAreUsable(t *testing.T) {
+	t.Parallel()
+	stuck := client.Rollback{Set: "i2", Remaining: []string{"v"}, Problem: "the pool is full"}
+	for name, test := range map[string]struct {
+		last   client.Returning
+		points client.FailoverPoints
+		code   int
+		want   map[string]int
+	}{
+		"all return": {points: client.FailoverPoints{Returned: 2}, want: map[string]int{"2 instances returned to a recovery point": 1}},
+		"one is stuck": {
+			last: client.Returning{Count: 1, Stuck: 1, Rollbacks: []client.Rollback{stuck}}, points: client.FailoverPoints{Returned: 1, Unfinished: 1},
+			code: term.ExitPartly, want: map[string]int{"i2 cannot return": 1, "pool": 1, "(i2)": 1},
+		},
+		"one lacks its point": {
+			points: client.FailoverPoints{Returned: 1, Abandoned: 1, NamedAbandoned: []string{"i2"}},
+			code:   term.ExitPartly, want: map[string]int{"(i2)": 1},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var reads atomic.Uint64
+			mux := http.NewServeMux()
+			mux.HandleFunc("GET /v1/failovers/f1", func(w http.ResponseWriter, _ *http.Request) {
+				f := client.Failover{
+					ID: "f1", Cluster: "c", From: "default", Target: "site-b", Mode: client.Forced, Phase: client.PhaseDone, Attempt: 1,
+					Index: reads.Add(1), Returning: test.last, Recovery: &client.FailoverRecovery{Points: test.points},
+				}
+				if f.Index < 4 {
+					f.Returning = client.Returning{Count: 2}
+					f.Recovery.Points = client.FailoverPoints{Unfinished: 2}
+				}
+				w.Header().Set("Content-Type", "application/json")
+				_ = json.NewEncoder(w).Encode(f)
+			})
+			server := httptest.NewServer(mux)
+			t.Cleanup(server.Close)
+
+			test.want["0 of 2 instances back at their recovery points"] = 1
+			screens{t, server.URL}.expect("history failovers watch f1", test.code, test.want)
+		})
 	}
 }

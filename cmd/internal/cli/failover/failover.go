@@ -26,7 +26,8 @@ A forced failover assumes that the active site is lost, and loses writes that we
 yet replicated. If both sites work, use 'lockstep switchover', which loses no data.
 
 An instance with several disks returns to its newest recovery point, and its later
-writes are kept. --point selects earlier points, and --recovery newest uses none.
+writes are kept. That follows the switch, and --wait ends only once the volumes are
+usable. --point selects earlier points, and --recovery newest uses none.
 
 Nova instances keep their old storage connections, even after a reboot. Add --instances
 to recover the instances too. Only compute hosts named by --lost-host, --hosts-off or

@@ -101,6 +101,8 @@ func (m *move) fillFromOutcome() {
 		m.markRunning("its run has not ended")
 	case !f.Finished():
 		m.markRunning(advice.Progress(f))
+	case !f.Settled() && (m.Run == nil || !m.Run.Asked.Servers):
+		m.markRunning(advice.Returning(f))
 	case f.Partial():
 		m.Result = resultPartly
 		m.Why = laggards(f, firstFailed(f))

@@ -58,7 +58,10 @@ func (p *picture) show(f client.Failover, elapsed time.Duration) {
 
 	rows = append(rows, blankRow)
 	rows = append(rows, p.memberRows(f, sinceAnswer)...)
-	if !f.Finished() {
+	if text := advice.Returning(f); text != "" && f.Finished() {
+		rows = append(rows, blankRow, term.Row{Before: "  " + text})
+	}
+	if !f.Settled() {
 		for _, line := range p.warning {
 			rows = append(rows, term.Row{Word: line, Colour: term.Red})
 		}

@@ -31,8 +31,15 @@ func newProgress(a *term.App) progress {
 // redraw is the interval at which the times in a picture advance.
 const redraw = 200 * time.Millisecond
 
-// follow shows a failover until it ends, and returns its last known record.
+// follow shows a failover until it ends and its volumes are usable, and returns its last known record.
 func follow(ctx context.Context, c *client.Client, last client.Failover, p progress) (client.Failover, error) {
+	return followUntil(ctx, c, last, p, client.Failover.Settled)
+}
+
+// followUntil is [follow] with another end.
+func followUntil(
+	ctx context.Context, c *client.Client, last client.Failover, p progress, hasEnded func(client.Failover) bool,
+) (client.Failover, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	changes := make(chan change)
 	go changesOf(ctx, c, last.ID, changes)
@@ -64,8 +71,13 @@ func follow(ctx context.Context, c *client.Client, last client.Failover, p progr
 		if last.Phase == client.PhasePreparing { // only its run knows whether it will begin
 			return last, nil
 		}
+
+		// One large rollback may take long. Its member ends it if it makes no progress.
+		if last.Finished() && !last.Returning.Unattended {
+			term.NoteProgress(ctx)
+		}
 		p.show(last, time.Since(begin))
-		if last.Finished() {
+		if hasEnded(last) {
 			return last, nil
 		}
 	}
@@ -94,6 +106,9 @@ type lines struct {
 	w      *term.Screen
 	phase  string
 	states map[string]string // by host
+
+	returning   string // the last line about the rollbacks
+	returningAt time.Duration
 }
 
 func (l *lines) show(f client.Failover, elapsed time.Duration) {
@@ -115,6 +130,18 @@ func (l *lines) show(f client.Failover, elapsed time.Duration) {
 			state += ": the failover continues when its lease has expired"
 		}
 		l.w.Printf("%s  %s  %s\n", at, m.Host, state)
+	}
+	l.showReturning(f, elapsed)
+}
+
+// showReturning prints how far the rollbacks are if that has changed, at most once per progressInterval.
+func (l *lines) showReturning(f client.Failover, elapsed time.Duration) {
+	text := advice.Returning(f)
+	isDue := l.returning == "" || elapsed-l.returningAt >= progressInterval
+	if f.Finished() && text != "" && text != l.returning && isDue {
+		l.returning = text
+		l.returningAt = elapsed
+		l.w.Printf("%7.3fs  %s  %s\n", elapsed.Seconds(), f.Subject(), text)
 	}
 }
 

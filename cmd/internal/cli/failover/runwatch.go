@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -48,7 +49,15 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 
 		for _, s := range advice.StepsIn(r, client.StepRunning) {
 			if s.Stage == client.StageFailover {
-				_, _ = follow(ctx, c, client.Failover{ID: r.Failover}, j) // only for its phases: the run has the outcome
+				_, _ = followUntil(ctx, c, client.Failover{ID: r.Failover}, j, client.Failover.Finished) // the run has the outcome
+			}
+		}
+
+		// A run that recovers instances waits for their rollbacks by itself.
+		hasSwitched := slices.ContainsFunc(advice.StepsIn(r, client.StepDone), func(s client.RunStep) bool { return s.Stage == client.StageFailover })
+		if hasSwitched && !r.Asked.Servers {
+			if _, err := follow(ctx, c, client.Failover{ID: r.Failover}, j); err != nil && !term.Missing(err) {
+				return err
 			}
 		}
 	}
@@ -68,7 +77,9 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 func (j *journal) show(f client.Failover, elapsed time.Duration) {
 	if f.Run == "" || !f.Finished() {
 		j.phases.show(f, elapsed)
+		return
 	}
+	j.showReturning(f, time.Since(j.begin))
 }
 
 // note prints what has changed. On the first call, it omits the instances that need nothing more.

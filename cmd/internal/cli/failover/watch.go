@@ -52,6 +52,8 @@ func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover
 	if err != nil {
 		status := "is still " + last.Phase + "; it continues"
 		switch {
+		case last.Finished():
+			status = "has switched, with " + advice.Returning(last) + "; that continues"
 		case leaderless:
 			status = "was " + last.Phase + " when it was last seen; it continues once there is a leader"
 		case !errors.Is(err, term.ErrDeadline) && !errors.Is(ctx.Err(), context.Canceled):
@@ -147,6 +149,9 @@ func laggards(f client.Failover, volumesNote string) string {
 	}
 	if f.Blocked.Count > 0 {
 		parts = append(parts, explain.Count(f.Blocked.Count, "blocked volume"))
+	}
+	if missed := advice.MissedPoints(f); missed != "" {
+		parts = append(parts, missed)
 	}
 	for _, m := range f.Members {
 		if m.Stayed() {

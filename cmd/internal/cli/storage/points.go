@@ -104,8 +104,8 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 
 func printPointPolicy(w *term.Screen, s client.PointStatus) {
 	meanings := map[string]string{
-		client.RecoverConsistent: "disks return to their point, unless only one has changed since",
-		client.RecoverPoint:      "disks always return to their point",
+		client.RecoverConsistent: "disks return to their point",
+		client.RecoverPoint:      "disks return to their point",
 		client.RecoverNewest:     "each disk keeps its newest writes, so disks may not match",
 	}
 	interval := s.Interval
