@@ -136,5 +136,9 @@ class PointSteps:
         counts = f"the kept writes have {kept} records, and the point {found}"
         expect(all(later >= earlier for later, earlier in zip(kept, found, strict=True)), counts)
         expect(self.cloud.ceph.mirroring == "snapshot" or not is_consistent(kept), counts)
+
+        _, failover = self.console.type("history", "failovers", "show", "latest")
+        points = failover["recovery"]["points"]
+        expect(points.get("returned", 0) > 0 and "returning" not in failover, f"the failover has counted {points}")
         self.set_policy("--interval", "auto")
         say(f"ok   the recovered guest has {found} records on its disks; their replicas had {kept}, which are kept")
