@@ -193,11 +193,9 @@ type Evacuation struct {
 const maxCalls = 16
 
 // forEachParallel calls do for all items, several at once, and waits for them.
-func forEachParallel[T any](items []T, do func(T)) { forEachLimited(items, maxCalls, do) }
-
-func forEachLimited[T any](items []T, atOnce int, do func(T)) {
+func forEachParallel[T any](items []T, do func(T)) {
 	var calls sync.WaitGroup
-	slots := make(chan struct{}, atOnce)
+	slots := make(chan struct{}, maxCalls)
 	for _, item := range items {
 		slots <- struct{}{}
 		calls.Go(func() {

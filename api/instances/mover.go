@@ -70,6 +70,9 @@ func (w *stepWorker) isAmended() bool {
 // work runs the step until it has ended, or the run is amended.
 func (w *stepWorker) work(ctx context.Context) error {
 	task := w.task
+	defer w.jobs.goroutines.Wait()
+	w.lock()
+	defer w.unlock()
 
 	// Every step looks for its servers again, because tenants attach volumes during a run.
 	if err := w.awaitControlPlane(ctx); err != nil {
@@ -138,6 +141,12 @@ type stepWorker struct {
 
 	busyServers []string // of all clusters of the site; see checkServersIdle
 
+	owner chan struct{} // the lock; see mover_jobs.go
+	jobs  jobQueue
+
+	hostFailures hostFailures
+	forcedDown   map[string]*forceDownRequest // by host
+
 	throttle           throttle
 	readsSingly        bool                               // see mover_polling.go
 	recheckAfter       time.Duration                      // in this round; see skipRounds
@@ -151,6 +160,8 @@ type stepWorker struct {
 	networkCheck        *networkCheck // nil unless one runs
 
 	surveyedAt     time.Time // when Nova first answered
+	novaAPI        responsiveness
+	novaLists      responsiveness
 	placement      serviceHealth
 	keystone       serviceHealth
 	novaFault      string    // why the whole step waits
@@ -189,6 +200,9 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 		began:        time.Now(),
 		requests:     requests,
 
+		owner:             make(chan struct{}, 1),
+		hostFailures:      hostFailures{},
+		forcedDown:        map[string]*forceDownRequest{},
 		reachabilityNoted: map[string]bool{},
 	}
 }
@@ -277,7 +291,7 @@ func (w *stepWorker) recordedServers(cluster string) []fsm.RunServer {
 
 func (w *stepWorker) trackServer(s *Server) *trackedServer {
 	record, _ := w.run.Server(s.ID)
-	t := &trackedServer{RunServer: record, committed: record, tries: map[Action]int{}, mayStayOff: w.mayStayOff}
+	t := &trackedServer{RunServer: record, committed: record, tries: map[Action]int{}, request: &sentRequest{}, mayStayOff: w.mayStayOff}
 	t.observe(*s)
 	w.tracked = append(w.tracked, t)
 	w.byID[s.ID] = t

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -20,6 +21,8 @@ const (
 	requestTimeout = 30 * time.Second
 	// unansweredEvacuationTimeout is longer, because Nova would accept a second evacuation during the first.
 	unansweredEvacuationTimeout = 2 * time.Minute
+	// maxIntentAge is how long a decision may wait for its round. It outlasts one list of hosts while a cell is down.
+	maxIntentAge = 2 * time.Minute
 	// offloadTimeout is how long Nova may take to clear the host of an offloaded server, which it does after the
 	// task has ended. If Placement fails in between, it never does.
 	offloadTimeout = 3 * time.Minute
@@ -36,6 +39,9 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 	action, err := w.decideAction(ctx, t, next)
 	if err != nil {
 		t.lastErr = err // unless Nova has refused, a later round tries again
+	}
+	if err != nil && t.job.isOverdue {
+		t.setbacks++
 	}
 
 	switch {
@@ -56,7 +62,7 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 		t.State = inProgress
 		t.Problem = ""
 		if t.tries[action] > 0 { // Nova has accepted it before, and has then failed
-			t.Problem = fmt.Sprintf("%.1000s", t.withCause(string(action)+" has failed, and is retried"))
+			t.Problem = t.retryProblem(action)
 		}
 		t.Sent = string(action)
 		t.SentAt = fsm.TimeOf(time.Now())
@@ -64,7 +70,7 @@ func (w *stepWorker) prepareAction(ctx context.Context, t *trackedServer, inProg
 	}
 }
 
-// recordDestination records where the intended action takes a server. After a failure it tries another host.
+// recordDestination records where the intended action takes a server.
 func (w *stepWorker) recordDestination(t *trackedServer) {
 	if t.intent == Reset {
 		return
@@ -74,11 +80,6 @@ func (w *stepWorker) recordDestination(t *trackedServer) {
 		return
 	}
 
-	// An evacuation that was reset may still arrive at its host, where it cannot start a second guest.
-	if t.destination.Host != "" && t.tries[t.intent] > 0 && t.tries[Reset] == 0 {
-		w.ledger.Shun(t.ID)
-		w.reassess(t)
-	}
 	t.NewHost = t.destination.Host
 	if t.intent == Evacuate && t.changesZone {
 		t.LostZone = w.hosts.byName[t.server.Host].Zone
@@ -93,6 +94,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		if err := w.reloadServer(ctx, t); err != nil {
 			return noAction, err
 		}
+		w.noteRequestEnd(ctx, t)
 	}
 	if t.server.State == Deleted {
 		return noAction, w.finishDeleted(ctx, t)
@@ -114,6 +116,9 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		return noAction, nil
 	}
 	if w.novaIsBusy(t) {
+		if !touchedByRun(t) && !w.hostLost(t.server.Host) { // the task is its owner's, and may take long
+			w.skipRounds(t)
+		}
 		return w.decideReset(ctx, t)
 	}
 	if isChanging, err := w.awaitsVolumeChange(ctx, t); err != nil || isChanging {
@@ -130,6 +135,7 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 	}
 
 	// The server is idle, so the step's table says what comes next.
+	admittedFor := t.plannedHost
 	action := next(t)
 	switch {
 	case action == verify:
@@ -137,14 +143,15 @@ func (w *stepWorker) decideAction(ctx context.Context, t *trackedServer, next ne
 		err := w.verifyAttachments(ctx, t)
 		w.noteForeignVolume(t)
 		return noAction, err
-	case t.inBackoff(action), w.beginsTierWait(t, action):
+	case t.beginsBackoff(action), w.beginsTierWait(t, action):
 		return noAction, nil
 	}
-	return w.checkAction(ctx, t, action)
+	return w.checkAction(ctx, t, action, admittedFor)
 }
 
-// checkAction returns an action if Nova and the storage are ready for it, and otherwise noAction.
-func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action Action) (Action, error) {
+// checkAction returns an action if Nova and the storage are ready for it, and otherwise noAction. The server has
+// its place in the rounds for the host admittedFor.
+func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action Action, admittedFor string) (Action, error) {
 	if action.choosesHost() {
 		if err := w.checkDestination(ctx, t); err != nil {
 			return noAction, err
@@ -163,6 +170,16 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 		}
 	}
 
+	// A server that goes to another host needs a place there. Among avoided hosts it would change forever.
+	if action.choosesHost() {
+		w.replaceFailingHost(t, action)
+	}
+	if t.done || (t.plannedHost != admittedFor && !w.avoidsHost(t.plannedHost)) {
+		t.Mark = markBefore
+		t.isUnderWay = false
+		return noAction, nil
+	}
+
 	// The ports and the disks come last, because an earlier evacuation may still have been using them.
 	isReady, err := w.preparePorts(ctx, t, action)
 	if isReady {
@@ -176,7 +193,7 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 }
 
 func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
-	s, err := w.Compute.Server(ctx, t.ID)
+	s, err := w.reads().Server(ctx, t.ID)
 	if err != nil {
 		return err
 	}
@@ -230,34 +247,45 @@ func showsEffect(s *Server, action Action) bool {
 // sendAction sends a committed intent to Nova.
 func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next nextAction) {
 	action := t.intent
-	t.intent = noAction
-	if action == noAction || ctx.Err() != nil {
+	defer func() { t.intent = noAction }()
+	if ctx.Err() != nil {
 		return
 	}
 
 	// The intent is committed, but nothing was sent yet. If it is dropped here, no request is in flight.
-	if !w.isStillNeeded(ctx, t, action, next) {
+	if w.isIntentOutdated(t) || !w.isStillNeeded(ctx, t, action, next) {
 		t.clearRequestInFlight()
 		return
 	}
 	if t.tries[action] >= maxTries+t.spareTries {
 		t.clearRequestInFlight()
 		t.fail(fmt.Sprintf("%s has failed %d times or more", action, maxTries))
-		t.transientFault = t.withCause(string(action) + " has failed, and is retried")
+		t.transientFault = t.retryProblem(action)
 		return
 	}
 
-	sentAt := time.Now()
+	w.throttle.noteRequest(t, action)
 	err := w.callNova(ctx, t, action)
-	t.request = sentRequest{action: action, stage: requestAnswered, sentAt: sentAt, took: time.Since(sentAt)}
+	w.throttle.judgeAnswer(t.request, err)
 	t.recordResponse(action, err)
+
+	hasShares := false
+	if errors.Is(err, ErrNotNow) {
+		w.unlocked(func() { hasShares = w.hasShares(ctx, t.ID) })
+	}
 	switch {
 	case err == nil, t.done:
-	case errors.Is(err, ErrNotNow) && w.hasShares(ctx, t.ID):
+	case hasShares:
 		t.finish(fsm.ServerBlocked, shareBlocker().Message)
 	default:
 		w.postpone(t, fmt.Sprintf("%s: %v", action, err))
 	}
+}
+
+// isIntentOutdated reports whether an intent has waited too long, or the peer runs have changed since the decision.
+func (w *stepWorker) isIntentOutdated(t *trackedServer) bool {
+	isOld := time.Since(t.SentAt.Time()) > maxIntentAge
+	return t.done || isOld || w.delayOf(t) != nil || !slices.Equal(t.sharedWith, w.sharingRuns(t))
 }
 
 // isStillNeeded decides again after the commit of an intent. Before it, this node may not have known the
@@ -290,6 +318,15 @@ func (t *trackedServer) recordResponse(action Action, err error) {
 		if action != Evacuate { // see decideEvacuation
 			t.clearRequestInFlight()
 		}
+		if action.choosesHost() {
+			t.triedHostWith = action
+		}
+	default: // a single lost request says nothing about the server, and may have had its effect
+		t.unanswered++
+		t.setbacks = max(t.setbacks, t.unanswered-1)
+		if t.unanswered <= maxTries {
+			t.progressAt = t.requestedAt
+		}
 	}
 }
 
@@ -298,10 +335,10 @@ func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Acti
 		return fmt.Errorf("%w: %w", ErrNotNow, err)
 	}
 	if nova, ok := w.Compute.(DeletionFinisher); ok && action == Delete && t.server.isBeingDeleted() {
-		return nova.FinishDeletion(ctx, t.ID)
+		return w.await(func() error { return nova.FinishDeletion(ctx, t.ID) })
 	}
 	if deleter, ok := w.Compute.(Deleter); ok && action == Delete {
-		return deleter.DeleteKeepingVolumes(ctx, t.ID)
+		return w.await(func() error { return deleter.DeleteKeepingVolumes(ctx, t.ID) })
 	}
 
 	if action.changesVolume() {
@@ -313,7 +350,7 @@ func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Acti
 	to := t.destination
 	to.Stopped = action == Evacuate && t.StaysOff && t.tries[Evacuate] == 0 // an older nova-compute may be why it failed
 	if !ok || !action.choosesHost() || (to.Host == "" && !to.Stopped) {
-		return w.Compute.Act(ctx, t.ID, action)
+		return w.await(func() error { return w.Compute.Act(ctx, t.ID, action) })
 	}
-	return placer.Place(ctx, t.ID, action, to)
+	return w.await(func() error { return placer.Place(ctx, t.ID, action, to) })
 }

@@ -1,6 +1,7 @@
 package instances
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,7 +11,7 @@ import (
 
 // verifyAttachments ends a server as followed if Nova itself names attachments that are complete and current.
 func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) error {
-	used, err := w.Compute.Attachments(ctx, t.ID)
+	used, err := w.reads().Attachments(ctx, t.ID)
 	if err != nil {
 		return err
 	}
@@ -26,7 +27,8 @@ func (w *stepWorker) verifyAttachments(ctx context.Context, t *trackedServer) er
 		t.Way = fsm.WayEvacuate // a later verdict has seen only its new host
 	}
 	t.NewHost = t.server.Host
-	t.finish(fsm.ServerFollowed, remainingWork(&t.RunServer))
+	w.clearHost(t.NewHost)
+	t.finish(fsm.ServerFollowed, cmp.Or(remainingWork(&t.RunServer), w.failingHostNote(t)))
 	return nil
 }
 
@@ -59,7 +61,7 @@ func (w *stepWorker) repairAttachments(ctx context.Context, t *trackedServer) (c
 	}
 
 	// Third, Nova names the attachments that it uses.
-	used, err := w.Compute.Attachments(ctx, t.ID)
+	used, err := w.reads().Attachments(ctx, t.ID)
 	if err != nil {
 		return false, err
 	}
@@ -136,7 +138,7 @@ func (w *stepWorker) attachmentMissing(t *trackedServer, volume string) bool {
 
 func (w *stepWorker) deleteAttachment(ctx context.Context, a fsm.Attachment) error {
 	if v, _ := w.state.Volume(a.VolumeID); a.Connector != "" && w.Disconnect != nil {
-		if err := w.Disconnect(ctx, v.ClusterName(), a); err != nil {
+		if err := w.await(func() error { return w.Disconnect(ctx, v.ClusterName(), a) }); err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,7 @@ func (w *stepWorker) passDiskGate(ctx context.Context, t *trackedServer, action 
 	if w.Disks == nil {
 		return false, errNoDiskGate
 	}
-	err := w.Disks.PrepareDisks(ctx, move)
+	err := w.await(func() error { return w.Disks.PrepareDisks(ctx, move) })
 	if problem, isBlocked := errors.AsType[*DiskError](err); isBlocked {
 		t.finish(fsm.ServerBlocked, problem.Cause+": "+diskRemedy(&t.server, problem))
 		return false, nil

@@ -47,7 +47,7 @@ func (s *Server) rebuilding() bool { return strings.HasPrefix(s.Task, "rebuild")
 // decideEvacuation returns Evacuate unless an earlier evacuation may be under way. Only Nova's
 // evacuation records show that, because Nova ends the server's task before it changes the host.
 func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Action, error) {
-	last, err := w.Compute.Evacuation(ctx, t.ID)
+	last, err := w.reads().Evacuation(ctx, t.ID)
 	if err != nil {
 		return noAction, err
 	}
@@ -65,6 +65,9 @@ func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Ac
 	pending := t.lastAction() == Evacuate && t.requestInFlight() && !knownToHaveEnded
 	idleFor := min(time.Since(t.requestedAt), time.Since(t.progressAt))
 	if pending && idleFor < t.evacuationRequestTimeout() { //mutant:evacuated-twice
+		if t.request.action != Evacuate || t.responseErr != nil { // otherwise the accepted one is about to end
+			w.skipRoundsWithin(t, t.evacuationRequestTimeout()-idleFor)
+		}
 		return noAction, nil
 	}
 
@@ -125,7 +128,7 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 	work := Evacuation{Host: s.Host, Building: true}
 	if evacuating {
 		var err error
-		if work, err = w.Compute.Evacuation(ctx, t.ID); err != nil {
+		if work, err = w.reads().Evacuation(ctx, t.ID); err != nil {
 			return noAction, err
 		}
 	}
@@ -139,6 +142,7 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 	}
 
 	if s.Task != taskSpawning || time.Since(t.progressAt) >= taskTimeout { // a slow boot is not a fault
+		w.blameHost(t, cmp.Or(work.Host, t.NewHost))
 		w.postpone(t, "Nova's task "+s.Task+" makes no progress: it is reset and repeated if Nova has dropped it")
 	}
 	return noAction, nil
@@ -149,7 +153,7 @@ func (w *stepWorker) decideReset(ctx context.Context, t *trackedServer) (Action,
 func (w *stepWorker) watchResetServers() (watching bool) {
 	for _, t := range w.tracked {
 		switch {
-		case t.State != fsm.ServerFollowed || t.tries[Reset] == 0:
+		case !t.isWatched(), t.hasJob():
 		case t.server.State == Broken:
 			t.reopen()
 		case time.Since(t.progressAt) < lateFailureTimeout:
@@ -158,6 +162,8 @@ func (w *stepWorker) watchResetServers() (watching bool) {
 	}
 	return watching
 }
+
+func (t *trackedServer) isWatched() bool { return t.State == fsm.ServerFollowed && t.tries[Reset] > 0 }
 
 // mayBeQueued reports whether a server may only be waiting behind others, which Nova is still advancing.
 func (w *stepWorker) mayBeQueued(t *trackedServer) bool {

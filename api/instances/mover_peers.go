@@ -28,7 +28,7 @@ type delay struct {
 	permanent bool // waiting cannot help: an operator must act
 }
 
-// delayOf returns why a server must wait for a failover, a peer run, its affinity group or its tier, or nil.
+// delayOf returns why a server must wait for a failover, its host, a peer run, its affinity group or its tier, or nil.
 func (w *stepWorker) delayOf(t *trackedServer) *delay {
 	if slices.Contains(w.leaveIDs, t.ID) {
 		return nil
@@ -40,6 +40,9 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 		return &delay{reason: "volume " + ids[0] + " is returning to its recovery point"}
 	}
 
+	if d := w.delayByLostHost(t); d != nil {
+		return d
+	}
 	for _, v := range w.otherVolumes(t) {
 		if d := w.delayByCluster(t, &v); d != nil { //mutant:server-moves-before-its-other-cluster
 			return d
@@ -160,17 +163,6 @@ func (w *stepWorker) awaitPeerRuns(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// cancelOutdatedIntent drops an intent if the peer runs have changed between the decision and its commit.
-func (w *stepWorker) cancelOutdatedIntent(t *trackedServer) {
-	if t.intent == noAction {
-		return
-	}
-	if t.done || w.delayOf(t) != nil || !slices.Equal(t.sharedWith, w.sharingRuns(t)) {
-		t.intent = noAction
-		t.clearRequestInFlight()
-	}
 }
 
 // applyDelay records why a server skips this round. It finishes a server for which waiting is pointless.

@@ -107,7 +107,7 @@ func (w *stepWorker) updatePreparation(ctx context.Context) bool {
 	// The survey is invalid if a host was added or removed, has changed its zone, or has become usable.
 	before := w.hosts.byName
 	w.hosts = hostTracker{} // a heartbeat from before the fence does not show that a host is alive
-	err := w.hosts.refresh(ctx, w.Compute)
+	err := w.hosts.refresh(ctx, w.reads())
 	if err != nil || w.hosts.slow || len(w.hosts.byName) != len(before) {
 		return false
 	}

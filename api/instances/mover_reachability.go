@@ -121,7 +121,8 @@ func (w *stepWorker) verifyReachability(ctx context.Context) error {
 		for _, record := range pending {
 			due = append(due, w.byID[record.ID])
 		}
-		_ = w.pollServers(ctx, due) // an owner may stop or move a server meanwhile; without Nova, its last state counts
+		w.pollServers(ctx, due) // an owner may stop or move a server meanwhile; without Nova, its last state counts
+		w.finishJobs()
 
 		again := w.checkReachability(ctx, pending)
 		for _, record := range pending {
@@ -173,11 +174,12 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 	for _, old := range records {
 		record := old
 		problems := []string{found[old.ID].problem}
+		t := w.byID[old.ID]
 		if old.Problem != "" {
-			t := w.byID[old.ID]
 			work := cmp.Or(remainingWork(&old), remainingWork(&t.RunServer)) // before log format 7, only this attempt knows
 			problems = append(problems, work, w.foreignVolumeNote(&t.server, old))
 		}
+		problems = append(problems, w.failingHostNote(t))
 		problems = slices.DeleteFunc(problems, func(text string) bool { return text == "" })
 		record.Problem = fmt.Sprintf("%.1000s", strings.Join(problems, "; "))
 		record.Unreachable = found[old.ID].unreachable && w.state.Format() >= unreachableFormat

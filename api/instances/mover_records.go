@@ -23,11 +23,11 @@ const ownRun = ""
 func (w *stepWorker) refreshState() { w.state = w.Log.Applied() }
 
 // takeChanges returns the records that have changed, by [fsm.ReportServers.For]. Other runs that
-// list a server learn what is sent for it.
+// list a server learn what is sent for it. The record of a server with a job may be incomplete.
 func (w *stepWorker) takeChanges() map[string][]fsm.RunServer {
 	changed := map[string][]fsm.RunServer{}
 	for _, t := range w.tracked {
-		if t.RunServer == t.committed {
+		if t.hasJob() || t.RunServer == t.committed {
 			continue
 		}
 		t.committed = t.RunServer
@@ -118,8 +118,12 @@ func (w *stepWorker) propose(ctx context.Context, cmd fsm.Command) error {
 	request := fmt.Sprintf("servers/%d/%d/%d/%d", w.run.RequestedIn, w.task.Step, w.task.Attempt, w.requests.Add(1))
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
+	return w.await(func() error { return proposeUntilDecided(ctx, w.Log, request, cmd) })
+}
+
+func proposeUntilDecided(ctx context.Context, log Log, request string, cmd fsm.Command) error {
 	for {
-		_, err := w.Log.Propose(ctx, request, cmd)
+		_, err := log.Propose(ctx, request, cmd)
 		_, refused := errors.AsType[*fsm.Refusal](err)
 		permanent := refused && !errors.Is(err, fsm.ErrNoLeader)
 		if err == nil || permanent {

@@ -43,7 +43,7 @@ func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait 
 	case t.server.State == Broken, t.server.State == Offloaded:
 		return w.adoptRunningGuest(ctx, nova, t)
 	case t.server.State == Active && t.Way == fsm.WayMigrate && w.hasFailedBefore(t):
-		t.server.PoweredOn, err = t.guestRuns(ctx, nova, t.server.PoweredOn) // an operator may only have reset the state
+		t.server.PoweredOn, err = w.guestRuns(ctx, nova, t, t.server.PoweredOn) // an operator may only have reset the state
 	}
 	return false, err
 }
@@ -51,11 +51,11 @@ func (w *stepWorker) repairInPlace(ctx context.Context, t *trackedServer) (wait 
 // repairArrival completes the attachments of a server if Nova has stored their connections.
 func (w *stepWorker) repairArrival(ctx context.Context, nova Repairer, t *trackedServer, c *candidate) (wait bool, err error) {
 	// Find out how far the migration has come, and whether the guest runs.
-	result, err := nova.LastMove(ctx, t.ID)
+	result, err := awaitValue(w, func() (MoveResult, error) { return nova.LastMove(ctx, t.ID) })
 	if err != nil {
 		return false, fmt.Errorf("find out where the migration has failed: %w", err)
 	}
-	runs, err := t.guestRuns(ctx, nova, t.server.State == Active)
+	runs, err := w.guestRuns(ctx, nova, t, t.server.State == Active)
 	if err != nil {
 		return false, err
 	}
@@ -91,7 +91,7 @@ func (t *trackedServer) awaitAttachments() (wait bool, err error) {
 
 // completeAttachments does the last step of a migration for Nova.
 func (w *stepWorker) completeAttachments(ctx context.Context, t *trackedServer) error {
-	used, err := w.Compute.Attachments(ctx, t.ID)
+	used, err := w.reads().Attachments(ctx, t.ID)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (w *stepWorker) completeAttachments(ctx context.Context, t *trackedServer) 
 
 // adoptRunningGuest corrects the state of a reconnected server whose guest runs, which a stop would interrupt.
 func (w *stepWorker) adoptRunningGuest(ctx context.Context, nova Repairer, t *trackedServer) (wait bool, err error) {
-	if runs, err := t.guestRuns(ctx, nova, false); !runs {
+	if runs, err := w.guestRuns(ctx, nova, t, false); !runs {
 		return false, err
 	}
 	return true, w.markActive(ctx, nova, t)
@@ -130,7 +130,7 @@ func (w *stepWorker) markActive(ctx context.Context, nova Repairer, t *trackedSe
 	}
 	t.hasFailed = true
 	t.observedAt = time.Time{}
-	if err := nova.MarkActive(ctx, t.ID); err != nil {
+	if err := w.await(func() error { return nova.MarkActive(ctx, t.ID) }); err != nil {
 		return fmt.Errorf("the guest runs, but its status cannot be set to ACTIVE: %w", err)
 	}
 	return nil
@@ -138,11 +138,11 @@ func (w *stepWorker) markActive(ctx context.Context, nova Repairer, t *trackedSe
 
 // guestRuns asks the hypervisor. Without an answer, it returns the assumption only if that cannot lead to the stop
 // of a guest, or if Nova will never answer.
-func (t *trackedServer) guestRuns(ctx context.Context, nova Repairer, assumption bool) (bool, error) {
+func (w *stepWorker) guestRuns(ctx context.Context, nova Repairer, t *trackedServer, assumption bool) (bool, error) {
 	if t.server.State == Stopped {
 		return false, nil
 	}
-	runs, err := nova.GuestRuns(ctx, t.ID)
+	runs, err := awaitValue(w, func() (bool, error) { return nova.GuestRuns(ctx, t.ID) })
 	switch {
 	case err == nil:
 		return runs, nil
@@ -169,7 +169,8 @@ func (w *stepWorker) removeLeftovers(ctx context.Context, t *trackedServer) {
 
 	// A migration that is never confirmed leaves Nova's snapshot, which would fail the owner's next resize.
 	if records := w.replicatedDisks(t.ID); len(records) > 0 && w.Disks != nil {
-		_ = w.Disks.PrepareDisks(ctx, DiskMove{Cluster: records[0].ClusterName(), Server: t.ID, Action: Confirm})
+		move := DiskMove{Cluster: records[0].ClusterName(), Server: t.ID, Action: Confirm}
+		_ = w.await(func() error { return w.Disks.PrepareDisks(ctx, move) })
 	}
 }
 
@@ -220,7 +221,8 @@ func (w *stepWorker) repairPorts(ctx context.Context, t *trackedServer, host str
 
 	isInactive := func(b Binding) bool { return b.Inactive }
 	isWrong := func(b Binding) bool { return host != "" && !b.Inactive && (b.Failed || b.Host != host) }
-	bindings, err := neutron.Bindings(ctx, t.ID)
+	listBindings := func() ([]Binding, error) { return neutron.Bindings(ctx, t.ID) }
+	bindings, err := awaitValue(w, listBindings)
 	if err != nil || (!slices.ContainsFunc(bindings, isInactive) && !slices.ContainsFunc(bindings, isWrong)) {
 		return "", err
 	}
@@ -234,7 +236,7 @@ func (w *stepWorker) repairPorts(ctx context.Context, t *trackedServer, host str
 		if !b.Inactive {
 			continue
 		}
-		if err := neutron.DeleteBinding(ctx, b.Port, b.Host); err != nil {
+		if err := w.await(func() error { return neutron.DeleteBinding(ctx, b.Port, b.Host) }); err != nil {
 			return "", err
 		}
 	}
@@ -244,13 +246,13 @@ func (w *stepWorker) repairPorts(ctx context.Context, t *trackedServer, host str
 		if !isWrong(b) || namesOtherDevice {
 			continue
 		}
-		if err := neutron.Bind(ctx, b.Port, host); err != nil {
+		if err := w.await(func() error { return neutron.Bind(ctx, b.Port, host) }); err != nil {
 			return b.Port, err
 		}
 	}
 
 	// Neutron accepts a binding that fails.
-	bindings, err = neutron.Bindings(ctx, t.ID)
+	bindings, err = awaitValue(w, listBindings)
 	if i := slices.IndexFunc(bindings, isWrong); i >= 0 {
 		return bindings[i].Port, nil
 	}

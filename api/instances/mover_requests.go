@@ -40,7 +40,14 @@ func (w *stepWorker) readLateRequests(ctx context.Context) error {
 	if w.task.Kind != fsm.StepMove || len(w.lostHostSet) == 0 || w.hosts.slow || w.prepared != nil {
 		return nil
 	}
-	return w.pollNova(ctx)
+	if err := w.hosts.refresh(ctx, w.reads()); err != nil {
+		return err
+	}
+	w.forceDownLostHosts(ctx)
+	if w.hosts.slow || w.readsSingly {
+		return nil
+	}
+	return w.observeChanges(ctx)
 }
 
 // checkVolumeOperations returns an error while an operation on one of the server's volumes must delay an action.

@@ -37,6 +37,15 @@ func (w *stepWorker) postpone(t *trackedServer, fault string) {
 func (w *stepWorker) skipRounds(t *trackedServer) {
 	// All servers resume together, which keeps their order.
 	t.resumeAt = w.began.Add(time.Since(w.began).Truncate(w.recheckAfter) + w.recheckAfter)
+	t.observedAt = time.Time{}
+}
+
+// skipRoundsWithin is [stepWorker.skipRounds] for a wait whose end is known.
+func (w *stepWorker) skipRoundsWithin(t *trackedServer, left time.Duration) {
+	w.skipRounds(t)
+	if end := time.Now().Add(left); end.Before(t.resumeAt) {
+		t.resumeAt = end
+	}
 }
 
 // recheckIntervalFor returns for how long servers are postponed. It leaves time for the rounds of the others.
@@ -52,13 +61,14 @@ func (w *stepWorker) recheckIntervalFor(active []*trackedServer) time.Duration {
 }
 
 // retryTransientFaults reopens the servers that a transient fault has just ended, while the attempt has time.
-func (w *stepWorker) retryTransientFaults(active []*trackedServer) {
-	if w.task.Kind != fsm.StepMove || !w.Forced {
+func (w *stepWorker) retryTransientFaults(servers []*trackedServer) {
+	hasFault := func(t *trackedServer) bool { return t.transientFault != "" }
+	if w.task.Kind != fsm.StepMove || !w.Forced || !slices.ContainsFunc(servers, hasFault) {
 		return
 	}
 	openForOthers := slices.ContainsFunc(w.tracked, func(t *trackedServer) bool { return t.keepsStepOpen() && !t.retried })
 	hasTime := openForOthers || time.Since(w.began) < progressTimeout
-	for _, t := range active {
+	for _, t := range servers {
 		fault := t.transientFault
 		t.transientFault = ""
 		switch {
@@ -139,12 +149,12 @@ func (w *stepWorker) currentFault() string {
 	if w.novaFault != "" {
 		return w.novaFault
 	}
-	waiting := slices.DeleteFunc(slices.Clone(w.tracked), func(t *trackedServer) bool { return t.done || t.fault == "" })
-	if len(waiting) == 0 {
+	i := slices.IndexFunc(w.tracked, func(t *trackedServer) bool { return !t.done && t.fault != "" })
+	if i < 0 {
 		return ""
 	}
-	first := waiting[0]
-	return fmt.Sprintf("%.1000s", describeServers(cmp.Or(first.Name, first.ID), len(waiting))+": "+first.fault)
+	first := w.tracked[i]
+	return fmt.Sprintf("%.1000s", describeServers(cmp.Or(first.Name, first.ID), 1)+": "+first.fault)
 }
 
 // retryNova repeats a call until it succeeds, Nova refuses it, or progressTimeout has passed.
@@ -169,7 +179,8 @@ func (w *stepWorker) retryNovaWithin(ctx context.Context, timeout func() time.Du
 				return err
 			}
 		}
-		if err := pause(ctx, min(time.Second+time.Since(began)/10, recheckInterval)); err != nil {
+		wait := min(time.Second+time.Since(began)/10, recheckInterval)
+		if err := w.await(func() error { return pause(ctx, wait) }); err != nil {
 			return err
 		}
 	}

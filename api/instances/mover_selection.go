@@ -1,6 +1,8 @@
 package instances
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/instances/room"
@@ -22,6 +24,8 @@ type workload struct {
 	total   int
 	byHost  map[string]int
 	perHost int
+
+	spareChecks int // for servers that need no action
 }
 
 func (l *workload) add(hosts [2]string) {
@@ -64,57 +68,71 @@ func (w *stepWorker) countWorkingHosts() int {
 }
 
 // selectActive returns the servers of this round: those that are under way, and then the first of the others that
-// nothing delays, as far as the limits allow.
+// nothing delays, as far as the limits allow. Among those, the servers with the fewest setbacks come first.
 func (w *stepWorker) selectActive() []*trackedServer {
 	load := w.currentWorkload()
-	spareChecks := idleServersPerCall * w.throttle.calls()
+	w.judgeHosts(&load)
 	w.throttle.isFull = false
 
-	var active []*trackedServer
+	var active, retries []*trackedServer
 	for _, t := range w.tracked {
-		if t.done || t.postponed() {
-			continue
-		}
-
-		// Check the limits first, because that is cheap.
-		needsPlace := !t.isUnderWay && !t.needsNoAction
 		switch {
-		case t.isUnderWay:
-		case t.needsNoAction && spareChecks == 0:
-			continue
-		case t.needsNoAction:
-			spareChecks--
-		case load.total >= int(w.throttle.limit):
-			w.throttle.isFull = w.throttle.isFull || load.hasRoomOn(w.workingHosts(t))
-			t.queue()
-			continue
-		case !load.hasRoomOn(w.workingHosts(t)):
-			t.queue()
-			continue
+		case t.done || t.hasJob() || t.intent != noAction || t.postponed():
+		case t.setbacks > 0 && !t.isUnderWay:
+			retries = append(retries, t)
+		case w.takePlace(t, &load):
+			active = append(active, t)
 		}
+	}
 
-		if d := w.delayOf(t); d != nil {
-			t.isUnderWay = false
-			t.applyDelay(d)
-			continue
+	slices.SortStableFunc(retries, func(a, b *trackedServer) int { return cmp.Compare(a.setbacks, b.setbacks) })
+	for _, t := range retries {
+		if w.takePlace(t, &load) {
+			active = append(active, t)
 		}
-
-		if needsPlace {
-			load.add(w.workingHosts(t))
-		}
-		t.admit()
-		t.sharedWith = w.sharingRuns(t)
-		w.mergePeerRecords(t)
-		active = append(active, t)
 	}
 	w.throttle.working = load.total
 	return active
 }
 
+// takePlace reports whether a server is active in this round, and then counts it.
+func (w *stepWorker) takePlace(t *trackedServer, load *workload) bool {
+	// Check the limits first, because that is cheap.
+	needsPlace := !t.isUnderWay && !t.needsNoAction
+	switch {
+	case t.isUnderWay:
+	case t.needsNoAction && load.spareChecks == 0:
+		return false
+	case t.needsNoAction:
+		load.spareChecks--
+	case load.total >= int(w.throttle.limit):
+		w.throttle.isFull = w.throttle.isFull || load.hasRoomOn(w.workingHosts(t))
+		t.queue()
+		return false
+	case !load.hasRoomOn(w.workingHosts(t)):
+		t.queue()
+		return false
+	}
+
+	if d := w.delayOf(t); d != nil {
+		t.isUnderWay = false
+		t.applyDelay(d)
+		return false
+	}
+
+	if needsPlace {
+		load.add(w.workingHosts(t))
+	}
+	t.admit()
+	t.sharedWith = w.sharingRuns(t)
+	w.mergePeerRecords(t)
+	return true
+}
+
 // currentWorkload counts the servers that are under way. One that is postponed or has arrived frees its place.
 // One that Nova already works on for a run takes its place, whatever the limits.
 func (w *stepWorker) currentWorkload() workload {
-	load := workload{byHost: map[string]int{}, perHost: maxMovesPerHost}
+	load := workload{byHost: map[string]int{}, perHost: maxMovesPerHost, spareChecks: idleServersPerCall * w.throttle.calls()}
 	if w.isStop() {
 		load.perHost = maxStopsPerHost
 	}
@@ -125,11 +143,16 @@ func (w *stepWorker) currentWorkload() workload {
 		}
 		hasTask := t.server.Task != "" && !t.observedAt.IsZero() // a prepared plan may show one that has ended
 		t.isUnderWay = t.isUnderWay || (hasTask && touchedByRun(t) && t.delayedSince.IsZero())
-		if t.isUnderWay && !w.hasReachedGoal(t) {
+		if t.isUnderWay && !w.hasReachedGoal(t) && !w.hangsAlone(t) {
 			load.add(w.workingHosts(t))
 		}
 	}
 	return load
+}
+
+// hangsAlone reports whether a server waits for a read, while Nova answers others promptly. It then frees its place.
+func (w *stepWorker) hangsAlone(t *trackedServer) bool {
+	return t.hasJob() && t.job.isOverdue && t.intent == noAction && !w.novaAPI.isStruggling
 }
 
 // hasReachedGoal reports whether the last action of a server seems to be the last one that the step needs.

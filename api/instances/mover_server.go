@@ -23,20 +23,28 @@ type trackedServer struct {
 	progressAt time.Time // when the server last changed; zero while it is queued or delayed
 	changedAt  time.Time // like progressAt, but only Nova sets it
 
-	intent      Action         // to be sent in this round, once the record is committed
+	intent      Action         // to be sent once the record is committed
 	requestedAt time.Time      // of the last request, by this node's clock
 	tries       map[Action]int // how often Nova has accepted each action
 	lastErr     error          // explains a later failure
 	responseErr error          // of the last action
 
 	// For the limits of the step:
-	isUnderWay    bool      // it has a place in the rounds
-	needsNoAction bool      // as last planned, so it needs no place
-	queuedAt      time.Time // since when a limit holds it back, or zero
-	plannedHost   string    // which the ledger has reserved, even if Nova's scheduler chooses
-	request       sentRequest
-	rejections    int // requests that Nova has not accepted, as far as they have counted as overload
-	spareTries    int // see [maxSpareTries]
+	isUnderWay    bool         // it has a place in the rounds
+	needsNoAction bool         // as last planned, so it needs no place
+	queuedAt      time.Time    // since when a limit holds it back, or zero
+	plannedHost   string       // which the ledger has reserved, even if Nova's scheduler chooses
+	request       *sentRequest // the last one
+	evidence      int          // see [maxEvidencePerServer]
+	spareTries    int          // see [maxSpareTries]
+	setbacks      int          // failed moves, and requests without an answer
+	unanswered    int          // its actions that had no answer, or an error of the service
+
+	job          *job // nil unless one works on it, or has yet to be collected
+	missedChange bool // a list has shown it during that job
+
+	triedHostWith Action // which Nova has accepted for the reserved host
+	failedOn      string // the host of its first failed move
 
 	fault          string    // the last one that the server has waited for
 	resumeAt       time.Time // the server skips the rounds until then
@@ -130,10 +138,23 @@ func (t *trackedServer) clearRequestInFlight() { t.SentAt = 0 }
 
 func (t *trackedServer) postponed() bool { return time.Now().Before(t.resumeAt) }
 
-// inBackoff reports whether it is too early to repeat an action.
-func (t *trackedServer) inBackoff(action Action) bool {
-	wait := time.Duration(t.tries[action]) * actionBackoff
-	return action == t.lastAction() && time.Since(t.requestedAt) < wait
+// withdrawIntent drops an action that was not sent.
+func (t *trackedServer) withdrawIntent() {
+	t.intent = noAction
+	t.clearRequestInFlight()
+}
+
+// beginsBackoff reports whether it is too early to repeat an action, and then frees the server's place until that time.
+func (t *trackedServer) beginsBackoff(action Action) bool {
+	if action == t.lastAction() {
+		t.resumeAt = t.requestedAt.Add(time.Duration(t.tries[action]) * actionBackoff)
+	}
+	return t.postponed()
+}
+
+// retryProblem describes an action that Nova has accepted, and has then failed.
+func (t *trackedServer) retryProblem(action Action) string {
+	return fmt.Sprintf("%.1000s", t.withCause(string(action)+" has failed, and is retried"))
 }
 
 // migrationRefused reports whether Nova accepted a migration to another site or zone, and then left the server
@@ -158,7 +179,7 @@ func (t *trackedServer) awaitsConfirmation() bool {
 // keepsStepOpen reports whether the step must continue for the server.
 func (t *trackedServer) keepsStepOpen() bool {
 	leftToOwnRun := t.peerOnly && !t.delayedSince.IsZero()
-	return !t.done && !leftToOwnRun
+	return t.hasJob() || (!t.done && !leftToOwnRun)
 }
 
 // timedOut reports whether the server has made no progress for too long.

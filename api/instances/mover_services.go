@@ -3,7 +3,6 @@ package instances
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 )
 
@@ -17,7 +16,9 @@ type ServiceChecker interface {
 
 // serviceHealth is the last check of a service, which the servers of a round share.
 type serviceHealth struct {
-	mu                  sync.Mutex
+	responsiveness
+
+	probing             chan struct{} // closed when the running probe ends; nil without one
 	err                 error
 	checkedAt, failedAt time.Time
 	slowAt              time.Time // of the last slow answer
@@ -27,27 +28,35 @@ type serviceHealth struct {
 // serviceCheckInterval is how long the result of a probe is reused.
 const serviceCheckInterval = time.Second
 
-// check returns when the service last failed, and an error if it still does. A refusal shows that it works.
-// It probes at most once in [serviceCheckInterval], and notes a slow response.
-func (h *serviceHealth) check(ctx context.Context, probe func(context.Context) error) (failedAt time.Time, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if time.Since(h.checkedAt) >= serviceCheckInterval {
-		began := time.Now()
-		h.err = probe(ctx)
-		h.checkedAt = time.Now()
-		if h.fastestResponse.isSlow(time.Since(began), slowResponse) {
-			h.slowAt = began
-		}
-		if h.err == nil {
-			h.fastestResponse.add(time.Since(began))
-		}
+// checkService returns when a service last failed, and an error if it still does. A refusal shows that it works.
+// It probes at most once in [serviceCheckInterval].
+func (w *stepWorker) checkService(ctx context.Context, h *serviceHealth, probe func(context.Context) error) (failedAt time.Time, err error) {
+	if probing := h.probing; probing != nil {
+		w.unlocked(func() { <-probing })
+	} else if time.Since(h.checkedAt) >= serviceCheckInterval {
+		w.probeService(ctx, h, probe)
 	}
 	if h.err == nil || errors.Is(h.err, ErrRefused) {
 		return h.failedAt, nil
 	}
 	h.failedAt = h.checkedAt
 	return h.failedAt, h.err
+}
+
+func (w *stepWorker) probeService(ctx context.Context, h *serviceHealth, probe func(context.Context) error) {
+	began := time.Now()
+	h.probing = make(chan struct{})
+	_, h.err = readPromptly(ctx, w, &h.responsiveness, func(ctx context.Context) (struct{}, error) { return struct{}{}, probe(ctx) })
+	close(h.probing)
+	h.probing = nil
+
+	h.checkedAt = time.Now()
+	if h.fastestResponse.isSlow(h.took, slowResponse) {
+		h.slowAt = began
+	}
+	if h.err == nil {
+		h.fastestResponse.add(h.took)
+	}
 }
 
 // checkPlacement precedes an evacuation. Nova accepts one without Placement, and then drops it.
@@ -59,7 +68,7 @@ func (w *stepWorker) checkPlacement(ctx context.Context) (failedAt time.Time, er
 	if !ok || !surveyed {
 		return time.Time{}, nil
 	}
-	return w.placement.check(ctx, checker.CheckPlacement)
+	return w.checkService(ctx, &w.placement, checker.CheckPlacement)
 }
 
 // checkServices precedes a reset. Keystone needs its own check: Nova's conductor may be waiting for a
@@ -73,7 +82,7 @@ func (w *stepWorker) checkServices(ctx context.Context) (failedAt time.Time, err
 	if err != nil {
 		return placementFailedAt, err
 	}
-	keystoneFailedAt, err := w.keystone.check(ctx, checker.CheckKeystone)
+	keystoneFailedAt, err := w.checkService(ctx, &w.keystone, checker.CheckKeystone)
 	return later(placementFailedAt, keystoneFailedAt), err
 }
 

@@ -84,11 +84,8 @@ func (w *stepWorker) restartProblem(t *trackedServer) string {
 
 // moveAll is the move step, which recovers the servers after a failover.
 func (w *stepWorker) moveAll(ctx context.Context) error {
-	// Prepare Nova: its scheduler must use the hosts of the active site, and no lost host.
+	// Prepare Nova: its scheduler must use the hosts of the active site.
 	if err := w.retryNova(ctx, w.openActiveAggregates); err != nil {
-		return err
-	}
-	if err := w.retryNova(ctx, w.forceDownLostHosts); err != nil {
 		return err
 	}
 
@@ -153,7 +150,9 @@ func (w *stepWorker) reassess(t *trackedServer) {
 
 // destinationMayBeDead reports whether Nova could put a server on a host that is not known to be alive.
 func (w *stepWorker) destinationMayBeDead(t *trackedServer) bool {
-	mayBeDead := func(h Host) bool { return w.awaitsHeartbeat(h.Name) || w.lossUnconfirmed(h.Name) }
+	mayBeDead := func(h Host) bool {
+		return w.awaitsHeartbeat(h.Name) || w.lossUnconfirmed(h.Name) || w.awaitsForceDown(h.Name)
+	}
 	if t.destination.Host == "" {
 		return w.hosts.anySchedulable(mayBeDead)
 	}
@@ -173,36 +172,6 @@ func (w *stepWorker) awaitsHeartbeat(host string) bool {
 		}
 	}
 	return len(w.lostHostSet) == 0
-}
-
-// forceDownLostHosts lets Nova evacuate the lost hosts that have missed a heartbeat, and keeps its scheduler
-// from them. Nova itself would wait a minute.
-func (w *stepWorker) forceDownLostHosts(ctx context.Context) error {
-	w.forgetEndedHeartbeats()
-
-	type request struct {
-		host Host
-		err  error
-	}
-	var due []*request
-	for _, name := range w.lostHostSet.sorted() {
-		if host := w.hosts.byName[name]; host.Up && w.hosts.missed[name] && !w.hosts.alive[name] {
-			due = append(due, &request{host: host})
-		}
-	}
-	forEachParallel(due, func(r *request) { r.err = w.Compute.ForceDown(ctx, r.host) })
-
-	// Record the hosts that are down now, even if Nova has refused another.
-	var first error
-	for _, r := range due {
-		if r.err != nil {
-			first = cmp.Or(first, fmt.Errorf("force host %s down: %w", r.host.Name, r.err))
-			continue
-		}
-		r.host.Up = false
-		w.hosts.byName[r.host.Name] = r.host
-	}
-	return first
 }
 
 // retryAfterDrillCleanup gives the capacity of a drill's test instances to the blocked servers. The

@@ -5,10 +5,13 @@ import (
 	"time"
 )
 
-// A control plane that gets too much work does not refuse it. Its queues grow, and then its requests time out or
+// A control plane that gets too much work rarely refuses it. Its queues grow, and then its requests time out or
 // deadlock, which fails instances. So the mover limits the servers that it works on at once, much as TCP limits its
-// window. The limit grows while hosts take their servers promptly. It is halved when Nova, Placement or Neutron
-// get slow, or when requests and moves fail.
+// window. The limit grows while hosts take their servers promptly. It is halved when most of the recent requests
+// show overload: they wait in a queue, or Nova asks for them to be sent later.
+//
+// An overload affects most requests, and a broken instance, host or API server only some. A move that fails promptly
+// shows no overload at all, and neither does a request without an answer, while the others have prompt ones.
 
 const (
 	// The limit begins at firstPerHost for each host that has work, within these bounds. A Placement with a single
@@ -16,14 +19,17 @@ const (
 	firstPerHost  = 2
 	minFirstLimit = 24
 	maxFirstLimit = 256
-	// minLimit is the limit to which failures can lower it. Slowness alone stops at minFirstLimit.
+	// minLimit is the limit to which requests that fail by overload can lower it. Slowness alone stops at minFirstLimit.
 	minLimit = 4
 
-	// Each server that a host takes raises the limit by fastGrowth, or after an overload by slowGrowth. That is
-	// divided by the square of the number of overloads with failures, because each of them has cost instances a try.
-	fastGrowth    = 2.0
-	slowGrowth    = 0.25
-	maxBreakdowns = 3
+	// Each server that a host takes raises the limit by fastGrowth, or after an overload by slowGrowth.
+	fastGrowth = 2.0
+	slowGrowth = 0.25
+
+	// minEvidence is how many requests must show overload.
+	minEvidence = 8
+	// maxEvidencePerServer is how many of them one server can provide. After that, the cause is probably the server.
+	maxEvidencePerServer = 3
 
 	// An answer of Nova or Placement, or the wait for a host, is slow if it exceeds both its constant, and
 	// slowFactor times the quickest one so far.
@@ -39,6 +45,17 @@ const (
 	maxSpareTries = 3
 )
 
+// loadSign is what one request shows about the load of the control plane.
+type loadSign int
+
+const (
+	signNone     loadSign = iota // so far
+	signUnknown                  // it got no answer, or an error of the service
+	signSlow                     // its answer, or its wait for a host
+	signOverload                 // it was turned away, or has failed after a slow wait
+	signCount
+)
+
 // throttle is the limit of the servers that a step works on at once, and what it has learned about the cloud.
 type throttle struct {
 	limit     float64
@@ -46,17 +63,14 @@ type throttle struct {
 	working   int     // the servers that count against the limit in this round
 	isFull    bool    // the limit has held back a server in this round
 
-	sentAt      time.Time // of the last request
+	// recent has the last requests since the limit was lowered, in the order of their sending. In the order of
+	// their ends, the few slow ones of a large batch would look like a series.
+	recent      []*sentRequest
 	loweredAt   time.Time
 	hasAdvanced bool // a host has taken a server since then
-	breakdowns  int  // how often failures have ended a growth, up to maxBreakdowns
 
-	failedProject   string // of the last failure
-	hasManyProjects bool   // in this round
-
-	failures, delays badShare
-	answers, waits   quickest
-	usual            map[Action]time.Duration // from the request until the server was seen idle
+	answers, waits quickest
+	usual          map[Action]time.Duration // from the request until the server was seen idle
 }
 
 func newThrottle(hosts int) throttle {
@@ -79,7 +93,7 @@ func (th *throttle) raise() {
 	case th.threshold == 0 || th.limit < th.threshold:
 		th.limit += fastGrowth
 	default:
-		th.limit += slowGrowth / float64(max(th.breakdowns*th.breakdowns, 1))
+		th.limit += slowGrowth
 	}
 }
 
@@ -93,50 +107,51 @@ func (th *throttle) lower(least float64) {
 	if th.hasAdvanced {
 		th.threshold = th.limit
 	}
-	if th.hasAdvanced && least == minLimit {
-		th.breakdowns = min(th.breakdowns+1, maxBreakdowns)
-	}
 	th.hasAdvanced = false
 	th.loweredAt = time.Now()
-	th.failures = 0
-	th.delays = 0
+	th.recent = nil
 }
 
-// noteSuccess, noteFailure and noteDelay take one outcome. A request from before the last overload says nothing about
-// the present limit.
-func (th *throttle) noteSuccess(r *sentRequest) {
-	if r.sentAt.After(th.loweredAt) {
-		th.failures.add(false)
+// review lowers the limit if most of the recent requests, or Placement, show overload.
+func (th *throttle) review(placement *serviceHealth) {
+	if len(th.recent) == 0 { // nothing has been sent under the present limit
+		return
 	}
-}
+	window := 2 * max(int(th.limit), minEvidence) // up to half of them are too young to show anything
+	th.recent = th.recent[max(len(th.recent)-window, 0):]
 
-// noteFailure counts successive failures of one project once, so that its broken servers delay no other project.
-// An overload fails those of several, because projects take turns.
-func (th *throttle) noteFailure(r *sentRequest, project string) {
-	isRepeated := th.hasManyProjects && project == th.failedProject
-	th.failedProject = project
-	if !isRepeated && r.sentAt.After(th.loweredAt) && th.failures.add(true) {
+	// Nova accepts a move whatever the state of Placement, so only the check of Placement shows its overload early.
+	lastSentAt := th.recent[len(th.recent)-1].sentAt
+	switch sign := th.prevailingSign(); {
+	case sign == signOverload, placement.failedAt.After(lastSentAt):
 		th.lower(minLimit)
-	}
-}
-
-func (th *throttle) noteDelay(r *sentRequest, isSlow bool) { //nolint:revive // the outcome is the datum
-	if r.sentAt.After(th.loweredAt) && th.delays.add(isSlow) {
+	case sign == signSlow, placement.slowAt.After(th.loweredAt):
 		th.lower(minFirstLimit)
 	}
 }
 
-// badShare is the moving average of the outcomes that are bad.
-type badShare float64
-
-// add reports whether too many are bad. That takes four in a row, so single broken servers slow nothing down.
-func (b *badShare) add(isBad bool) bool { //nolint:revive // the outcome is the datum
-	const weight, tolerated = 0.05, 0.15
-	*b *= 1 - weight
-	if isBad {
-		*b += weight
+// prevailingSign returns the worst that most of the recent requests for one action show. Actions are judged apart,
+// because they load different services.
+func (th *throttle) prevailingSign() loadSign {
+	counts := map[Action]*[signCount]int{}
+	for _, r := range th.recent {
+		if counts[r.action] == nil {
+			counts[r.action] = new([signCount]int)
+		}
+		counts[r.action][r.sign]++
 	}
-	return *b > tolerated
+
+	worst := signNone
+	for _, count := range counts {
+		switch bad := count[signSlow] + count[signOverload]; {
+		case bad < minEvidence || bad <= count[signNone]:
+		case count[signOverload] >= minEvidence:
+			return signOverload
+		default:
+			worst = signSlow
+		}
+	}
+	return worst
 }
 
 // quickest is the shortest duration of its kind so far, or zero.
@@ -156,96 +171,99 @@ func (q *quickest) isSlow(took, tolerated time.Duration) bool {
 type requestStage int
 
 const (
-	requestEnded    requestStage = iota
-	requestAnswered              // or has failed
-	requestQueued                // no host has been seen to take the server
+	requestEnded  requestStage = iota
+	requestQueued              // no host has been seen to take the server
 	requestRunning
 )
 
-// sentRequest is the last request for a server.
+// sentRequest is a request for a server.
 type sentRequest struct {
 	action      Action
 	stage       requestStage
+	sign        loadSign
 	sentAt      time.Time
-	took        time.Duration // until the answer
 	isUnderLoad bool
+	waitsLong   bool // it was last seen in a slow wait for a host
 }
 
-// adaptThrottle learns from what has happened to some servers.
-func (w *stepWorker) adaptThrottle(servers []*trackedServer) {
-	for _, t := range servers {
-		if t.request.stage == requestAnswered {
-			w.throttle.judgeAnswer(t)
-		}
-		if t.request.stage == requestQueued && !t.observedAt.IsZero() {
-			w.throttle.judgeWait(t)
-		}
-		if t.request.stage == requestRunning && t.server.Task == "" {
-			w.throttle.judgeEnd(t)
-			t.isUnderWay = w.hasReachedGoal(t) // a further action must fit the present limits
-		}
+// noteRequest precedes a request for a server.
+func (th *throttle) noteRequest(t *trackedServer, action Action) {
+	if t.request.sign == signOverload {
+		t.evidence++
 	}
-
-	// Nova accepts a move whatever the state of Placement, so only the check of Placement shows its overload early.
-	if th := &w.throttle; th.sentAt.After(th.loweredAt) {
-		switch {
-		case w.placement.failedAt.After(th.sentAt):
-			th.lower(minLimit)
-		case w.placement.slowAt.After(th.loweredAt):
-			th.lower(minFirstLimit)
-		}
+	t.request = &sentRequest{action: action, sentAt: time.Now(), isUnderLoad: th.working > 2*minLimit}
+	if t.evidence < maxEvidencePerServer {
+		th.recent = append(th.recent, t.request)
 	}
 }
 
-func (th *throttle) judgeAnswer(t *trackedServer) {
-	r := &t.request
-	th.sentAt = later(th.sentAt, r.sentAt)
-	r.isUnderLoad = th.working > 2*minLimit
-	r.stage = requestEnded
+func (th *throttle) judgeAnswer(r *sentRequest, err error) {
+	took := time.Since(r.sentAt)
 	switch {
-	case t.responseErr == nil:
+	case errors.Is(err, ErrNotNow):
+		r.sign = signOverload
+	case err != nil:
+		r.sign = signUnknown
+	default:
 		r.stage = requestQueued
-		th.noteSuccess(r)
-		th.noteDelay(r, th.answers.isSlow(r.took, slowResponse))
-		if r.action.choosesHost() || th.answers == 0 { // the others are much cheaper
-			th.answers.add(r.took)
+		if th.answers.isSlow(took, slowResponse) {
+			r.sign = signSlow
 		}
-	case errors.Is(t.responseErr, ErrRefused):
-	case t.rejections < maxTries: // after that, the cause is probably the server itself
-		t.rejections++
-		th.noteFailure(r, t.Project)
+		if r.action.choosesHost() || th.answers == 0 { // the others are much cheaper
+			th.answers.add(took)
+		}
 	}
+}
+
+// judgeProgress learns from the last reading of a server, and reports whether that shows the end of its request.
+func (th *throttle) judgeProgress(t *trackedServer) (hasEnded bool) {
+	r := t.request
+	if r.stage == requestEnded || t.observedAt.IsZero() {
+		return false
+	}
+	if r.stage == requestQueued {
+		th.judgeWait(t)
+	}
+	if t.server.Task != "" {
+		return false
+	}
+	th.judgeEnd(t)
+	return true
 }
 
 func (th *throttle) judgeWait(t *trackedServer) {
-	r := &t.request
+	r := t.request
 	waited := t.observedAt.Sub(r.sentAt)
 	isSlow := th.waits.isSlow(waited, slowWait)
-	if t.server.awaitsHost() && !isSlow {
-		return
+	switch {
+	case t.server.awaitsHost() && isSlow:
+		r.sign = signSlow
+		r.waitsLong = true
+	case t.server.awaitsHost(), t.moveHasFailed():
+	default:
+		r.stage = requestRunning
+		if r.action.choosesHost() && !isSlow {
+			th.waits.add(waited)
+		}
+		if !isSlow {
+			th.raise()
+		}
 	}
-	r.stage = requestRunning
-	th.noteDelay(r, isSlow)
-	if isSlow || t.moveHasFailed() {
-		return
-	}
-	if r.action.choosesHost() {
-		th.waits.add(waited)
-	}
-	th.raise()
 }
 
 func (th *throttle) judgeEnd(t *trackedServer) {
-	r := &t.request
+	r := t.request
+	hasTimedOut := r.stage == requestQueued && r.waitsLong
 	r.stage = requestEnded
 	if t.moveHasFailed() {
 		if r.isUnderLoad {
 			t.spareTries = min(t.spareTries+1, maxSpareTries)
 		}
-		th.noteFailure(r, t.Project)
+		if hasTimedOut {
+			r.sign = signOverload
+		}
 		return
 	}
-	th.noteSuccess(r)
 
 	// A cloud in which every wait is long shows only by its finished moves that it keeps up.
 	took := t.observedAt.Sub(r.sentAt)

@@ -1,27 +1,35 @@
 package instances
 
 import (
+	"io"
 	"testing"
-	"time"
 )
 
-func TestOnlyFailuresOfSeveralProjectsSlowAllDown(t *testing.T) {
+func TestOnlyAnOverloadOfMostRequestsLowersTheLimit(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		failing         []string
-		hasManyProjects bool
-		wantLowered     bool
+		answers     []error // in turns
+		servers     int
+		wantLowered bool
 	}{
-		"one of several": {[]string{"a"}, true, false},
-		"several":        {[]string{"a", "b"}, true, true},
-		"the only one":   {[]string{"a"}, false, true},
+		"all are turned away":        {[]error{ErrNotNow}, 200, true},
+		"a third is turned away":     {[]error{ErrNotNow, nil, nil}, 200, false},
+		"most get no answer":         {[]error{io.EOF, ErrUnavailable, nil}, 200, false},
+		"two servers are never sent": {[]error{ErrNotNow}, 2, false},
 	} {
 		th := newThrottle(100)
 		first := th.limit
 		th.working = int(first)
-		th.hasManyProjects = c.hasManyProjects
-		for i := range 20 {
-			th.noteFailure(&sentRequest{sentAt: time.Now()}, c.failing[i%len(c.failing)])
+		servers := make([]trackedServer, c.servers)
+		for i := range servers {
+			servers[i].request = &sentRequest{}
+		}
+
+		for i := range 200 {
+			server := &servers[i%len(servers)]
+			th.noteRequest(server, Evacuate)
+			th.judgeAnswer(server.request, c.answers[i%len(c.answers)])
+			th.review(&serviceHealth{})
 		}
 		if isLowered := th.limit < first; isLowered != c.wantLowered {
 			t.Errorf("%s: the limit went from %v to %v", name, first, th.limit)
@@ -38,10 +46,10 @@ func TestTheLimitGrowsAgainAfterManyOverloads(t *testing.T) {
 		th.lower(minLimit)
 		th.raise()
 	}
-	for range 1000 {
+	for range 100 {
 		th.raise()
 	}
 	if th.limit < minFirstLimit {
-		t.Errorf("the limit is %v after 1,000 successes, want at least %d", th.limit, minFirstLimit)
+		t.Errorf("the limit is %v after 100 successes, want at least %d", th.limit, minFirstLimit)
 	}
 }

@@ -183,7 +183,7 @@ func (m *tierMember) isAwaited() bool {
 			return true
 		}
 	}
-	return !m.done && (!m.endedInPeerRun || m.State == fsm.ServerMoving)
+	return (!m.done || m.hasJob()) && (!m.endedInPeerRun || m.State == fsm.ServerMoving)
 }
 
 // awaitsTurn reports whether the tier is down and has had no action, for another reason than its own wait.

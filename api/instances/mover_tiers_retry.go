@@ -104,7 +104,7 @@ func (w *stepWorker) onlyAwaitsTiers() (waits bool) {
 func (w *stepWorker) tellPeersOfBlockers(ctx context.Context) error {
 	changed := map[string][]fsm.RunServer{}
 	for _, t := range w.tracked {
-		if !t.done || t.State != fsm.ServerBlocked {
+		if !t.done || t.hasJob() || t.State != fsm.ServerBlocked {
 			continue
 		}
 		for _, run := range t.sharedWith {

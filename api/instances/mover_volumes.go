@@ -95,7 +95,7 @@ func (w *stepWorker) changeVolume(ctx context.Context, t *trackedServer, action 
 	if !ok {
 		return fmt.Errorf("%w: %w", ErrRefused, errors.ErrUnsupported)
 	}
-	err := changer.ChangeVolume(ctx, t.ID, action, t.changingVolume)
+	err := w.await(func() error { return changer.ChangeVolume(ctx, t.ID, action, t.changingVolume) })
 	if errors.Is(err, ErrRefused) {
 		w.blockVolumeChange(t, action, fmt.Sprintf("%.300v", err))
 		return nil

@@ -32,7 +32,7 @@ func (p *planner) isLastChoice(c *candidate, host string) bool {
 
 // mustAvoidHosts reports whether Nova's scheduler could choose a host that cannot start the server.
 func (p *planner) mustAvoidHosts(c *candidate) bool {
-	return p.hosts.anySchedulable(func(h Host) bool { return p.isFenced(h.Name) || p.lacksNetwork(c, h.Name) })
+	return p.ledger.AvoidsAny() || p.hosts.anySchedulable(func(h Host) bool { return p.isFenced(h.Name) || p.lacksNetwork(c, h.Name) })
 }
 
 // unusableHostBlocker returns a blocker that names an unusable host which could otherwise take the server, or nil.

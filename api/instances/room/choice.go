@@ -27,7 +27,7 @@ func (l *Ledger) chooseHost(w *Wish, failures map[*host]int64) (best *host, lack
 	}
 
 	// Costs compare element by element, so an earlier criterion outweighs all later ones.
-	var least [6]int64
+	var least [7]int64
 	for _, h := range l.hosts {
 		rank := w.Rank(h.name)
 		if rank < 0 {
@@ -35,7 +35,7 @@ func (l *Ledger) chooseHost(w *Wish, failures map[*host]int64) (best *host, lack
 		}
 		kept := min(len(h.metadata[tenantKey]), 1) // if such a host suits, it is for this project
 		turn := h.arrivals / ArrivalsAtOnce
-		cost := [6]int64{failures[h], int64(rank), int64(-kept), int64(c.crowding(h)), int64(turn), -h.Free[MemoryMB]}
+		cost := [7]int64{l.avoided[h.name], failures[h], int64(rank), int64(-kept), int64(c.crowding(h)), int64(turn), -h.Free[MemoryMB]}
 		if best != nil && slices.Compare(cost[:], least[:]) >= 0 {
 			continue
 		}

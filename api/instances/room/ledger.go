@@ -37,6 +37,7 @@ type Ledger struct {
 	groups       map[string]*Group         // by member
 	members      map[*Group]map[string]int // by host
 	reservations map[string]*reservation   // by server
+	avoided      map[string]int64          // 1 for each such host, as a cost
 	hostOf       func(server string) string
 	hasPCPU      bool // some host has PCPU; otherwise Nova pins its VCPU
 }
@@ -56,6 +57,7 @@ func New(c Cloud) *Ledger {
 		groups:       map[string]*Group{},
 		members:      map[*Group]map[string]int{},
 		reservations: map[string]*reservation{},
+		avoided:      map[string]int64{},
 		hostOf:       c.HostOf,
 	}
 
@@ -131,6 +133,31 @@ func (l *Ledger) Shun(server string) {
 		g.failures[g.host]++
 		l.release(server, g)
 	}
+}
+
+// SetAvoided says whether a host gets new reservations only if no other fits. It keeps those that it has.
+func (l *Ledger) SetAvoided(name string, isAvoided bool) { //nolint:revive // the flag is the datum
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isAvoided {
+		l.avoided[name] = 1
+	} else {
+		delete(l.avoided, name)
+	}
+}
+
+// Avoids reports whether a host is avoided.
+func (l *Ledger) Avoids(name string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.avoided[name] > 0
+}
+
+// AvoidsAny reports whether any host is avoided.
+func (l *Ledger) AvoidsAny() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.avoided) > 0
 }
 
 // Occupy counts a server that has come to a host without the ledger. It reports whether the reservations still hold.
