@@ -56,12 +56,16 @@ type Destination struct {
 
 	// Stopped asks that an evacuation leaves the server stopped, if Nova can do that. Host may then be empty.
 	Stopped bool
+	// OnlyStopped adds that there must be no evacuation otherwise. The error is then [ErrWouldBoot].
+	OnlyStopped bool
 }
 
 // These errors of a [Compute] prove that a request has no effect.
 var (
 	ErrRefused = errors.New("refused")
 	ErrNotNow  = errors.New("not accepted") // a later request may succeed
+
+	ErrWouldBoot = errors.New("the evacuation would not leave the instance stopped")
 )
 
 // ErrUnavailable means that a request has ended with an error of the service. It may have had an effect, but

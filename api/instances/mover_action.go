@@ -267,6 +267,10 @@ func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next next
 	w.throttle.noteRequest(t, action)
 	err := w.callNova(ctx, t, action)
 	w.throttle.judgeAnswer(t.request, err)
+	if errors.Is(err, ErrWouldBoot) {
+		t.cancelEarlyEvacuation()
+		return
+	}
 	t.recordResponse(action, err)
 
 	hasShares := false
@@ -348,9 +352,15 @@ func (w *stepWorker) callNova(ctx context.Context, t *trackedServer, action Acti
 	// Only a chosen host, or an evacuation that leaves the guest off, needs more than a plain action.
 	placer, ok := w.Compute.(Placer)
 	to := t.destination
-	to.Stopped = action == Evacuate && t.StaysOff && t.tries[Evacuate] == 0 // an older nova-compute may be why it failed
+	to.OnlyStopped = action == Evacuate && t.evacuatesEarly
+	to.Stopped = to.OnlyStopped || (action == Evacuate && t.evacuatesToStayOff())
 	if !ok || !action.choosesHost() || (to.Host == "" && !to.Stopped) {
 		return w.await(func() error { return w.Compute.Act(ctx, t.ID, action) })
+	}
+	if to.Stopped {
+		if err := w.clearErrorState(ctx, t); err != nil {
+			return err
+		}
 	}
 	return w.await(func() error { return placer.Place(ctx, t.ID, action, to) })
 }

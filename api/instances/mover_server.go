@@ -43,6 +43,9 @@ type trackedServer struct {
 	job          *job // nil unless one works on it, or has yet to be collected
 	missedChange bool // a list has shown it during that job
 
+	evacuatesEarly bool // the intent is an evacuation during the wait for its tier
+	wouldBoot      bool // Nova cannot leave it stopped
+
 	triedHostWith Action // which Nova has accepted for the reserved host
 	failedOn      string // the host of its first failed move
 

@@ -12,7 +12,7 @@ import (
 
 // A tier is the servers of one project that have the same priority and are to run. A server with waitKey does not
 // boot until the project's higher tiers are up. Only the action that boots it waits, so it leaves its old host with
-// the others. While it waits, it takes no place in the rounds.
+// the others, and is evacuated with them if Nova can leave it stopped. While it waits, it takes no place in the rounds.
 //
 // The timeout counts from the first action for a higher tier. It does not apply while a higher tier still awaits its
 // turn, which maxTurnWait bounds from the start of the step. Both times are in the log, so a successor continues the wait.
@@ -126,7 +126,7 @@ func newTierMember(t *trackedServer, runs []fsm.Run) *tierMember {
 	for i := range runs {
 		record, _ := runs[i].Server(t.ID)
 		m.endedInPeerRun = m.endedInPeerRun || (t.peerOnly && record.State.Terminal())
-		if record.State == fsm.ServerMoving || record.State == fsm.ServerFollowed {
+		if (record.State == fsm.ServerMoving && !record.AwaitsTier) || record.State == fsm.ServerFollowed {
 			movingAt := cmp.Or(record.MovingAt, runs[i].RequestedAt) // an older log format lacks the time
 			m.movingAt = later(m.movingAt, notInFuture(movingAt))
 		}
@@ -150,7 +150,7 @@ func (w *stepWorker) refreshTiers(ctx context.Context) error {
 			current.waitsSince = later(w.tiers.stepBegan, firstAction)
 
 			for _, m := range current.members {
-				m.noteTimes()
+				m.noteTimes(current)
 				if m.AwaitsTier && !m.done && !current.holds(m.trackedServer) {
 					m.AwaitsTier = false
 					m.Problem = ""
@@ -166,8 +166,9 @@ func (w *stepWorker) refreshTiers(ctx context.Context) error {
 	return w.tellPeersOfWaits(ctx)
 }
 
-func (m *tierMember) noteTimes() {
-	if m.movingAt.IsZero() && m.State == fsm.ServerMoving {
+// noteTimes ignores the actions during a wait, which must not begin the timeout of the lower tiers.
+func (m *tierMember) noteTimes(tr *tier) {
+	if m.movingAt.IsZero() && m.State == fsm.ServerMoving && !tr.holds(m.trackedServer) {
 		m.movingAt = time.Now()
 	}
 	if m.recoveredAt.IsZero() && m.State == fsm.ServerFollowed {
@@ -211,9 +212,10 @@ func (t *trackedServer) maxWait() time.Duration {
 // beginsTierWait reports whether an action must wait because it boots the server, and then marks the server.
 func (w *stepWorker) beginsTierWait(t *trackedServer, action Action) bool {
 	boots := action == Evacuate || action == Unshelve || action == Start || (action == Migrate && t.server.State == Active)
-	isRepetition := action == t.lastAction() || t.EvacuationIntended()
 	tr := w.tiers.byServer[t.ID]
-	if !boots || isRepetition || tr == nil || !tr.holds(t) {
+	mustNotBoot := boots && tr != nil && tr.holds(t)
+	t.evacuatesEarly = mustNotBoot && action == Evacuate && w.canEvacuateEarly(t)
+	if !mustNotBoot || t.evacuatesEarly {
 		return false
 	}
 	t.AwaitsTier = true

@@ -37,7 +37,7 @@ func (s *twoSites) recordOf(id string) fsm.RunServer {
 	return record
 }
 
-// watchBoots records when each server first gets an action that names a host.
+// watchBoots records when each server first gets an action that lets it run.
 func (s *twoSites) watchBoots() func(id string) fsm.Time {
 	boots := map[string]fsm.Time{}
 	s.before = func(id string, _ instances.Action) {
@@ -47,6 +47,7 @@ func (s *twoSites) watchBoots() func(id string) fsm.Time {
 			boots[id] = fsm.TimeOf(time.Now())
 		}
 	}
+	s.beforeStart = s.before
 	return func(id string) fsm.Time {
 		defer delete(boots, id)
 		return boots[id]
@@ -95,6 +96,31 @@ func TestAnApplicationBootsAfterItsDatabase(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAnEvacuationOverlapsTheWaitWhereNovaCanLeaveTheServerStopped(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addTo("shop", "db", "priority=10", "boot_time=120")
+		for _, id := range []string{"app", "pinned", "failing"} {
+			s.addTo("shop", id, "wait=600")
+		}
+		s.Disturb = func(id string) novatest.Fault {
+			if id == "failing" && s.recordOf("db").State != fsm.ServerFollowed {
+				return novatest.Fails
+			}
+			return novatest.NoFault
+		}
+		s.recoverFromLoss(func(passed time.Duration) {
+			if passed == 100*time.Second {
+				s.want("app", "moving stopped az2/ [evacuate]")
+				s.want("pinned", "waiting active az1/az1 []")
+				s.want("failing", "moving error az1/ [evacuate]")
+			}
+		})
+		s.want("app", "followed active az2/ [os-start]")
+		s.want("pinned", "followed active az2/az1 [evacuate]")
+		s.want("failing", "followed active az2/ [evacuate]")
+	})
 }
 
 func TestAWaitSaysWhyAndLeavesTheClustersEnabled(t *testing.T) {
@@ -169,9 +195,12 @@ func TestAServerThatStaysOffBootsOnlyWhereNovaMust(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.addTo("shop", "batch", "stay_off=True")
 		s.addTo("shop", "pinned", "stay_off=true")
+		s.addTo("shop", "resized", "stay_off=true")
+		s.Edit("resized", func(g *novatest.Guest) { g.State = instances.Resized })
 		s.lose()
 		s.failOver("site-b", fsm.Forced)
 		s.want("batch", "followed stopped az2/ [evacuate]")
+		s.want("resized", "followed stopped az2/ [os-resetState evacuate]")
 		s.want("pinned", "followed stopped az2/az1 [evacuate os-stop]")
 		if record := s.recordOf("batch"); !record.Running || !record.StaysOff {
 			t.Errorf("got %+v", record)
@@ -262,7 +291,7 @@ func TestAWaitDelaysNoAutomaticRetry(t *testing.T) {
 		s.play(func(passed time.Duration) {
 			if passed == 4*time.Minute {
 				s.begins("stranger", "followed active")
-				s.begins("app", "waiting")
+				s.begins("app", "moving stopped")
 			}
 		})
 		s.begins("app", "followed active")

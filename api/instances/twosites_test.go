@@ -22,11 +22,12 @@ const second, secondMember = "east@more", "n1@more"
 type twoSites struct {
 	*novatest.Sites
 
-	log     *cloud
-	stalled string                         // a cluster whose failover makes no progress
-	before  func(string, instances.Action) // sees each action that names a host
-	crashes func() bool                    // whether the member dies after such an action
-	runs    int
+	log         *cloud
+	stalled     string                         // a cluster whose failover makes no progress
+	before      func(string, instances.Action) // sees each action that names a host, except an early evacuation
+	beforeStart func(string, instances.Action)
+	crashes     func() bool // whether the member dies after such an action
+	runs        int
 
 	compute         instances.Compute // what Lockstep talks to; a test may wrap it
 	gate            instances.DiskGate
@@ -125,10 +126,21 @@ func described(id string) instances.Server {
 }
 
 func (s *twoSites) Place(ctx context.Context, id string, action instances.Action, to instances.Destination) error {
-	if s.before != nil {
+	if s.before != nil && !to.OnlyStopped {
 		s.before(id, action)
 	}
-	err := s.Sites.Place(ctx, id, action, to)
+	return s.mayCrash(ctx, s.Sites.Place(ctx, id, action, to))
+}
+
+func (s *twoSites) Act(ctx context.Context, id string, action instances.Action) error {
+	if s.beforeStart == nil || action != instances.Start {
+		return s.Sites.Act(ctx, id, action)
+	}
+	s.beforeStart(id, action)
+	return s.mayCrash(ctx, s.Sites.Act(ctx, id, action))
+}
+
+func (s *twoSites) mayCrash(ctx context.Context, err error) error {
 	if crash, ok := ctx.Value(crashKey{}).(context.CancelFunc); ok && s.crashes != nil && s.crashes() {
 		crash()
 		if s.afterCrash != nil {

@@ -97,12 +97,16 @@ func (s *Sites) Place(ctx context.Context, id string, action instances.Action, t
 	g := s.guest(id)
 	h := s.host(to.Host)
 	fits := to.Host != "" && h.up() && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
+
+	// Microversion 2.95 leaves an evacuated server stopped, but cannot force it out of a pinned zone. Nova ignores
+	// that target for a server in error.
+	forcesOutOfZone := g.Pin != "" && to.Force
+	if to.OnlyStopped && forcesOutOfZone {
+		return instances.ErrWouldBoot
+	}
 	if err := s.begin(ctx, g, action); err != nil {
 		return err
 	}
-
-	// Microversion 2.95 leaves an evacuated server stopped, but cannot force it out of a pinned zone.
-	forcesOutOfZone := g.Pin != "" && to.Force
 	if to.Stopped && g.State == instances.Active && !forcesOutOfZone {
 		g.State = instances.Stopped
 	}

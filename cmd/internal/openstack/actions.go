@@ -58,6 +58,9 @@ func (n *Nova) evacuate(ctx context.Context, server string, to instances.Destina
 			return err
 		}
 	}
+	if to.OnlyStopped {
+		return instances.ErrWouldBoot
+	}
 	return n.act(ctx, server, instances.Evacuate, computeVersion, fields)
 }
 

@@ -1,6 +1,7 @@
 package openstack_test
 
 import (
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -41,6 +42,20 @@ func TestOnlyAPinMakesAMoveNameAZoneOrBypassTheScheduler(t *testing.T) {
 		if err := nova.Place(t.Context(), "s", tt.action, instances.Destination{Host: "b1", Zone: "az2", Force: true}); last != tt.ask {
 			t.Errorf("after %d %s: asked %s, %v; want %s", tt.status, tt.answer, last, err, tt.ask)
 		}
+	}
+}
+
+func TestAnEvacuationThatMustNotBootIsNotRepeatedWithAnOlderMicroversion(t *testing.T) {
+	t.Parallel()
+	asked := 0
+	cloud := cloudOf(answers(func(*http.Request, string) (int, string) {
+		asked++
+		return http.StatusNotAcceptable, ""
+	}))
+	to := instances.Destination{Stopped: true, OnlyStopped: true}
+	err := openstack.NewNova(cloud, somewhere).Place(t.Context(), "s", instances.Evacuate, to)
+	if asked != 1 || !errors.Is(err, instances.ErrWouldBoot) {
+		t.Errorf("got %v after %d requests", err, asked)
 	}
 }
 
