@@ -41,8 +41,10 @@ func (n *currentNova) ServersOn(ctx context.Context, host string) ([]instances.S
 	return n.list(func(g *guest) bool { return g.Host == host }), ctx.Err()
 }
 
-// CheckPlacement takes no time. The mover holds a mutex meanwhile, which would stop the simulated clock.
-func (n *currentNova) CheckPlacement(ctx context.Context) error { return ctx.Err() }
+func (n *currentNova) CheckPlacement(ctx context.Context) error {
+	time.Sleep(readTime)
+	return ctx.Err()
+}
 
 func (n *currentNova) CheckKeystone(ctx context.Context) error { return n.CheckPlacement(ctx) }
 
