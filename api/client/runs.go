@@ -37,6 +37,7 @@ type Run struct {
 	Servers     []RunServer    `json:"servers,omitempty"`      // lists leave them out
 
 	Progress *RunProgress `json:"progress,omitempty"` // nil until it has listed a server
+	Causes   []RunCause   `json:"causes,omitempty"`   // the most urgent 20; only for a caller who may see all projects
 
 	Drill *Drill `json:"drill,omitempty"` // exactly with KindDrill
 
@@ -46,6 +47,14 @@ type Run struct {
 	// Only an automatic failover has these.
 	Policy   string      `json:"policy,omitempty"`
 	Evidence []AutoCheck `json:"evidence,omitempty"`
+}
+
+// RunCause is a problem that servers of a run share.
+type RunCause struct {
+	State    string   `json:"state"`   // a final one of the Server constants, or ServerWaiting for all others
+	Problem  string   `json:"problem"` // with "ID" for the IDs in which their problems differ
+	Count    int      `json:"count"`
+	Examples []string `json:"examples"` // the names of the first few
 }
 
 // RunProgress says how far the recovery of a run's servers is.

@@ -86,8 +86,16 @@ components:
         server_counts: {type: object, additionalProperties: number, description: The number of servers in each state.}
         servers?: {is: [run_server], description: The highest priority first. Lists and events leave them out.}
         progress?: run_progress
+        causes?: {is: [run_cause], description: "The problems of its servers: at most 20, the most urgent first. Absent for a caller who may see only one project."}
         drill?: drill
         record?: {type: object, description: "The facts of a run that has ended, like the record of a failover."}
+    run_cause:
+      description: A problem that servers of a run share.
+      record:
+        state: {is: text, description: "A final state of a server, or `waiting` for all others."}
+        problem: {is: text, description: "With `ID` for the IDs in which their problems differ."}
+        count: number
+        examples: {is: [text], description: The names of the first few.}
     run_progress:
       description: Absent until the run has listed a server.
       record:

@@ -81,6 +81,7 @@ func TestServersFollowFromThePage(t *testing.T) {
 		n.Do(t, fsm.ReportServers{Task: list, Servers: all[:100]}, fsm.ReportServers{Task: list, Servers: all[100:]}, fsm.EndStep{Task: list})
 		n.Do(t, fsm.EndStep{Task: n.ClaimStep(t)})
 		wantText(t, b.open(page, nil), "has stopped at step move", "201 followed, 1 blocked", `z\u202e`, "it is locked", "runs on c3", "And 2 more")
+		wantText(t, b.open(page, nil), "Problems by cause", "1 instance blocked")
 		wantText(t, b.open("/ui/attachments", nil), clusterPage+"/servers")
 		for _, path := range []string{"/ui", clusterPage, "/ui/failovers/" + r.ID} {
 			wantText(t, b.open(path, nil), `href="`+page+`"`)

@@ -80,6 +80,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"skipping":     advice.Skipping,
 		"cancelling":   advice.Cancelling,
 		"servers":      advice.Servers,
+		"runCause":     advice.RunCause,
 		"runProgress":  advice.RunProgress,
 		"recoveryTime": advice.RecoveryTime,
 		"serverPlan":   advice.ServerPlan,

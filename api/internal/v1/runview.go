@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -43,7 +44,22 @@ func runView(state *fsm.State, r *fsm.Run) client.Run {
 	}
 
 	v.Progress = progressOf(r)
+	v.Causes = causesOf(r)
 	return v
+}
+
+// maxCauses bounds the causes in the view of a run, which lists and events have too.
+const maxCauses = 20
+
+func causesOf(r *fsm.Run) []client.RunCause {
+	var troubled []client.RunServer
+	for i := range r.Servers {
+		if s := &r.Servers[i]; s.Problem != "" {
+			troubled = append(troubled, serverView(s))
+		}
+	}
+	causes := advice.RunCauses(troubled)
+	return causes[:min(len(causes), maxCauses)]
 }
 
 // progressOf counts the servers that are back. It returns nil for a run without servers.

@@ -101,6 +101,7 @@ func publicMessages() map[reflect.Type][]string {
 func (s *scope) rebuildMessages(row any) {
 	switch v := row.(type) {
 	case *client.Run:
+		v.Causes = nil // each may describe instances of several projects
 		s.rebuildRun(v)
 	case *failoverView:
 		if f, ok := findFailover(s.state, v.ID); ok && v.Error != "" {

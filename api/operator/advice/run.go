@@ -261,6 +261,9 @@ func Following(cl client.Cluster) []Step {
 
 func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 	steps := RunSteps(r)
+	if len(steps) > 0 {
+		steps[0].Problem = join("; ", steps[0].Problem, mainCause(r))
+	}
 	if len(steps) > 0 || cl.StaleAttachments+cl.StaleDisks == 0 || cl.Failover != "" || cl.Held {
 		return steps
 	}

@@ -138,12 +138,13 @@ func printRunServers(w *term.Screen, r client.Run) {
 	printProblems(w, all)
 }
 
+// printProblems prints a line for each cause. It is unbroken, because it may end with a command.
 func printProblems(w *term.Screen, all []client.RunServer) {
-	var found notes
-	for _, s := range all {
-		if s.Problem != "" {
-			found.add(cmp.Or(s.Name, s.ID), s.State+": "+s.Problem)
+	for _, c := range advice.RunCauses(all) {
+		subject := advice.RunCause(c).Text
+		if c.Count == 1 {
+			subject = c.Examples[0] + ": " + c.State
 		}
+		w.Line("  " + subject + ": " + c.Problem)
 	}
-	found.print(w)
 }

@@ -19,6 +19,9 @@ import (
 // progressInterval is the least time between two lines about the progress of a run.
 const progressInterval = 2 * time.Second
 
+// causesInterval is the same for the lines that group instances by their problem.
+const causesInterval = 10 * time.Second
+
 // journal follows a run, and prints a line for each change. A display that redraws itself, like [picture], would
 // have no space for all instances.
 type journal struct {
@@ -30,6 +33,7 @@ type journal struct {
 
 	recovered  int // the number of recovered instances in the last progress line
 	progressAt time.Time
+	causesAt   time.Time
 }
 
 func newJournal(w *term.Screen, begin time.Time) *journal {
@@ -109,6 +113,7 @@ func (j *journal) note(r client.Run) {
 		}
 	}
 
+	j.noteCauses(r)
 	j.noteProgress(r)
 	j.run = r
 }
@@ -123,6 +128,19 @@ func (j *journal) noteProgress(r client.Run) {
 		j.recovered = r.Progress.Back
 		j.progressAt = time.Now()
 		j.say(r, "progress", "progress", advice.Sentence{Text: advice.RunProgress(r)})
+	}
+}
+
+// noteCauses prints the problems that several instances share, if they have changed, at most once per causesInterval.
+func (j *journal) noteCauses(r client.Run) {
+	if r.State != client.RunRunning || time.Since(j.causesAt) < causesInterval {
+		return
+	}
+	for _, c := range r.Causes {
+		if c.Count > 1 {
+			j.causesAt = time.Now()
+			j.say(r, "cause "+c.State+c.Problem, "cause", advice.RunCause(c))
+		}
 	}
 }
 

@@ -103,18 +103,15 @@ func printSiteOutcome(w *term.Screen, moves []*move) {
 	slices.SortFunc(all, func(a, b client.RunServer) int {
 		return cmp.Or(strings.Compare(a.ID, b.ID), b.EndedAt.Compare(a.EndedAt))
 	})
+	all = slices.CompactFunc(all, func(a, b client.RunServer) bool { return a.ID == b.ID })
 
-	var problems notes
 	sum := client.Run{Counts: map[string]int{}}
-	for _, s := range slices.CompactFunc(all, func(a, b client.RunServer) bool { return a.ID == b.ID }) {
+	for _, s := range all {
 		sum.Counts[s.State]++
-		if s.Problem != "" {
-			problems.add(cmp.Or(s.Name, s.ID), s.State+", "+s.Problem)
-		}
 	}
 
 	if len(all) > 0 {
-		problems.print(w)
+		printProblems(w, all)
 		w.Line("instances: "+advice.Servers(sum), "")
 	}
 }
