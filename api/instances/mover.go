@@ -190,15 +190,16 @@ func (m *Mover) newStepWorker(run *fsm.Run, task fsm.StepTask, requests *atomic.
 	step := run.Steps[task.Step]
 	retried := step.Tries < step.Attempt
 	return &stepWorker{
-		Mover:        m,
-		Question:     q,
-		Survey:       &Survey{nova: m.Compute, isForOnePlan: true, isForRun: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
-		peersPending: run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
-		task:         task,
-		run:          *run,
-		options:      run.Options,
-		began:        time.Now(),
-		requests:     requests,
+		Mover:             m,
+		Question:          q,
+		Survey:            &Survey{nova: m.Compute, isForOnePlan: true, isForRun: true, needsProof: task.Kind == fsm.StepList && !q.Forced},
+		peersPending:      run.Kind == fsm.RunFailover && (!retried || run.Auto != nil),
+		unusedAttachments: map[string]bool{},
+		task:              task,
+		run:               *run,
+		options:           run.Options,
+		began:             time.Now(),
+		requests:          requests,
 
 		owner:             make(chan struct{}, 1),
 		hostFailures:      hostFailures{},

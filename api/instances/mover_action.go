@@ -172,7 +172,7 @@ func (w *stepWorker) checkAction(ctx context.Context, t *trackedServer, action A
 
 	// A server that goes to another host needs a place there. Among avoided hosts it would change forever.
 	if action.choosesHost() {
-		w.replaceFailingHost(t, action)
+		w.replaceFailingHost(ctx, t, action)
 	}
 	if t.done || (t.plannedHost != admittedFor && !w.avoidsHost(t.plannedHost)) {
 		t.Mark = markBefore

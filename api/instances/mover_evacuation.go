@@ -18,6 +18,7 @@ import (
 //  1. Nova advances the task by compare-and-set, so a reset stops an evacuation that has not begun to spawn.
 //  2. Nova completes all attachments before it spawns, so the log shows each host that may have a guest.
 //  3. The server then goes only to that host, which refuses it if the guest exists: see [planner.guestHost].
+//     For the one exception, see [stepWorker.releaseFromGuestHost].
 
 const (
 	// stalledAfter is how long an evacuation may show no progress before the mover watches it.

@@ -79,7 +79,7 @@ func (w *stepWorker) avoidHost(host string) {
 }
 
 // replaceFailingHost reserves another host for a server whose move has failed, or whose host is avoided.
-func (w *stepWorker) replaceFailingHost(t *trackedServer, action Action) {
+func (w *stepWorker) replaceFailingHost(ctx context.Context, t *trackedServer, action Action) {
 	// A request that was reset or not answered may still arrive at its host, where it cannot start a second guest.
 	wasAccepted := t.request.action != noAction && t.responseErr == nil
 	mayStillArrive := t.tries[Reset] > 0 || (t.request.action == action && t.requestInFlight() && !wasAccepted)
@@ -90,8 +90,27 @@ func (w *stepWorker) replaceFailingHost(t *trackedServer, action Action) {
 	hasFailedThere := t.destination.Host != "" && t.triedHostWith == action
 	if hasFailedThere || w.ledger.Avoids(t.plannedHost) {
 		t.triedHostWith = noAction
+		w.releaseFromGuestHost(ctx, t)
 		w.ledger.Shun(t.ID)
 		w.reassess(t)
+	}
+}
+
+// releaseFromGuestHost lets a server leave the host that has connected its volumes, if Nova shows that no guest has
+// run there. A host that cannot open the volumes fails just then. Nova gets that far only on a host without a guest
+// of the server, so no earlier evacuation has left one either.
+func (w *stepWorker) releaseFromGuestHost(ctx context.Context, t *trackedServer) {
+	nova, canInspect := w.Compute.(EvacuationInspector)
+	if !canInspect || w.guestHost(w.assessServer(&t.server, t.RunServer)) == "" {
+		return
+	}
+
+	// After an error the server stays. The state is older than the answer, so it has no attachment of a later evacuation.
+	hasNoGuest, _ := readPromptly(ctx, w, &w.novaAPI, func(ctx context.Context) (bool, error) { return nova.FailedBeforeGuest(ctx, t.ID) })
+	if hasNoGuest { //mutant:unrecorded-guest-counts-as-absent
+		for _, id := range w.attachmentIDs(&t.server) {
+			w.unusedAttachments[id] = true
+		}
 	}
 }
 

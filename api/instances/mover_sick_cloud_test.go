@@ -130,37 +130,30 @@ func TestNoUnansweredRequestHoldsUpOtherServers(t *testing.T) {
 	}
 }
 
-// badHostSites has a host b1 that fails every evacuation.
-type badHostSites struct {
-	*twoSites
-
-	sent *atomic.Int64
-}
-
-func (s badHostSites) Place(ctx context.Context, id string, action instances.Action, to instances.Destination) error {
-	if to.Host == "b1" {
-		s.sent.Add(1)
-		to.Host = "unknown" // the stand-in then fails for lack of a host
-	}
-	return s.twoSites.Place(ctx, id, action, to)
-}
-
 func TestAHostThatFailsEveryServerIsAvoidedAndNamed(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
-		ids := s.addNumbered("plain", 80)
-		var sent atomic.Int64
-		s.compute = badHostSites{s, &sent}
-		s.recoverFromLoss(nil)
-
-		named := 0
-		for _, id := range ids {
-			s.begins(id, "followed active az2/")
-			if strings.Contains(s.log.record(id).Problem, "compute host b1 has failed one instance after another") {
-				named++
+	for _, stage := range []novatest.Stage{novatest.Networking, novatest.Spawning} { // before and after it connects the volumes
+		atTwoSites(t, func(t *testing.T, s *twoSites) {
+			ids := s.addNumbered("plain", 80)
+			failures := 0
+			s.Fails = func(id string, _ instances.Action, at novatest.Stage) bool {
+				if at != stage || s.log.record(id).NewHost != "b1" {
+					return false
+				}
+				failures++
+				return true
 			}
-		}
-		if sent.Load() != 12 || named != 12 {
-			t.Errorf("the host has got %d servers, and %d records name it; want 12 each", sent.Load(), named)
-		}
-	})
+			s.recoverFromLoss(nil)
+
+			named := 0
+			for _, id := range ids {
+				s.begins(id, "followed active az2/")
+				if strings.Contains(s.log.record(id).Problem, "compute host b1 has failed one instance after another") {
+					named++
+				}
+			}
+			if failures != 12 || named != 12 {
+				t.Errorf("%s: the host has failed %d servers, and %d records name it; want 12 each", stage, failures, named)
+			}
+		})
+	}
 }

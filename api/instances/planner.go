@@ -69,6 +69,8 @@ type planner struct {
 	keyBlockers   map[string][]Note     // by server: an encryption key cannot be read
 	keyDoubts     map[string][]Note     // by server: an encryption key was not checked
 
+	unusedAttachments map[string]bool // by id: no guest has run on them; see [stepWorker.releaseFromGuestHost]
+
 	attachmentsByServer map[string][]fsm.Attachment // as they were when the plan was built
 	indexedState        *fsm.State                  // of that time
 

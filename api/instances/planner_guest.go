@@ -1,5 +1,7 @@
 package instances
 
+import "slices"
+
 // codeGuestMayRun is the blocker of a server whose only safe destination is down.
 const codeGuestMayRun = "guest_may_run"
 
@@ -10,7 +12,7 @@ func (p *planner) guestHost(c *candidate) string {
 	if host := p.hostSinceCopy(c); host != "" {
 		return host
 	}
-	if c.method != Evacuate || !c.connectionsCurrent() {
+	if c.method != Evacuate || !c.connectionsCurrent() || p.hasOnlyUnusedAttachments(c) {
 		return ""
 	}
 	host := c.record.NewHost // for a connector that names its host differently than Nova does
@@ -25,6 +27,21 @@ func (p *planner) guestHost(c *candidate) string {
 		return ""
 	}
 	return host
+}
+
+// hasOnlyUnusedAttachments holds until another evacuation replaces them, which it does before it creates a guest.
+func (p *planner) hasOnlyUnusedAttachments(c *candidate) bool {
+	ids := p.attachmentIDs(c.server)
+	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool { return !p.unusedAttachments[id] })
+}
+
+func (p *planner) attachmentIDs(s *Server) (ids []string) {
+	for _, volume := range s.Volumes {
+		for _, a := range p.attachments(s.ID, volume) {
+			ids = append(ids, a.ID)
+		}
+	}
+	return ids
 }
 
 // keepOnGuestHost makes that host the destination. Any other would start a second guest on the same volumes.

@@ -12,6 +12,13 @@ type Repairer interface {
 	LastMove(ctx context.Context, server string) (MoveResult, error)
 }
 
+// EvacuationInspector is a [Compute] that can tell how far a failed evacuation has come.
+type EvacuationInspector interface {
+	// FailedBeforeGuest reports whether the last action of a server is an evacuation that is known to have failed
+	// before its guest ran.
+	FailedBeforeGuest(ctx context.Context, server string) (bool, error)
+}
+
 // MoveResult says how far the destination of a cold migration has come. That host connects all volumes, stores
 // their connections, creates the guest, and only then completes the attachments.
 type MoveResult uint8

@@ -68,17 +68,18 @@ type Guest struct {
 	Replicated       bool // its local disks are at both sites
 	DirectoryRenamed bool // by a migration that has then failed on its source
 
-	undefined  bool // its host has no guest of it; Nova notices that at the next stop
-	lastMove   instances.MoveResult
-	requests   []instances.ActionRecord // the newest first
-	unlisted   string                   // a request that has set its task, but has no record yet
-	steps      []func()                 // what is left of that request
-	evacuation instances.Evacuation
-	action     instances.Action // under way
-	worker     *host            // it hangs if this host is dead
-	due        time.Time
-	source     *host // of an unconfirmed migration
-	unrecorded *host // has a guest of which Nova does not know
+	undefined   bool // its host has no guest of it; Nova notices that at the next stop
+	failedSpawn bool // in its last evacuation
+	lastMove    instances.MoveResult
+	requests    []instances.ActionRecord // the newest first
+	unlisted    string                   // a request that has set its task, but has no record yet
+	steps       []func()                 // what is left of that request
+	evacuation  instances.Evacuation
+	action      instances.Action // under way
+	worker      *host            // it hangs if this host is dead
+	due         time.Time
+	source      *host // of an unconfirmed migration
+	unrecorded  *host // has a guest of which Nova does not know
 }
 
 // New returns a Nova with live hosts, which changes attachments through commit.

@@ -1,6 +1,7 @@
 package novatest
 
 import (
+	"context"
 	"errors"
 
 	"github.com/lockstep-storage/lockstep/api/instances"
@@ -167,6 +168,7 @@ func (n *Nova) evacuate(g *Guest) {
 }
 
 func (n *Nova) rebuildOn(g *Guest, host string) error {
+	g.failedSpawn = false
 	if err := n.failsAt(g, instances.Evacuate, Scheduling); err != nil {
 		return err
 	}
@@ -176,7 +178,16 @@ func (n *Nova) rebuildOn(g *Guest, host string) error {
 	if err := n.reattach(g, host); err != nil {
 		return err
 	}
-	return n.spawn(g, instances.Evacuate, host)
+	err := n.spawn(g, instances.Evacuate, host)
+	g.failedSpawn = err != nil
+	return err
+}
+
+// FailedBeforeGuest implements [instances.EvacuationInspector].
+func (n *Nova) FailedBeforeGuest(ctx context.Context, id string) (bool, error) {
+	defer n.enter()()
+	g := n.guest(id)
+	return g.failedSpawn && g.evacuation.Failed, ctx.Err()
 }
 
 func (g *Guest) settleOn(host string) {

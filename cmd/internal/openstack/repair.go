@@ -14,8 +14,9 @@ import (
 const maxMovesRead = 12
 
 var (
-	_ instances.Repairer   = (*Nova)(nil)
-	_ instances.PortBinder = (*Nova)(nil)
+	_ instances.Repairer            = (*Nova)(nil)
+	_ instances.EvacuationInspector = (*Nova)(nil)
+	_ instances.PortBinder          = (*Nova)(nil)
 )
 
 // GuestRuns implements [instances.Repairer]. Nova has diagnostics only for a running guest.
@@ -69,6 +70,20 @@ func (n *Nova) LastMove(ctx context.Context, server string) (instances.MoveResul
 	return instances.MoveUnrecorded, nil
 }
 
+// FailedBeforeGuest implements [instances.EvacuationInspector]. The guest of Nova's libvirt driver runs only from the
+// last statement of _create_guest_with_network, which resumes it. After an earlier error, the driver removes the guest.
+func (n *Nova) FailedBeforeGuest(ctx context.Context, server string) (bool, error) {
+	actions, err := n.Actions(ctx, server)
+	if err != nil || len(actions) == 0 || actions[0].Name != "evacuate" {
+		return false, err
+	}
+	events, err := n.events(ctx, server, actions[0].Request)
+	return slices.ContainsFunc(events, func(e actionEvent) bool {
+		isBeforeGuest := slices.ContainsFunc([]string{"_create_image", "_get_guest_xml", "_create_guest_with_network"}, e.hasCalled)
+		return e.Event == "compute_rebuild_instance" && isBeforeGuest && !e.hasCalled("resume")
+	}), err
+}
+
 // actionEvent is one service's part of an action.
 type actionEvent struct {
 	Event     string
@@ -88,15 +103,18 @@ func (n *Nova) events(ctx context.Context, server, requestID string) ([]actionEv
 	return found.InstanceAction.Events, classify(err)
 }
 
+func (e *actionEvent) hasCalled(function string) bool {
+	return strings.Contains(e.Traceback, ", in "+function+"\n")
+}
+
 // moveResult reads the stage from the traceback, because Nova's API does not show the stored connections.
 func (e *actionEvent) moveResult() instances.MoveResult {
-	hasCalled := func(function string) bool { return strings.Contains(e.Traceback, ", in "+function+"\n") }
 	switch {
 	case e.Result == "Success":
 		return instances.MoveNotFailed
-	case hasCalled("finish_migration"), hasCalled("_complete_volume_attachments"):
+	case e.hasCalled("finish_migration"), e.hasCalled("_complete_volume_attachments"):
 		return instances.FailedAfterConnections
-	case hasCalled("_finish_resize"):
+	case e.hasCalled("_finish_resize"):
 		return instances.FailedBeforeConnections
 	}
 	return instances.FailedAtUnknownStage

@@ -19,6 +19,33 @@ func failedIn(functions ...string) string {
 	return fmt.Sprintf(`{"event": "compute_finish_resize", "result": "Error", "traceback": %q}`, traceback)
 }
 
+func TestOnlyATracebackShowsThatAnEvacuationHasRunNoGuest(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		newest, event string
+		want          bool
+	}{
+		{"evacuate", failedIn("spawn", "_create_guest_with_network", "_create_guest", "launch"), true},
+		{"evacuate", failedIn("spawn", "_get_guest_xml", "_connect_volume"), true},
+		{"evacuate", failedIn("spawn", "_create_guest_with_network", "resume"), false},
+		{"evacuate", failedIn("spawn", "_wait_for_boot"), false},
+		{"evacuate", failedIn("_do_rebuild_instance", "save"), false},
+		{"evacuate", failedIn(), false},
+		{"reboot", failedIn("_create_guest_with_network"), false},
+	} {
+		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			if strings.HasSuffix(r.URL.Path, "/newest") {
+				event := strings.Replace(c.event, "compute_finish_resize", "compute_rebuild_instance", 1)
+				return http.StatusOK, `{"instanceAction": {"events": [` + event + `]}}`
+			}
+			return http.StatusOK, `{"instanceActions": [{"action": "` + c.newest + `", "request_id": "newest"}]}`
+		}))
+		if got, err := openstack.NewNova(cloud, somewhere).FailedBeforeGuest(t.Context(), "s"); err != nil || got != c.want {
+			t.Errorf("%+v: got %t, %v", c, got, err)
+		}
+	}
+}
+
 func TestTheStageOfAFailedMigrationIsReadFromItsEvents(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

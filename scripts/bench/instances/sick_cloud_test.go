@@ -19,6 +19,7 @@ const (
 	lostEvacuationWait = 2 * time.Minute
 
 	brokenNetwork = "0b5d9c1e-7a41-4c55-9f0e-3d2a6b8c4e10"
+	noStorage     = "error connecting to the cluster"
 )
 
 // faults says what is wrong with a cloud. Each number is a share.
@@ -135,6 +136,13 @@ func (n *sickNova) CheckPlacement(ctx context.Context) error {
 	return n.currentNova.CheckPlacement(ctx)
 }
 
+func (n *sickNova) FailedBeforeGuest(ctx context.Context, id string) (bool, error) {
+	return unlessItHangs(ctx, n, "events "+id, func() (bool, error) {
+		defer n.answer(2 * readTime)()
+		return n.guests[id].Fault == noStorage, ctx.Err()
+	})
+}
+
 func (n *sickNova) Place(ctx context.Context, id string, action instances.Action, to instances.Destination) error {
 	if !n.hangs("place " + id) {
 		return n.evacuate(ctx, id, action, to)
@@ -150,7 +158,7 @@ func (n *sickNova) evacuate(ctx context.Context, id string, action instances.Act
 	var fault string
 	switch {
 	case n.isBadHost[to.Host]:
-		fault = "error connecting to the cluster"
+		fault = noStorage
 	case n.isBroken(id):
 		fault = "Binding failed for port " + id + " on network " + brokenNetwork
 	case isFirst && n.draw("scattered", id) < n.scattered:
@@ -167,6 +175,10 @@ func (n *sickNova) evacuate(ctx context.Context, id string, action instances.Act
 	g.changedAt = time.Now()
 	n.tasks.Go(func() {
 		time.Sleep(5 * time.Second)
+		if n.isBadHost[to.Host] { // Nova completes the attachments before the hypervisor opens the volumes
+			n.reserve(g)
+			n.connect(g, to.Host)
+		}
 		n.change(g, func() {
 			n.failed++
 			g.Task = ""

@@ -10,6 +10,12 @@
   new: 'if host := p.guestHost(c); false {'
   tests: [./api/instances NotStartedTwice]
 
+- name: unrecorded-guest-counts-as-absent
+  guarantee: G18
+  rule: a server leaves the host that has its volumes only if no guest has run there
+  new: 'if hasNoGuest || true {'
+  tests: [./api/instances NotStartedTwice]
+
 - name: live-host-evacuated
   guarantee: G18
   rule: a host that is seen to send heartbeats is not evacuated
