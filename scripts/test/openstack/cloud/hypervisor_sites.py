@@ -24,8 +24,16 @@ class Driver(hypervisor_writing.Driver):
 
     def spawn(self, context: Any, instance: Any, *args: Any, **named: Any) -> None:
         """Every way to move a server ends here, so it counts the arrivals."""
+        self._create_guest_with_network(instance)
         super().spawn(context, instance, *args, **named)
         self.note(instance, arrivals=hypervisor.load(instance).get("arrivals", 0) + 1)
+
+    def _create_guest_with_network(self, instance: Any) -> None:
+        """Fails if a file says so. It has the name of the libvirt driver's method, which Lockstep looks for in the traceback."""
+        if (hypervisor.GUESTS / f"{self._host}.broken").exists():
+            raise OSError("error connecting to the cluster")
+        if (hypervisor.GUESTS / f"{instance.uuid}.broken").exists():
+            raise OSError(f"the network of {instance.uuid} is broken")
 
     def resume_state_on_host_boot(self, context: Any, instance: Any, network_info: Any, block_device_info: Any = None, **_: Any) -> None:
         self.power_on(context, instance, network_info, block_device_info)

@@ -9,6 +9,7 @@ import story_dead_cell
 import story_drill
 import story_follow_keys
 import story_retention
+import story_sick_cloud
 import story_stretched_zone
 import story_tiers
 from console import Console
@@ -81,8 +82,9 @@ def one_zone(lab: Lab, options: argparse.Namespace) -> None:
 
 
 PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell,
-         "stretched-zone": story_stretched_zone.tell, "retention": story_retention.tell, "dead-cell": story_dead_cell.tell}
+         "stretched-zone": story_stretched_zone.tell, "retention": story_retention.tell, "dead-cell": story_dead_cell.tell,
+         "sick-cloud": story_sick_cloud.tell}
 
 
 def chosen(options: argparse.Namespace) -> list[str]:
-    return ["open-zones"] if options.short and not options.run.pattern else list(filter(options.run.search, PARTS))
+    return ["open-zones", "sick-cloud"] if options.short and not options.run.pattern else list(filter(options.run.search, PARTS))
