@@ -49,11 +49,11 @@ type host struct {
 type guest struct {
 	instances.Server
 
-	attachment string
-	evacuation instances.Evacuation
-	changedAt  time.Time
-	downAt     time.Time // when it was asked to stop
-	upAt       time.Time // when it began to run at the target
+	attachments []string // one for each volume
+	evacuation  instances.Evacuation
+	changedAt   time.Time
+	downAt      time.Time // when it was asked to stop
+	upAt        time.Time // when it began to run at the target
 }
 
 // nova implements [instances.Compute] and [instances.Placer]. Each accepted action has a goroutine.
@@ -134,7 +134,12 @@ func (n *nova) Server(ctx context.Context, id string) (instances.Server, error) 
 
 func (n *nova) Attachments(ctx context.Context, id string) (map[string]string, error) {
 	defer n.answer(readTime)()
-	return map[string]string{id: n.guests[id].attachment}, ctx.Err()
+	g := n.guests[id]
+	used := map[string]string{}
+	for i, volume := range g.Volumes {
+		used[volume] = g.attachments[i]
+	}
+	return used, ctx.Err()
 }
 
 func (n *nova) Evacuation(ctx context.Context, id string) (instances.Evacuation, error) {
@@ -303,22 +308,26 @@ func (n *nova) move(g *guest, action instances.Action, to string) {
 	})
 }
 
-// reserve replaces the attachment of the guest's volume, which has the guest's id.
+// reserve replaces the attachments of the guest's volumes.
 func (n *nova) reserve(g *guest) {
-	n.mu.Lock()
-	n.serial++
-	old := g.attachment
-	fresh := fmt.Sprint("attachment-", n.serial)
-	g.attachment = fresh
-	n.mu.Unlock()
+	for i, volume := range g.Volumes {
+		n.mu.Lock()
+		n.serial++
+		old := g.attachments[i]
+		fresh := fmt.Sprint("attachment-", n.serial)
+		g.attachments[i] = fresh
+		n.mu.Unlock()
 
-	n.commit(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: fresh, VolumeID: g.ID, Instance: g.ID}})
-	if old != "" {
-		n.commit(fsm.DeleteAttachments{VolumeID: g.ID, ID: old})
+		n.commit(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: fresh, VolumeID: volume, Instance: g.ID}})
+		if old != "" {
+			n.commit(fsm.DeleteAttachments{VolumeID: volume, ID: old})
+		}
 	}
 }
 
 func (n *nova) connect(g *guest, to string) {
-	n.commit(fsm.UpdateAttachment{ID: g.attachment, HostName: to, Mountpoint: g.RootDevice})
-	n.commit(fsm.UpdateAttachment{ID: g.attachment, Complete: true})
+	for i, id := range g.attachments {
+		n.commit(fsm.UpdateAttachment{ID: id, HostName: to, Mountpoint: fmt.Sprintf("/dev/vd%c", 'a'+i)})
+		n.commit(fsm.UpdateAttachment{ID: id, Complete: true})
+	}
 }

@@ -17,8 +17,7 @@ const (
 	cluster = "prod@files"
 	member  = "n1@files"
 
-	commitTime    = 5 * time.Millisecond
-	promotionTime = 9 * time.Second
+	commitTime = 5 * time.Millisecond
 	// detectionTime passes between the loss of a site and the request. Nova still calls its hosts up.
 	detectionTime = 20 * time.Second
 )
@@ -30,13 +29,16 @@ type shape struct {
 	taskTime   time.Duration // of one stop, shelve, unshelve or evacuation that waits for nothing
 	schedulers int
 
+	dataDisks     int // of each instance, besides its boot volume
+	promotionTime time.Duration
+
 	deadlocksAt int   // a move fails if it finds so many others in the scheduler; 0: never
 	rateLimit   int   // Nova answers 429 instead; 0: never
 	format      uint8 // of the log; 0: the newest
 }
 
 func cloudOf(size, hosts int) shape {
-	return shape{instances: size, hosts: hosts, taskTime: 20 * time.Second, schedulers: 64}
+	return shape{instances: size, hosts: hosts, taskTime: 20 * time.Second, schedulers: 64, promotionTime: 9 * time.Second}
 }
 
 // site is a log with one member, and the Nova whose instances use its volumes.
@@ -50,7 +52,8 @@ type site struct {
 	state *fsm.State
 	view  *fsm.State // the copy that readers share; nil after a command
 
-	switchedAt time.Time
+	beforeSwitch func(failover string, claim uint64) // may be nil
+	switchedAt   time.Time
 }
 
 // inSite runs a test in simulated time. Each instance runs in the east, and boots from a replicated volume.
@@ -90,11 +93,17 @@ func (s *site) addInstance(i int) {
 		State: instances.Active, PoweredOn: true, Volumes: []string{id}, RootDevice: "/dev/vda", HasPorts: true,
 	}
 	g.Flavor.MemoryMB = 4096
+	for disk := range s.dataDisks {
+		g.Volumes = append(g.Volumes, fmt.Sprint(id, "-", disk))
+	}
+	g.attachments = make([]string, len(g.Volumes))
 	s.guests[id] = g
 	s.order = append(s.order, g)
 
-	s.do(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: member, ProjectID: g.Project, Size: 1, Replicated: true}})
-	s.do(fsm.EndOperation{Operation: s.state.Owed(member, 1)[0].ID, Host: member, Epoch: 1})
+	for _, volume := range g.Volumes {
+		s.do(fsm.CreateVolume{Volume: fsm.Volume{ID: volume, Host: member, ProjectID: g.Project, Size: 1, Replicated: true}})
+		s.do(fsm.EndOperation{Operation: s.state.Owed(member, 1)[0].ID, Host: member, Epoch: 1})
+	}
 	s.reserve(g)
 	s.connect(g, g.Host)
 }
@@ -165,7 +174,7 @@ func (s *site) play(request fsm.Command) fsm.Run {
 		if run, _ := state.LastRun(cluster); run.State != fsm.RunRunning {
 			return run
 		}
-		if f, ok := state.Unfinished(cluster); ok && s.switchedAt.IsZero() && time.Since(f.RequestedAt.Time()) >= promotionTime {
+		if f, ok := state.Unfinished(cluster); ok && s.switchedAt.IsZero() && time.Since(f.RequestedAt.Time()) >= s.promotionTime {
 			s.promote(f.ID)
 		}
 		s.lead()
@@ -197,6 +206,9 @@ func (s *site) lead() {
 func (s *site) promote(failover string) {
 	claim := s.do(fsm.MemberDrained{Failover: failover, Host: member}, fsm.Assign{Failover: failover, Executor: member, Term: 1},
 		fsm.Claim{Failover: failover, Attempt: 1, Host: member})
+	if s.beforeSwitch != nil {
+		s.beforeSwitch(failover, claim)
+	}
 	s.do(fsm.FailoverCompleted{Failover: failover, Attempt: 1, ClaimIndex: claim})
 	s.switchedAt = time.Now()
 	s.do(fsm.MemberSwitched{Host: member, Epoch: 2, ActiveBackendID: "site-b"})
