@@ -127,6 +127,7 @@ func (all groupLocations) describeQuarantined(renamed []string) driverhost.Aside
 // Discard implements [driverhost.Discarder]. It removes the renamed images that the operator was shown.
 // It resyncs the other quarantined images, if their volumes are still primary at the other site.
 func (d *Driver) Discard(ctx context.Context, req driverhost.DiscardRequest) error {
+	ctx = allowLockBreaking(ctx)
 	s, err := d.site(req.BackendID)
 	if err != nil {
 		return err

@@ -182,6 +182,9 @@ func (p *pool) readBlocklist() (map[string]time.Time, error) {
 
 // blocklist adds an entry for a client's address. Ceph keeps the end of an existing entry, and reports success.
 func (p *pool) blocklist(address string, blocked time.Duration) error {
+	if !p.mayBreakLocks() {
+		return fmt.Errorf("blocklist %s: %w", address, errBackgroundWork)
+	}
 	command := fmt.Appendf(nil, `{"prefix": "osd blocklist", "blocklistop": "add", "addr": %q, "expire": %.1f}`,
 		address, blocked.Seconds()) // Ceph refuses a number without a point
 	if _, _, err := p.conn.MonCommand(command); err != nil {

@@ -29,6 +29,7 @@ const cloneFormat = 2
 // CreateVolumeFrom implements [driverhost.Driver]. The new volume is a copy-on-write clone if
 // neither volume is replicated, unless [Config.FullCopies] is set or the chain of clones is too long.
 func (d *Driver) CreateVolumeFrom(ctx context.Context, req driverhost.CopyRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	if err := errors.Join(checkSupported(req.Volume), d.checkSameSite(req)); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +40,10 @@ func (p *pool) openForDeletions(name string) (*pool, error) {
 		io.Destroy()
 		return nil, err
 	}
-	return &pool{naming: p.naming, conn: p.conn, io: io, identity: p.identity, user: p.user, backend: p.backend, unreadable: p.unreadable, ordinary: p}, nil
+	return &pool{
+		naming: p.naming, conn: p.conn, io: io, identity: p.identity, user: p.user, backend: p.backend,
+		kind: p.kind, openImages: p.openImages, unreadable: p.unreadable, ordinary: p,
+	}, nil
 }
 
 // writeRecord changes one of the driver's small objects, even in a full pool.
@@ -169,9 +171,7 @@ func (p *pool) noteResend(entry map[string][]byte, space siteSpace) error {
 
 // resendDeletions replicates the deletions in [resendObject], once a site has space again.
 func (d *Driver) resendDeletions(ctx context.Context, s *site, token driverhost.Token) error {
-	activeGroupSites := slices.Collect(maps.Values(groupSites(d.lastCompleted())))
-	isInUse := s == d.activeSite() || slices.Contains(activeGroupSites, s.id)
-	if !isInUse || s.isOverdue() {
+	if !d.isInUse(s) || s.isOverdue() {
 		return nil
 	}
 
@@ -225,14 +225,14 @@ func (p *pool) resendAll(ctx context.Context, token driverhost.Token) error {
 // creation, because it has such a snapshot, and replays the deletion. Its snapshot may be protected.
 func (p *pool) resend(key, deletedID string) error {
 	imageID, name, _ := strings.Cut(key, "@")
-	image, err := rbd.OpenImageById(p.io, imageID, rbd.NoSnapshot)
+	image, closeImage, err := p.openImageByID(imageID)
 	if cephCode(err) == codeNotFound {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { _ = image.Close() }()
+	defer closeImage()
 
 	info, err := image.GetMirrorImageInfo()
 	if err != nil || info.State != rbd.MirrorImageEnabled || !info.Primary {

@@ -23,6 +23,7 @@ import (
 // demoted already. The daemon's status may be 30 s old, so Demote does not rely on it. It sets
 // [markKey] in each image, and waits until that mark arrives at the target.
 func (d *Driver) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
+	ctx = allowLockBreaking(ctx)
 	h, err := d.checkReplicas(ctx, req)
 	if err != nil {
 		return err
@@ -83,6 +84,7 @@ var _ driverhost.Preparer = (*Driver)(nil)
 
 // Prepare implements [driverhost.Preparer]. It sends the marks that Demote waits for.
 func (d *Driver) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
+	ctx = allowLockBreaking(ctx)
 	h, err := d.newSwitchover(ctx, req)
 	if err != nil {
 		return err

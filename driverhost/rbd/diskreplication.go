@@ -228,7 +228,8 @@ func (d *Driver) quarantineLeftovers(ctx context.Context, home, replicas *pool, 
 		if err := replicas.admitToken(ctx, req.Token, nil); err != nil {
 			return err
 		}
-		if _, err := d.quarantine(ctx, replicas, name); err != nil {
+		// Its clients are left from before a failover. The instance runs at the other site.
+		if _, err := d.quarantine(ctx, replicas.forCall(allowLockBreaking(ctx)), name); err != nil {
 			return err
 		}
 	}
@@ -287,6 +288,7 @@ func (t *twoPools) ReleaseDisks(ctx context.Context, req driverhost.DisksRequest
 // QuarantineDisks implements [driverhost.DiskReplicator]. Nova never mirrors an image, so this takes one that
 // Nova has just created only if the request names it.
 func (t *twoPools) QuarantineDisks(ctx context.Context, req driverhost.DisksRequest) error {
+	ctx = allowLockBreaking(ctx)
 	return t.changeNovaPool(ctx, req, func(p *pool) error {
 		names, err := p.disksOf(req.Instance)
 		if err != nil {

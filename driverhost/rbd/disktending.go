@@ -101,9 +101,10 @@ func (p *pool) dropSnapshotsByID(id string, chosen func(rbd.SnapInfo) bool) erro
 	if err := p.refuseIfFull(siteSpace.blocksMetadata); err != nil {
 		return err
 	}
-	if image, err = rbd.OpenImageById(p.io, id, rbd.NoSnapshot); err != nil {
+	image, closeImage, err := p.openImageByID(id)
+	if err != nil {
 		return err
 	}
-	defer func() { _ = image.Close() }()
+	defer closeImage()
 	return dropSnapshots(image, chosen)
 }

@@ -36,10 +36,9 @@ func isDrillSnapshot(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, dri
 type drillRun struct {
 	naming
 	req      driverhost.DrillRequest
-	from     *pool       // has the volumes
-	to       *pool       // has their replicas, and gets the copies
-	snapshot string      // the name of the drill's snapshots
-	ledger   drillLedger // of from
+	from     *pool  // has the volumes
+	to       *pool  // has their replicas, and gets the copies
+	snapshot string // the name of the drill's snapshots
 }
 
 // drillVolume is the state of one volume in a drill.
@@ -112,10 +111,10 @@ func (o *drillRun) run(ctx context.Context) (copies []driverhost.DrillCopy, err 
 	}
 
 	// Record the copies at both sites before anything is made.
-	if o.ledger, err = o.from.addToLedger(entries); err != nil {
+	if err := o.from.addToLedger(entries); err != nil {
 		return nil, err
 	}
-	if _, err := o.to.addToLedger(entries); err != nil {
+	if err := o.to.addToLedger(entries); err != nil {
 		return nil, err
 	}
 
@@ -161,8 +160,8 @@ func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error 
 			return err
 		}
 
-		if err := o.ledger.refuseSilentServer(o.from, i); err != nil {
-			return err
+		if err := o.from.refuseSilentOwner(i); err != nil {
+			return fmt.Errorf("it %w", err)
 		}
 		m.at = time.Now()
 		if mode == Snapshot {

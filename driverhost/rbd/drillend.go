@@ -21,15 +21,9 @@ import (
 const ledgerObject = "lockstep.drill"
 
 // drillLedger lists what drills may have left behind. It maps the name of each copy to the image of its
-// volume, and the client name of each driver's connection to "". Both sites get an entry before anything
-// is made, so a clean-up needs no search, and removes nothing of a user's.
+// volume. Both sites get an entry before anything is made, so a clean-up needs no search, and removes
+// nothing of a user's. Earlier releases also stored the names of their connections, with empty values.
 type drillLedger map[string]string
-
-// has reports whether the ledger lists a copy or a driver's connection.
-func (l drillLedger) has(name string) bool {
-	_, listed := l[name]
-	return listed
-}
 
 // readLedger omits the copies that other backends have made in Nova's pool.
 func (p *pool) readLedger() (drillLedger, error) {
@@ -42,19 +36,18 @@ func (p *pool) readLedger() (drillLedger, error) {
 	return ledger, err
 }
 
-// addToLedger adds entries and this connection to the ledger, and returns all of it.
-func (p *pool) addToLedger(more drillLedger) (drillLedger, error) {
-	raw := map[string][]byte{fmt.Sprint("client.", p.conn.GetInstanceID()): nil}
+func (p *pool) addToLedger(more drillLedger) error {
+	raw := map[string][]byte{}
 	for name, image := range more {
 		raw[name] = []byte(image)
 	}
 	if err := p.claim(slices.Collect(maps.Values(more))); err != nil {
-		return nil, err
+		return err
 	}
 	if err := p.io.SetOmap(ledgerObject, raw); err != nil {
-		return nil, fmt.Errorf("note the drill: %w", err)
+		return fmt.Errorf("note the drill: %w", err)
 	}
-	return p.readLedger()
+	return nil
 }
 
 // copies returns the names of the copies, and those of their volumes' images.
@@ -67,18 +60,6 @@ func (l drillLedger) copies() (copies, images []string) {
 	}
 	slices.Sort(images)
 	return copies, slices.Compact(images)
-}
-
-// refuseSilentServer returns an error if a server has locked an image and does not answer, because librbd
-// would blocklist it. A driver that was killed in a drill may be blocklisted.
-func (l drillLedger) refuseSilentServer(p *pool, image *rbd.Image) error {
-	silent, err := p.unknownSilentOwners(image)
-	for _, client := range silent {
-		if !l.has(client) {
-			return fmt.Errorf("it %w", errSilentOwner)
-		}
-	}
-	return err
 }
 
 // EndDrill implements [driverhost.Driller]. It keeps the ledgers until both sites are clean.
@@ -137,29 +118,15 @@ func endDrill(ctx context.Context, ledger drillLedger, active, other *pool, req 
 	return nil
 }
 
-// removeFromLedger removes the given entries, and those of all connections unless another backend's drill needs them.
 func (p *pool) removeFromLedger(done drillLedger) error {
-	stored, err := p.readOmap(ledgerObject)
-	if err != nil {
-		return err
-	}
-	_, drilled := drillLedger(stored).copies()
-	own, err := p.withoutForeign(drilled)
-	if err != nil {
-		return err
-	}
-	isShared := len(own) < len(drilled)
-
-	var names []string
-	for name, image := range stored {
-		if image == done[name] && (image != "" || !isShared) { // both are "" for a connection
-			names = append(names, name)
-		}
-	}
-	if len(names) == 0 {
+	if len(done) == 0 {
 		return nil
 	}
-	return p.io.RmOmapKeys(ledgerObject, names)
+	err := p.io.RmOmapKeys(ledgerObject, slices.Collect(maps.Keys(done)))
+	if cephCode(err) == codeNotFound {
+		return nil
+	}
+	return err
 }
 
 // readOnlyEverywhere tells for each mirrored image whether it is primary in none of the pools. That is so
@@ -188,7 +155,8 @@ func cleanUpDrill(ctx context.Context, ledger drillLedger, pools ...*pool) error
 		if err != nil {
 			return fmt.Errorf("list the images: %w", err)
 		}
-		if err := p.removeCopies(ctx, only(copies).filter(existing)); err != nil {
+		// The only clients of the copies are test instances, which may have been killed with their locks.
+		if err := p.forCall(allowLockBreaking(ctx)).removeCopies(ctx, only(copies).filter(existing)); err != nil {
 			return err
 		}
 		if err := p.cleanUpTrash(ctx, ledger); err != nil {
@@ -205,10 +173,6 @@ func cleanUpDrill(ctx context.Context, ledger drillLedger, pools ...*pool) error
 
 // removeAllDrillSnapshots skips replicas, whose snapshots only rbd-mirror can remove.
 func (p *pool) removeAllDrillSnapshots(ctx context.Context, images []string) error {
-	ledger, err := p.addToLedger(nil) // this connection, because it will take locks
-	if err != nil {
-		return err
-	}
 	mirrored, err := p.readMirrored(ctx)
 	if err != nil {
 		return err
@@ -219,7 +183,7 @@ func (p *pool) removeAllDrillSnapshots(ctx context.Context, images []string) err
 			replicas = append(replicas, image.name)
 		}
 	}
-	remove := withProgress(ctx, func(name string) error { return p.removeDrillSnapshots(ctx, name, ledger) })
+	remove := withProgress(ctx, func(name string) error { return p.removeDrillSnapshots(ctx, name) })
 	return cmp.Or(inParallel(allBut(replicas).filter(images), remove)...)
 }
 
@@ -246,8 +210,8 @@ func (p *pool) removeCopy(ctx context.Context, name string) error {
 	return nil
 }
 
-// removeDrillSnapshots removes the snapshots of drills from an image, and the lock of a driver that was killed.
-func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger drillLedger) error {
+// removeDrillSnapshots removes the snapshots of drills from an image.
+func (p *pool) removeDrillSnapshots(ctx context.Context, name string) error {
 	if err := driverhost.Allowed(ctx); err != nil {
 		return err
 	}
@@ -258,23 +222,27 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger dri
 			return err
 		}
 
-		err = ledger.refuseSilentServer(p, i)
+		err = p.refuseSilentOwner(i)
 		if errors.Is(err, errSilentOwner) && !slices.ContainsFunc(all, isDrillSnapshot) {
 			return nil // the drill has skipped it
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-
-		if err := dropSnapshots(i, isDrillSnapshot); err != nil {
-			return err
-		}
-		if err := ledger.breakDriverLock(i); err != nil {
-			return err
+			return fmt.Errorf("%s %w", name, err)
 		}
 
 		mode, err := modeOf(i)
-		if mode == Snapshot {
+		if err != nil {
+			return err
+		}
+		if mode == Journal {
+			// If a driver was killed in an operation, the replica finishes that only at the journal's next entry.
+			if err := i.SetMetadata(drillKey, "ended"); err != nil {
+				return err
+			}
+		}
+
+		err = dropSnapshots(i, isDrillSnapshot)
+		if err == nil && mode == Snapshot {
 			err = p.createMirrorSnapshot(ctx, i) // or the replica keeps them until the next one on the schedule
 		}
 		return err
@@ -283,20 +251,6 @@ func (p *pool) removeDrillSnapshots(ctx context.Context, name string, ledger dri
 		return nil
 	}
 	return err
-}
-
-// breakDriverLock breaks a lock that a killed driver has left. A later drill would take it for a server's.
-// It also adds a journal entry, because the replica finishes an interrupted operation only at the next one.
-func (l drillLedger) breakDriverLock(image *rbd.Image) error {
-	_, owners, err := image.ListLockers()
-	isOwner, _ := image.LockIsExclusiveOwner()
-	if isOwner || err != nil {
-		return err
-	}
-	if slices.ContainsFunc(owners, func(o rbd.Locker) bool { return l.has(o.Client) }) {
-		return cmp.Or(image.SetMetadata(drillKey, "ended"), checkExclusiveLock(image))
-	}
-	return nil
 }
 
 // awaitSnapshotRemoval waits until the images have no snapshot of a drill. It returns an error for each.

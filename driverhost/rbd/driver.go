@@ -38,6 +38,9 @@ type Driver struct {
 	resyncPlan       atomic.Pointer[resyncPlan]
 	jobs             blockjobs.Table[*blockJob]
 
+	watchers     sync.WaitGroup // see [Driver.watchDrivers]
+	stopWatching context.CancelFunc
+
 	mu             sync.Mutex
 	active         string                              // backend id of the active site
 	completed      driverhost.FailoverCompletedRequest // the last one, which has the sites of the groups
@@ -63,7 +66,12 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 	if cfg.hasNovaPool() {
 		return nil, fmt.Errorf("options: nova_pool needs the driver's own program: %w", errors.ErrUnsupported)
 	}
-	return newDriver(cfg, sitesOf(cfg), req)
+	d, err := newDriver(cfg, sitesOf(cfg), req)
+	if err != nil {
+		return nil, err
+	}
+	d.watchDrivers()
+	return d, nil
 }
 
 func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (*Driver, error) {
@@ -73,6 +81,7 @@ func newDriver(cfg Config, sites map[string]*site, req driverhost.OpenRequest) (
 		log:            req.Logger,
 		sites:          sites,
 		active:         req.ActiveBackendID,
+		stopWatching:   func() {},
 		recoveryPoints: map[string]time.Time{},
 		sizes:          map[string]imageSize{},
 		waits:          map[string]dataWait{},
@@ -120,6 +129,8 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 
 // Close waits for running calls.
 func (d *Driver) Close() error {
+	d.stopWatching()
+	d.watchers.Wait()
 	for _, s := range d.sites {
 		s.closeHandles()
 		s.close()
@@ -140,6 +151,12 @@ func (d *Driver) activeSite() *site {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sites[d.active]
+}
+
+// isInUse reports whether the backend or one of its groups is active at a site.
+func (d *Driver) isInUse(s *site) bool {
+	activeGroupSites := slices.Collect(maps.Values(groupSites(d.lastCompleted())))
+	return s == d.activeSite() || slices.Contains(activeGroupSites, s.id)
 }
 
 // lastCompleted returns the request of the last FailoverCompleted: where the agent says that the backend

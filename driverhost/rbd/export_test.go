@@ -20,12 +20,12 @@ func SilentOwners(io *rados.IOContext, image *rbd.Image) ([]string, error) {
 
 // RemoveListedReplica is the step of a resync that has listed an image as the replica of a deleted volume.
 func (d *Driver) RemoveListedReplica(ctx context.Context, io *rados.IOContext, name string) error {
-	return d.removeDeleted(ctx, &pool{io: io}, map[string]mirroredImage{name: {name: name}}, nil)
+	return d.removeDeleted(ctx, &pool{io: io, kind: breakingConnection}, map[string]mirroredImage{name: {name: name}}, nil)
 }
 
 // TimeRollback blocklists the clients of a replica, and returns how long its rollback then takes.
 func (d *Driver) TimeRollback(ctx context.Context, site, name string) (took time.Duration, err error) {
-	err = d.sites[site].withPool(ctx, func(p *pool) error {
+	err = d.sites[site].withPool(allowLockBreaking(ctx), func(p *pool) error {
 		if err := d.blocklistClients(ctx, p, []string{name}, atTarget); err != nil {
 			return err
 		}

@@ -58,6 +58,7 @@ type poolPromotion struct {
 // promoted already, and only verifies that they accept writes. A completion is a forced failover of
 // the volumes that an earlier one has left pending.
 func (d *Driver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+	ctx = allowLockBreaking(ctx)
 	// A connection keeps the Ceph capabilities with which it began. An operator may have added the one
 	// whose absence left the volumes pending.
 	if target, isKnown := d.sites[req.Target]; isKnown && req.Completes {

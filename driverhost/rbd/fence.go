@@ -22,6 +22,7 @@ const fenceStall = operationTimeout + 5*time.Second
 // are still primary, and Ceph does not demote them. A group that is active at the site stays primary:
 // a refused failover of the backend leaves it there.
 func (d *Driver) CloseSite(ctx context.Context, req driverhost.SiteRequest) error {
+	ctx = allowLockBreaking(ctx)
 	s, err := d.inactiveSite(req)
 	if err != nil {
 		return err
@@ -109,6 +110,9 @@ func (d *Driver) fence(ctx context.Context, s *site, req fenceRequest) error {
 // withClientsBlocklisted blocklists the clients of images for a year, and then calls do, which may
 // break their locks.
 func (d *Driver) withClientsBlocklisted(ctx context.Context, p *pool, images []string, do func() error) error {
+	if !p.mayBreakLocks() {
+		return errBackgroundWork
+	}
 	if err := d.blocklistClients(ctx, p, images, atOldSite); err != nil {
 		return err
 	}

@@ -113,11 +113,11 @@ func (p *pool) flattenTree(ctx context.Context, name string) error {
 		return err
 	}
 
-	image, err = rbd.OpenImageById(p.io, id, rbd.NoSnapshot)
+	image, closeImage, err := p.openImageByID(id)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = image.Close() }()
+	defer closeImage()
 	return flatten(ctx, image)
 }
 

@@ -29,6 +29,7 @@ type glanceImage struct {
 // CloneImage implements [driverhost.ImageCloner]. A new, unreplicated volume is a copy-on-write
 // clone of the image, unless [Config.FullCopies] is set. Any other volume gets a copy of the data.
 func (d *Driver) CloneImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	err := d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
 		for _, location := range req.Locations {
 			found := false

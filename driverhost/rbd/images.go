@@ -21,6 +21,7 @@ const incomingPrefix = "incoming-"
 
 // WriteImage implements [driverhost.ImageCopier].
 func (d *Driver) WriteImage(ctx context.Context, req driverhost.ImageRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	file, err := os.Open(req.Path)
 	if err != nil {
 		return driverhost.VolumeUpdate{}, err

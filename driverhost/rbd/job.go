@@ -121,6 +121,9 @@ func (p *pool) takeJobSnapshot(ctx context.Context, name string, req driverhost.
 // CloseBlocks implements [driverhost.BlockDriver]. A volume that has missed a failover is read-only,
 // so it keeps the job's snapshot until its next backup or its deletion.
 func (d *Driver) CloseBlocks(ctx context.Context, req driverhost.BlocksJob) error {
+	if req.Write {
+		ctx = allowLockBreaking(ctx)
+	}
 	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		d.forgetJob(req.Job)
 		if err := p.dropDraft(ctx, req); err != nil {

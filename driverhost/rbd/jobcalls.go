@@ -71,6 +71,9 @@ func (d *Driver) changeBlocks(ctx context.Context, req driverhost.BlocksRequest,
 // withAdmittedImage calls do with the image of a job, after the site has admitted the token. It fails
 // if the snapshot or its parent has vanished meanwhile, because do may then have read zeros.
 func (j *blockJob) withAdmittedImage(ctx context.Context, req driverhost.BlocksRequest, do func(*pool, *rbd.Image) error) error {
+	if j.writable {
+		ctx = allowLockBreaking(ctx)
+	}
 	err := j.site.withPool(ctx, func(p *pool) error {
 		return j.with(p, func(i *rbd.Image) error {
 			if err := p.admitToken(ctx, req.Token, nil); err != nil {

@@ -12,6 +12,7 @@ import (
 
 // beginDraft returns the image that takes the new bytes of a volume. An existing one is written in place.
 func (d *Driver) beginDraft(ctx context.Context, req driverhost.BlocksJob) (name string, err error) {
+	ctx = allowLockBreaking(ctx)
 	name = d.imageOf(req.Volume)
 	err = d.withTokenForCreate(ctx, req.Token, req.Volume, func(p *pool) error {
 		if p.mayExist(name) {
@@ -28,6 +29,7 @@ func (d *Driver) beginDraft(ctx context.Context, req driverhost.BlocksJob) (name
 
 // PublishBlocks implements [driverhost.Drafter].
 func (d *Driver) PublishBlocks(ctx context.Context, req driverhost.BlocksJob) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	name := d.imageOf(req.Volume)
 	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		d.forgetJob(req.Job)

@@ -19,10 +19,11 @@ type sharedImage struct {
 	name, snapshot string
 	writable       bool
 
-	mu    sync.Mutex
-	image *rbd.Image // nil while it is closed
-	calls int
-	idle  *time.Timer
+	mu         sync.Mutex
+	image      *rbd.Image // nil while it is closed
+	closeImage func()
+	calls      int
+	idle       *time.Timer
 }
 
 // with calls do with the image. The caller uses the site.
@@ -39,11 +40,7 @@ func (h *sharedImage) acquire(p *pool) (_ *rbd.Image, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.image == nil {
-		openImage := rbd.OpenImageReadOnly // no watcher, so a killed reader delays no other client
-		if h.writable {
-			openImage = rbd.OpenImage
-		}
-		if h.image, err = openImage(p.io, h.name, h.snapshot); err != nil {
+		if h.image, h.closeImage, err = h.open(p); err != nil {
 			return nil, err
 		}
 		h.site.users.Add(1) // the connection must outlive the image
@@ -52,6 +49,14 @@ func (h *sharedImage) acquire(p *pool) (_ *rbd.Image, err error) {
 	}
 	h.calls++
 	return h.image, nil
+}
+
+func (h *sharedImage) open(p *pool) (image *rbd.Image, closeImage func(), err error) {
+	if h.writable {
+		return p.openImage(h.name)
+	}
+	image, err = rbd.OpenImageReadOnly(p.io, h.name, h.snapshot) // no watcher, so a killed reader delays no other client
+	return image, func() { _ = image.Close() }, err
 }
 
 func (h *sharedImage) release() {
@@ -65,8 +70,8 @@ func (h *sharedImage) release() {
 // at an unreachable site.
 func (h *sharedImage) closeIfIdle() {
 	h.mu.Lock()
-	image := h.image
-	if image == nil || h.calls > 0 {
+	closeImage := h.closeImage
+	if h.image == nil || h.calls > 0 {
 		h.mu.Unlock()
 		return
 	}
@@ -74,7 +79,7 @@ func (h *sharedImage) closeIfIdle() {
 	h.idle.Stop()
 	h.site.handles.Delete(h)
 	h.mu.Unlock()
-	_ = image.Close() // each write was flushed
+	closeImage() // each write was flushed
 	h.site.users.Done()
 }
 

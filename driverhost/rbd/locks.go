@@ -3,66 +3,32 @@
 package rbd
 
 import (
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/ceph/go-ceph/rados"
 	"github.com/ceph/go-ceph/rbd"
-
-	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
 
 // refuseSilentOwner returns [errSilentOwner] if a client holds an image's lock, but no longer watches the
-// image. It may be a paused server, and librbd would blocklist it to take the lock. A killed driver does not count.
+// image. It may be a stalled guest, so background work cannot have that lock.
 func (p *pool) refuseSilentOwner(image *rbd.Image) error {
-	silent, err := p.unknownSilentOwners(image)
+	_, silent, err := p.lockOwners(image)
 	if err == nil && len(silent) > 0 {
 		return errSilentOwner
 	}
 	return err
 }
 
-// driversAttribute of an image's header names the last drivers that have announced to take its lock, newest first.
-const driversAttribute = "lockstep.drivers"
-
-// unknownSilentOwners returns the silent owners of an image's lock that are not known to be drivers.
-func (p *pool) unknownSilentOwners(image *rbd.Image) ([]string, error) {
-	_, silent, err := p.lockOwners(image)
-	if err != nil || len(silent) == 0 {
-		return nil, err
+// explainKeptLock adds the cause to the error with which librbd fails when it may not break an image's lock.
+func (p *pool) explainKeptLock(name string, err error) error {
+	code := cephCode(err)
+	mayBeLock := !p.mayBreakLocks() && (code == codeReadOnly || code == codeInvalid)
+	if mayBeLock && errors.Is(p.viewImage(name, p.refuseSilentOwner), errSilentOwner) {
+		return fmt.Errorf("%s %w (%w)", name, errSilentOwner, err)
 	}
-	drivers, err := p.headerAttribute(image, driversAttribute)
-	return allBut(strings.Fields(drivers)).filter(silent), err
-}
-
-// announceLock precedes work that takes the lock of an image regularly. If the driver is killed as the owner, and no
-// server writes, that lock stays. The announcement lets the next driver break it. It returns [errSilentOwner] for any other.
-func (p *pool) announceLock(image *rbd.Image) error {
-	const maxDrivers = 8
-	if err := p.refuseSilentOwner(image); err != nil {
-		return err
-	}
-	stored, err := p.headerAttribute(image, driversAttribute)
-	if err != nil {
-		return err
-	}
-	own := fmt.Sprintf("client.%d", p.conn.GetInstanceID())
-	drivers := strings.Fields(stored)
-	if slices.Contains(drivers, own) {
-		return nil
-	}
-
-	id, err := image.GetId()
-	if err != nil {
-		return err
-	}
-	drivers = append([]string{own}, drivers[:min(len(drivers), maxDrivers-1)]...)
-	return p.writeRecord(cls.Header(id), func(op *rados.WriteOp) {
-		op.AssertExists()
-		op.SetXattr(driversAttribute, []byte(strings.Join(drivers, " ")))
-	})
+	return err
 }
 
 // lockOwners returns the clients that have locked an image: those that still watch it, and those that do not.

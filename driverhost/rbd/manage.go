@@ -25,6 +25,7 @@ const unmanagedPrefix = "unmanaged-"
 // the name of a volume that its state has. An image with such a name is therefore missing from the state, for
 // example after a state restore.
 func (d *Driver) ManageVolume(ctx context.Context, req driverhost.ManageVolumeRequest) (driverhost.ManagedVolume, error) {
+	ctx = allowLockBreaking(ctx)
 	if err := checkSupported(req.Volume); err != nil {
 		return driverhost.ManagedVolume{}, err
 	}
@@ -93,6 +94,7 @@ func (p *pool) adoptImage(ctx context.Context, reference, name string) error {
 // UnmanageVolume implements [driverhost.Driver]. The image gets its old name back, unless
 // that is a volume's, and is not mirrored any more.
 func (d *Driver) UnmanageVolume(ctx context.Context, req driverhost.VolumeRequest) error {
+	ctx = allowLockBreaking(ctx)
 	name := d.imageOf(req.Volume)
 	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		released := req.Volume
@@ -193,6 +195,7 @@ func (p *pool) describeManageable(name string) driverhost.Manageable {
 
 // RetypeVolume implements [driverhost.Driver].
 func (d *Driver) RetypeVolume(ctx context.Context, req driverhost.RetypeVolumeRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	v := req.Volume
 	v.Replicated = req.Replicated
 	v.Type = req.Type

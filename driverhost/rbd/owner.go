@@ -20,6 +20,7 @@ func ownerPrefix(i *rbd.Image) string { return "lockstep.owner." + i.GetName() +
 
 // RecordOwner implements [driverhost.OwnerKeeper].
 func (d *Driver) RecordOwner(ctx context.Context, req driverhost.OwnerRequest) error {
+	ctx = allowLockBreaking(ctx)
 	owner, err := json.Marshal(req.Owner)
 	if err != nil {
 		return err

@@ -160,6 +160,7 @@ func (p *pool) recordExpiringEntries() error {
 
 // renewBlocklists blocklists the recorded clients again whose entries have ended, at each site that answers.
 func (d *Driver) renewBlocklists(ctx context.Context) error {
+	ctx = allowLockBreaking(ctx)
 	var errs []error
 	for _, s := range d.sites {
 		recorded := s.expiringEntries(ctx)

@@ -5,6 +5,7 @@ package rbd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -47,9 +48,6 @@ func (i pointImage) prune(ctx context.Context, rule driverhost.PrunedVolume) err
 	if err != nil || (info.State == rbd.MirrorImageEnabled && !info.Primary) {
 		return err
 	}
-	if err := i.p.viewImage(i.name, i.p.announceLock); err != nil {
-		return err
-	}
 	remove := withProgress(ctx, func(snapshot string) error { return i.p.deleteSnapshot(ctx, i.volume, snapshot) })
 
 	// A snapshot that Ceph refuses to remove must not keep the later ones.
@@ -58,7 +56,11 @@ func (i pointImage) prune(ctx context.Context, rule driverhost.PrunedVolume) err
 		if err := driverhost.Allowed(ctx); err != nil {
 			return err
 		}
-		firstFailure = cmp.Or(firstFailure, remove(snapshot))
+		err := remove(snapshot)
+		if errors.Is(err, errSilentOwner) {
+			return err
+		}
+		firstFailure = cmp.Or(firstFailure, err)
 	}
 	return firstFailure
 }

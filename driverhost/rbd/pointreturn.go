@@ -26,6 +26,7 @@ const closeWithin = 10 * time.Second
 // ReturnToPoint implements [driverhost.PointKeeper]. It makes ordinary writes, which both modes of mirroring
 // carry. Ceph's rollback would visit every object, and snapshot mirroring would miss it.
 func (d *Driver) ReturnToPoint(ctx context.Context, req driverhost.PointRequest) error {
+	ctx = allowLockBreaking(ctx)
 	if !strings.HasPrefix(req.KeepAs, driverhost.KeptPrefix) || req.KeepAs == req.ID {
 		return fmt.Errorf("the present data cannot be kept as the point %q: %w", req.KeepAs, fs.ErrInvalid)
 	}
@@ -45,6 +46,7 @@ type returningImage struct {
 
 	point, kept string // the names of the snapshots
 	image       *rbd.Image
+	closeImage  func()
 	history     imageHistory // from before this call has changed the image
 	plan        returnPlan
 	growth      []poolGrowth
@@ -82,7 +84,7 @@ func (r *returningImage) open(ctx context.Context) (err error) {
 	if err := r.p.refuseIfFull(siteSpace.blocksData); err != nil {
 		return err
 	}
-	if r.image, err = rbd.OpenImage(r.p.io, r.name, rbd.NoSnapshot); err != nil {
+	if r.image, r.closeImage, err = r.p.openImage(r.name); err != nil {
 		return fmt.Errorf("open the image: %w", err)
 	}
 	if _, err := snapshotTime(r.image, r.point); err != nil {
@@ -91,7 +93,13 @@ func (r *returningImage) open(ctx context.Context) (err error) {
 	return r.p.awaitClosed(ctx, r.image)
 }
 
-func (r *returningImage) close() bool { return r.image != nil && r.image.Close() == nil }
+func (r *returningImage) close() (wasOpen bool) {
+	if r.image == nil {
+		return false
+	}
+	r.closeImage()
+	return true
+}
 
 // prepare finds out what the return has to write, and what capacity that takes.
 func (r *returningImage) prepare(ctx context.Context) (err error) {

@@ -110,6 +110,7 @@ func forEachPointImage(ctx context.Context, images []pointImage, do func(pointIm
 
 // CopyPoint implements [driverhost.PointKeeper]. It copies the data, because the source may be in the other pool.
 func (d *Driver) CopyPoint(ctx context.Context, req driverhost.CopyPointRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	v := req.Volume
 	name := d.imageOf(v)
 	owner, err := d.poolOf(req.Source)

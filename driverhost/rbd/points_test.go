@@ -276,6 +276,9 @@ func TestPointOfAKilledDriverFailsNoWrite(t *testing.T) {
 		writer := busy.startWriter()
 		guest := p.lockOwner(p.disks[0])
 
+		// The driver of another member, which releases the locks.
+		survivor := p.open(p.program, "default")
+
 		process, _ := p.driver.(driverhost.Process)
 		for killed := false; !killed; {
 			ended := make(chan struct{})
@@ -294,9 +297,13 @@ func TestPointOfAKilledDriverFailsNoWrite(t *testing.T) {
 			<-ended
 		}
 		_ = process.Close() // it may report the kill
-		p.Logf("longest write: %v", p.awaitRounds(writer))
+		longest := p.awaitRounds(writer)
+		p.Logf("longest write: %v", longest)
+		if longest >= 10*time.Second {
+			p.Errorf("a write has waited for %v, so the guest has had to find the dead driver by itself", longest)
+		}
 
-		p.driver = p.open(p.program, "default")
+		p.driver = survivor
 		id := p.usablePoint()
 		p.expectOneMoment(busy.numbers(target, id))
 		writer.stop()

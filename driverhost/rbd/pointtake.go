@@ -56,9 +56,10 @@ func (d *Driver) TakePoint(ctx context.Context, req driverhost.PointRequest) err
 type gatedImage struct {
 	pointImage
 
-	image *rbd.Image
-	mode  Mirroring
-	gate  *native.SnapshotGate
+	image      *rbd.Image
+	closeImage func()
+	mode       Mirroring
+	gate       *native.SnapshotGate
 }
 
 type gatedImages []*gatedImage
@@ -149,7 +150,7 @@ func (all gatedImages) close() {
 				g.gate.Stop()
 			}
 			if g.image != nil {
-				_ = g.image.Close()
+				g.closeImage()
 			}
 		})
 	}
@@ -161,7 +162,7 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	if err := g.p.refuseIfFull(siteSpace.blocksData); err != nil {
 		return err
 	}
-	if g.image, err = rbd.OpenImage(g.p.io, g.name, rbd.NoSnapshot); err != nil {
+	if g.image, g.closeImage, err = g.p.openImage(g.name); err != nil {
 		return err
 	}
 	if g.mode, err = primaryModeOf(g.image); err != nil || g.mode == "" {
@@ -176,7 +177,7 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 		return errors.New("it has no exclusive lock: stop its server, and run rbd feature enable POOL/IMAGE exclusive-lock")
 	}
 
-	if err := g.p.announceLock(g.image); err != nil {
+	if err := g.p.refuseSilentOwner(g.image); err != nil {
 		return err
 	}
 	if g.gate, err = native.NewSnapshotGate(g.p.io, g.image); err != nil {

@@ -126,7 +126,8 @@ func (s *site) readReport(ctx context.Context) (r driverhost.SiteReport, err err
 			recordErr, imagesErr, groupsErr error
 			wg                              sync.WaitGroup
 		)
-		wg.Go(func() { record, _, recordErr = p.readRecord() })
+		// One request uses the other connection, so that a blocklisted one is replaced before a failover needs it.
+		wg.Go(func() { record, _, recordErr = p.forCall(allowLockBreaking(ctx)).readRecord() })
 		wg.Go(func() { volumes, quarantined, imagesErr = s.recentContents(p) })
 		wg.Go(func() { groups, groupsErr = p.readGroupLocations() })
 		wg.Go(func() { r.Pulse = s.heartbeat(p) })

@@ -21,6 +21,7 @@ var _ driverhost.Rescuer = (*Driver)(nil)
 
 // LostWrites implements [driverhost.Rescuer]. A reference is the name of an image.
 func (d *Driver) LostWrites(ctx context.Context, req driverhost.LostWritesRequest) ([]driverhost.LostCopy, error) {
+	ctx = allowLockBreaking(ctx)
 	s, err := d.site(req.BackendID)
 	if err != nil {
 		return nil, err
@@ -117,6 +118,7 @@ func (v siteView) mayHaveOwnWrites(name string, p, home *pool) bool {
 
 // RescueVolume implements [driverhost.Rescuer].
 func (d *Driver) RescueVolume(ctx context.Context, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	return d.rescueFrom(ctx, d, req)
 }
 

@@ -23,6 +23,7 @@ const reportedWithin = time.Minute
 // a resync copies them anew. rbd-mirror also keeps the images of volumes that were deleted meanwhile, so
 // ResyncSite removes them.
 func (d *Driver) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (left driverhost.Resync, err error) {
+	ctx = allowLockBreaking(ctx)
 	s, err := d.inactiveSite(req)
 	if err != nil {
 		return left, err

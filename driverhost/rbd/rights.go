@@ -158,7 +158,7 @@ func (s *site) rightsOfAll() []right { return []right{{pool: s.cfg.Pool}, blockl
 
 // tryRights updates the results of some rights, and returns those that Ceph has granted.
 func (s *site) tryRights(rights []right, results map[right]rightResult) (granted []right) {
-	fresh, err := openPool(s.cfg, s.names, operationTimeout)
+	fresh, err := openPool(s.cfg, s.names, operationTimeout, standardConnection)
 	if err != nil {
 		return nil // Sites reports a lost site
 	}

@@ -96,7 +96,7 @@ func (s *site) beginScheduleCheck() bool {
 // checkSchedule uses a connection of its own, and closes it at once. If ceph-mgr answers a command
 // that has timed out, librados writes the answer into freed memory, which crashes the driver.
 func (s *site) checkSchedule(target time.Duration) error {
-	p, err := openPool(s.cfg, s.names, managerTimeout)
+	p, err := openPool(s.cfg, s.names, managerTimeout, standardConnection)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,7 @@ type settlement struct {
 // a planned failover of one image, unless the two sites have diverged. Each step follows from the state
 // of the images, so any member can continue.
 func (d *Driver) SettleVolume(ctx context.Context, req driverhost.VolumeRequest) error {
+	ctx = allowLockBreaking(ctx)
 	home, err := d.siteOf(req.Volume)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ package rbd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,8 @@ type site struct {
 	monitor *monitor
 	stalls  stallDetector // of the other site's mirror daemon
 	rights  rightsChecker
+
+	onlyProbes bool // it belongs to a [prober], which needs one connection
 
 	// Only for Nova's pool, see [site.quarantinedDisks].
 	listingQuarantined atomic.Bool
@@ -65,7 +68,11 @@ type pool struct {
 	granted  sync.Map   // its keys are the rights that the connection is known to have
 	breaking sync.Mutex // held while conn breaks locks without a blocklist
 
-	space  atomic.Pointer[siteSpace] // as last read; nil before that
+	kind       connectionKind
+	siblings   []*pool // the site's connections by kind, see [pool.forCall]; nil for a single connection
+	openImages *openImages
+
+	space  atomic.Pointer[siteSpace] // as last read through any connection; only the standard one has it
 	limits recentLimits
 
 	// Exactly one of these is set. Each leads to the other handle of the same pool.
@@ -128,7 +135,10 @@ func (s *site) open() (*pool, error) {
 	s.mu.Lock()
 	wasDenied := s.wasDenied
 	s.mu.Unlock()
-	p, err := openPool(s.cfg, s.names, operationTimeout)
+	if s.onlyProbes {
+		return openPool(s.cfg, s.names, operationTimeout, standardConnection)
+	}
+	p, err := openConnections(s.cfg, s.names)
 	if err != nil || !wasDenied {
 		return p, err
 	}
@@ -147,7 +157,7 @@ func (s *site) errClosed() error {
 }
 
 // openPool connects to a pool. commandTimeout bounds each command to a monitor or manager.
-func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool, error) {
+func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration, kind connectionKind) (*pool, error) {
 	conn, err := cfg.newConn()
 	if err != nil {
 		return nil, err
@@ -161,6 +171,7 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 		// A deleted parent waits in the trash, and Ceph removes it with its last clone.
 		"rbd_move_parent_to_trash_on_remove": "true",
 	}
+	maps.Copy(options, kind.options())
 	if cfg.Keyring != "" {
 		options["keyring"] = cfg.Keyring
 	}
@@ -176,7 +187,8 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration) (*pool
 		return nil, fmt.Errorf("connect: %w", err)
 	}
 
-	p := &pool{naming: names, conn: conn, user: cfg.User, unreadable: newUnreadableImages(cfg, names)}
+	p := &pool{naming: names, conn: conn, user: cfg.User, kind: kind, unreadable: newUnreadableImages(cfg, names)}
+	p.openImages = newOpenImages(p)
 	if p.io, err = conn.OpenIOContext(cfg.Pool); err != nil {
 		conn.Shutdown()
 		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)
@@ -206,6 +218,16 @@ func (p *pool) close() {
 	if !p.unreadable.close() {
 		return
 	}
+	if p.siblings == nil {
+		p.disconnect()
+	}
+	for _, sibling := range p.siblings {
+		sibling.disconnect()
+	}
+}
+
+func (p *pool) disconnect() {
+	p.openImages.awaitRemoval()
 	if p.deletions != nil {
 		p.deletions.io.Destroy()
 	}
@@ -213,7 +235,7 @@ func (p *pool) close() {
 	p.conn.Shutdown()
 }
 
-// withPool calls do with the connection. If another member has blocklisted this one, the next call
+// withPool calls do with the connection that ctx permits. If another client has blocklisted it, the next call
 // connects again. Its token then decides whether it may still change anything. So does the next call
 // after Ceph has denied the pool, because only a new connection gets corrected rights at once.
 func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
@@ -225,7 +247,7 @@ func (s *site) withPool(ctx context.Context, do func(*pool) error) error {
 		return err
 	}
 	defer s.endCall()
-	err = do(p)
+	err = do(p.forCall(ctx))
 	switch cephCode(err) {
 	case codeBlocklisted:
 		s.retire(p, err)
@@ -264,8 +286,8 @@ func (s *site) endCall() {
 func (s *site) retire(p *pool, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pool == p {
-		s.retired = append(s.retired, p)
+	if s.pool == p.standard() {
+		s.retired = append(s.retired, s.pool)
 		s.pool = nil
 		s.wasDenied = cephCode(cause) == codeDenied
 	}

@@ -21,6 +21,7 @@ import (
 
 // RevertVolume implements [driverhost.Reverter].
 func (d *Driver) RevertVolume(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	v := req.Snapshot.Volume
 	return driverhost.VolumeUpdate{}, d.withToken(ctx, req.Token, v, func(p *pool) error {
 		err := d.revert(ctx, p, req.Snapshot)
@@ -58,6 +59,7 @@ func viewSnapshot(io *rados.IOContext, name, snapshot string, do func(disk) erro
 // ManageSnapshot implements [driverhost.SnapshotAdopter]. A reference is the name of a snapshot of
 // the volume's image.
 func (d *Driver) ManageSnapshot(ctx context.Context, req driverhost.ManageSnapshotRequest) (driverhost.ManagedSnapshot, error) {
+	ctx = allowLockBreaking(ctx)
 	v := req.Snapshot.Volume
 	name := d.snapshotOf(req.Snapshot)
 	managed := driverhost.ManagedSnapshot{ProviderID: &name}
@@ -120,6 +122,7 @@ func userSnapshots(image *rbd.Image) (map[string]int64, error) {
 
 // UnmanageSnapshot implements [driverhost.SnapshotAdopter]. The snapshot keeps its name.
 func (d *Driver) UnmanageSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
+	ctx = allowLockBreaking(ctx)
 	return d.withToken(ctx, req.Token, req.Snapshot.Volume, func(*pool) error { return nil })
 }
 

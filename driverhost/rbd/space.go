@@ -162,7 +162,7 @@ func (p *pool) readSpace() (siteSpace, error) {
 	space.images = byName[own]
 	space.data = byName[cmp.Or(data, own)]
 	space.journals = byName[cmp.Or(journals, own)]
-	p.space.Store(&space)
+	p.standard().space.Store(&space)
 	return space, nil
 }
 
@@ -179,7 +179,7 @@ func (p *pool) readQuotaUsage(space *poolSpace) error {
 
 // recentSpace is readSpace for periodic work.
 func (p *pool) recentSpace() (siteSpace, error) {
-	if last := p.space.Load(); last != nil && time.Since(last.read) < spaceEvery {
+	if last := p.standard().space.Load(); last != nil && time.Since(last.read) < spaceEvery {
 		return *last, nil
 	}
 	return p.readSpace()
@@ -203,7 +203,7 @@ func (p *pool) freeBytes(space poolSpace) (uint64, error) {
 // refuseIfFull returns the error of blocks, so that a call fails instead of waiting for space. It
 // costs no request unless the last measurement has found a full pool.
 func (p *pool) refuseIfFull(blocks func(siteSpace) error) error {
-	if last := p.space.Load(); last == nil || blocks(*last) == nil {
+	if last := p.standard().space.Load(); last == nil || blocks(*last) == nil {
 		return nil
 	}
 	space, err := p.readSpace()

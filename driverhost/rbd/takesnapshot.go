@@ -32,7 +32,15 @@ func (p *pool) takeSnapshot(ctx context.Context, req snapshotRequest) error {
 	if req.finish == nil {
 		req.finish = func(*rbd.Image) error { return nil }
 	}
+
+	// A tenant's snapshot pauses the guest just as background work does, so its image is listed too.
+	unlist := func() {}
+	defer func() { unlist() }()
 	return p.withImage(req.image, func(image *rbd.Image) error {
+		if p.mayBreakLocks() {
+			unlist = p.openImages.add(image)
+		}
+
 		mode, err := primaryModeOf(image)
 		switch {
 		case err != nil:

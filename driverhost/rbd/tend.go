@@ -208,6 +208,7 @@ func divergedImages(ctx context.Context, home *site, read siteReader, old map[st
 // runCleanup plans again with the present roles, because another member may have been first. It then
 // carries out that plan. The caller holds the lock of [pool.withTendLock].
 func (d *Driver) runCleanup(ctx context.Context, s, home *site, token driverhost.Token) error {
+	ctx = allowLockBreaking(ctx)
 	plan, err := d.planCleanup(ctx, s, home, (*site).readView)
 	if err != nil {
 		return err

@@ -42,6 +42,7 @@ func openPools(cfg Config, sites, diskSites map[string]*site, req driverhost.Ope
 		return nil, err
 	}
 	if len(diskSites) == 0 {
+		volumes.watchDrivers()
 		return volumes, nil
 	}
 	req.Identities = nil // they are those of the volumes' pools
@@ -50,6 +51,8 @@ func openPools(cfg Config, sites, diskSites map[string]*site, req driverhost.Ope
 		return nil, err
 	}
 	volumes.novaPool = disks
+	volumes.watchDrivers()
+	disks.watchDrivers()
 	return &twoPools{Driver: volumes, disks: disks}, nil
 }
 
@@ -256,6 +259,7 @@ func (t *twoPools) LostWrites(ctx context.Context, req driverhost.LostWritesRequ
 
 // RescueVolume implements [driverhost.Rescuer]. The lost writes of a disk also become a volume.
 func (t *twoPools) RescueVolume(ctx context.Context, req driverhost.RescueRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	source := t.Driver
 	if t.disks.isVolume(req.Reference) || t.disks.isQuarantined(req.Reference) {
 		source = t.disks

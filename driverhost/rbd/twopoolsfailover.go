@@ -19,6 +19,7 @@ import (
 
 // Prepare implements [driverhost.Preparer].
 func (t *twoPools) Prepare(ctx context.Context, req driverhost.DemoteRequest) error {
+	ctx = allowLockBreaking(ctx)
 	forVolumes, forDisks := splitDemotion(req)
 	var disksErr error
 	var calls sync.WaitGroup
@@ -40,6 +41,7 @@ func splitDemotion(req driverhost.DemoteRequest) (forVolumes, forDisks driverhos
 
 // Demote implements [driverhost.Driver]. It demotes no image before the replicas of both pools are ready.
 func (t *twoPools) Demote(ctx context.Context, req driverhost.DemoteRequest) error {
+	ctx = allowLockBreaking(ctx)
 	forVolumes, forDisks := splitDemotion(req)
 	if len(forDisks.Volumes) == 0 {
 		return t.Driver.Demote(ctx, forVolumes)
@@ -62,6 +64,7 @@ func (t *twoPools) Demote(ctx context.Context, req driverhost.DemoteRequest) err
 
 // Failover implements [driverhost.Driver].
 func (t *twoPools) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+	ctx = allowLockBreaking(ctx)
 	forVolumes := req
 	forDisks := req
 	forDisks.Identity = ""
@@ -245,6 +248,7 @@ func (t *twoPools) oldSiteError(forDisks driverhost.SiteRequest, err error) erro
 // CloseSite implements [driverhost.Driver]. The pool of the volumes comes first, because only it shows
 // whether the site has the right storage.
 func (t *twoPools) CloseSite(ctx context.Context, req driverhost.SiteRequest) error {
+	ctx = allowLockBreaking(ctx)
 	forVolumes, forDisks := splitSiteRequest(req)
 	err := t.Driver.CloseSite(ctx, forVolumes)
 	if err != nil && !isUnreadable(err) {
@@ -255,6 +259,7 @@ func (t *twoPools) CloseSite(ctx context.Context, req driverhost.SiteRequest) er
 
 // ResyncSite implements [driverhost.Driver].
 func (t *twoPools) ResyncSite(ctx context.Context, req driverhost.SiteRequest) (driverhost.Resync, error) {
+	ctx = allowLockBreaking(ctx)
 	forVolumes, forDisks := splitSiteRequest(req)
 	volumes, err := t.Driver.ResyncSite(ctx, forVolumes)
 	if err != nil {

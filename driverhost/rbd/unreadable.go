@@ -54,7 +54,7 @@ type finding struct {
 
 func newUnreadableImages(cfg SiteConfig, names naming) *unreadableImages {
 	return &unreadableImages{
-		prober:   prober{&site{id: cfg.Pool, cfg: cfg, names: names}},
+		prober:   prober{&site{id: cfg.Pool, cfg: cfg, names: names, onlyProbes: true}},
 		findings: map[string]finding{}, renewing: map[string]bool{}, running: map[string]int{},
 	}
 }

@@ -45,12 +45,12 @@ func (p *pool) withImage(name string, do func(*rbd.Image) error) error {
 	if err := p.refuseIfFull(siteSpace.blocksMetadata); err != nil {
 		return fmt.Errorf("open %s: %w", name, err)
 	}
-	image, err := rbd.OpenImage(p.io, name, rbd.NoSnapshot)
+	image, closeImage, err := p.openImage(name)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", name, err)
 	}
-	defer func() { _ = image.Close() }()
-	return do(image)
+	defer closeImage()
+	return p.explainKeptLock(name, do(image))
 }
 
 // viewImage opens an image read-only, and closes it after do. That needs no watch.
@@ -70,6 +70,7 @@ func (p *pool) mayExist(name string) bool {
 
 // CreateVolume implements [driverhost.Driver].
 func (d *Driver) CreateVolume(ctx context.Context, req driverhost.VolumeRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	if err := checkSupported(req.Volume); err != nil {
 		return driverhost.VolumeUpdate{}, err
 	}
@@ -140,6 +141,7 @@ const removeWithin = 10 * time.Second
 
 // DeleteVolume implements [driverhost.Driver].
 func (d *Driver) DeleteVolume(ctx context.Context, req driverhost.VolumeRequest) error {
+	ctx = allowLockBreaking(ctx)
 	name := d.imageOf(req.Volume)
 	return d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		// Remove the image, its roster entry, and what an interrupted creation has left.
@@ -256,6 +258,7 @@ func (d *Driver) removeInternalSnapshots(ctx context.Context, p *pool, v driverh
 
 // ExtendVolume implements [driverhost.Driver].
 func (d *Driver) ExtendVolume(ctx context.Context, req driverhost.ExtendVolumeRequest) (driverhost.VolumeUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	name := d.imageOf(req.Volume)
 	err := d.withToken(ctx, req.Token, req.Volume, func(p *pool) error {
 		return p.withImage(name, func(i *rbd.Image) error { return growImage(ctx, i, req.NewSizeGiB) })
@@ -280,6 +283,7 @@ func growImage(ctx context.Context, image *rbd.Image, sizeGiB int64) error {
 
 // CreateSnapshot implements [driverhost.Driver].
 func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequest) (driverhost.SnapshotUpdate, error) {
+	ctx = allowLockBreaking(ctx)
 	name := d.snapshotOf(req.Snapshot)
 	err := d.withToken(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		protect := func(i *rbd.Image) error { return p.protectIfInherited(i, name) }
@@ -290,6 +294,7 @@ func (d *Driver) CreateSnapshot(ctx context.Context, req driverhost.SnapshotRequ
 
 // DeleteSnapshot implements [driverhost.Driver].
 func (d *Driver) DeleteSnapshot(ctx context.Context, req driverhost.SnapshotRequest) error {
+	ctx = allowLockBreaking(ctx)
 	err := d.withToken(ctx, req.Token, req.Snapshot.Volume, func(p *pool) error {
 		return p.deleteSnapshot(ctx, req.Snapshot.Volume, d.snapshotOf(req.Snapshot))
 	})

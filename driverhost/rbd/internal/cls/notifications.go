@@ -2,9 +2,13 @@ package cls
 
 // The types of notifications that librbd exchanges on an image's header.
 const (
+	notifyLockReleased   = 1
 	notifyHeaderUpdate   = 3
 	notifySnapshotRemove = 9
 )
+
+// LockReleased returns the notification that an image's exclusive lock is free. A client that waits for it tries again.
+func LockReleased() []byte { return encoder{}.structure(encoder{}.uint32(notifyLockReleased)) }
 
 // HeaderUpdate returns the notification that an image's header has changed. librbd only notes that, and
 // reads the header during its next request.
