@@ -20,15 +20,21 @@ const (
 	peerRequestTimeout = time.Minute
 	// maxDelay limits the wait for another cluster, or for other servers.
 	maxDelay = time.Hour
+	// rollbackRecheckPerServer keeps the share of this node's time small that it spends on looking at waiting servers.
+	rollbackRecheckPerServer = 300 * time.Microsecond
 )
 
 // delay is a reason not to act on a server now.
 type delay struct {
 	reason    string
 	permanent bool // waiting cannot help: an operator must act
+
+	isAdvancing bool          // the time so far does not count
+	timeout     time.Duration // zero means maxDelay
+	recheck     time.Duration // until the next look; zero means the next round
 }
 
-// delayOf returns why a server must wait for a failover, its host, a peer run, its affinity group or its tier, or nil.
+// delayOf returns why a server must wait for a failover, its disks, its host, a peer run, its affinity group or its tier, or nil.
 func (w *stepWorker) delayOf(t *trackedServer) *delay {
 	if slices.Contains(w.leaveIDs, t.ID) {
 		return nil
@@ -37,7 +43,7 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 		return &delay{reason: "failover " + f.ID + " has not ended"}
 	}
 	if ids := w.returningVolumes(&t.server); len(ids) > 0 { //mutant:instance-starts-before-its-rollback
-		return &delay{reason: "volume " + ids[0] + " is returning to its recovery point"}
+		return w.delayByRollback(ids[0])
 	}
 
 	if d := w.delayByLostHost(t); d != nil {
@@ -63,6 +69,18 @@ func (w *stepWorker) delayOf(t *trackedServer) *delay {
 		}
 	}
 	return w.delayByTier(t)
+}
+
+// delayByRollback lasts as long as members work on the rollbacks, which may take hours in a large cloud.
+func (w *stepWorker) delayByRollback(volume string) *delay {
+	d := &delay{timeout: progressTimeout, recheck: time.Duration(len(w.tracked)) * rollbackRecheckPerServer}
+	d.isAdvancing = w.state.RollbackAdvances(volume)
+	d.reason = "a disk of the instance is returning to its recovery point"
+	if !d.isAdvancing {
+		d.reason = "volume " + volume + " has yet to return to its recovery point, and no member works on that: " +
+			"see `lockstep points list " + volume + "`"
+	}
+	return d
 }
 
 // stillOnSourceHost reports whether a server is still to leave its host.
@@ -167,16 +185,17 @@ func (w *stepWorker) awaitPeerRuns(ctx context.Context) error {
 
 // applyDelay records why a server skips this round. It finishes a server for which waiting is pointless.
 func (t *trackedServer) applyDelay(d *delay) {
-	if t.delayedSince.IsZero() {
+	if t.delayedSince.IsZero() || d.isAdvancing {
 		t.delayedSince = time.Now()
 	}
+	t.resumeAt = time.Now().Add(d.recheck)
 	t.progressAt = time.Time{} // a delay does not count towards the progress timeout
 	switch {
 	case t.peerOnly: // the server's own run records the reason
 		t.done = d.permanent
 	case d.permanent:
 		t.finish(fsm.ServerBlocked, d.reason)
-	case time.Since(t.delayedSince) > maxDelay:
+	case time.Since(t.delayedSince) > cmp.Or(d.timeout, maxDelay):
 		t.finish(fsm.ServerFailed, d.reason)
 	default:
 		t.Problem = d.reason

@@ -78,6 +78,9 @@ type promptCompute struct {
 
 func (w *stepWorker) reads() promptCompute { return promptCompute{Compute: w.Compute, w: w} }
 
+// Inventory implements [InventoryKeeper].
+func (c promptCompute) Inventory() *Inventory { return InventoryOf(c.Compute) }
+
 func (c promptCompute) Server(ctx context.Context, id string) (Server, error) {
 	return readPromptly(ctx, c.w, &c.w.novaAPI, func(ctx context.Context) (Server, error) { return c.Compute.Server(ctx, id) })
 }

@@ -52,7 +52,7 @@ func (w *stepWorker) skipRoundsWithin(t *trackedServer, left time.Duration) {
 func (w *stepWorker) recheckIntervalFor(active []*trackedServer) time.Duration {
 	waiting := len(active)
 	for _, t := range w.tracked {
-		if !t.done && !t.isUnderWay && !t.resumeAt.IsZero() {
+		if !t.done && !t.isUnderWay && !t.resumeAt.IsZero() && t.delayedSince.IsZero() {
 			waiting++
 		}
 	}
