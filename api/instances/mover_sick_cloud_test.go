@@ -157,3 +157,18 @@ func TestAHostThatFailsEveryServerIsAvoidedAndNamed(t *testing.T) {
 		})
 	}
 }
+
+func TestAServerFailsByNameIfNoMemberWorksOnItsRollback(t *testing.T) {
+	inCloud(t, func(t *testing.T, c *cloud) {
+		c.add(instances.Server{ID: "s", Host: "a"})
+		c.do(fsm.ReportAbilities{Host: member, Abilities: fsm.Abilities{Points: true}},
+			fsm.SetPointPolicy{Cluster: cluster, Policy: fsm.PointPolicy{History: time.Hour}})
+		c.returnsAfterFailover("s")
+		c.Kill("a")
+
+		began := time.Now()
+		c.run(fsm.RunStopped, losing("a"))
+		c.want("s", "failed active []", "lockstep points list s")
+		wantBetween(t, "the wait", time.Since(began), 5*time.Minute, 6*time.Minute)
+	})
+}

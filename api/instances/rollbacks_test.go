@@ -32,7 +32,8 @@ func TestG27_EachInstanceIsRecoveredOnceItsOwnDisksHaveReturned(t *testing.T) {
 		for _, id := range ids {
 			c.add(instances.Server{ID: id, Host: "a"})
 		}
-		c.do(fsm.SetPointPolicy{Cluster: cluster, Policy: fsm.PointPolicy{History: time.Hour}},
+		c.do(fsm.ReportAbilities{Host: member, Abilities: fsm.Abilities{Points: true}},
+			fsm.SetPointPolicy{Cluster: cluster, Policy: fsm.PointPolicy{History: time.Hour}},
 			fsm.TakeLock{Host: member, Name: fsm.RollbackLock(member), Ticket: 1})
 		c.returnsAfterFailover(ids...)
 		c.Kill("a")
