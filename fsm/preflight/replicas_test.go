@@ -154,9 +154,9 @@ func TestThePlanSaysHowFarApartRelatedVolumesCanBe(t *testing.T) {
 
 	declared := []fsm.KeyValue{{Key: fsm.ConsistentReplication, Value: "True"}}
 	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Pools: []fsm.Pool{{Name: "a", Capabilities: declared}, {Name: "b"}}}})
-	s.wantCheck(fsm.Forced, "consistency", preflight.Warning)
+	s.wantCheck(fsm.Planned, "consistency", preflight.Warning)
 	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Capabilities: declared}})
-	s.wantCheck(fsm.Forced, "consistency", preflight.Passed)
+	s.wantCheck(fsm.Planned, "consistency", preflight.Passed)
 }
 
 func TestAnUnmirroredVolumeNeitherFailsOverNorBreaksTheLink(t *testing.T) {
