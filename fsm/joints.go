@@ -67,6 +67,20 @@ func (s *State) setFoundingDefaults(format uint8) {
 	s.putRetentionPolicy(new(foundingRetention(format)))
 }
 
+// abilitiesChanged says that a member of a cluster has reported other abilities.
+func (s *State) abilitiesChanged(cluster string, before *Abilities, m Meta) {
+	if !before.takesPoints() && s.TakesPoints(cluster) {
+		s.notePointsWanted(cluster, m)
+	}
+}
+
+// pointsBegan says that the first format with recovery points was finalized.
+func (s *State) pointsBegan(m Meta) {
+	for cl := range s.Clusters() {
+		s.notePointsWanted(cl.Name, m)
+	}
+}
+
 // siteFound says that a member has reached a site, which may be an old one.
 func (s *State) siteFound(site *Site, svc *Service, m Meta) {
 	s.rediscoverOldSite(site.Cluster, site.BackendID, svc.Host, m) //mutant:forgotten-site-follows

@@ -72,6 +72,7 @@ func (c FinalizeFormat) apply(s *State, m Meta) error {
 		s.setFoundingDefaults(c.Format)
 	}
 	hadRecordedOffers := s.has(blocksVolumes)
+	hadPoints := s.Supports(BeginPoints{}) == nil
 	if c.Format < 3 || s.has(recordsSites) {
 		s.format = c.Format
 	} else {
@@ -81,6 +82,9 @@ func (c FinalizeFormat) apply(s *State, m Meta) error {
 	}
 	if !hadRecordedOffers {
 		s.noteOpenOffers(m)
+	}
+	if !hadPoints {
+		s.pointsBegan(m)
 	}
 	return nil
 }

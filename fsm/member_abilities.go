@@ -134,9 +134,13 @@ func (c ReportAbilities) apply(s *State, m Meta) error {
 		return serviceNotFound(c.Host)
 	}
 	if !svc.Abilities.Equal(&c.Abilities) {
+		before, hadReport := s.Abilities(svc.ClusterName())
 		svc.Abilities = &c.Abilities
 		svc.AbilitiesIndex = m.Index
 		s.putService(&svc, m)
+		if hadReport {
+			s.abilitiesChanged(svc.ClusterName(), &before, m)
+		}
 	}
 
 	if c.Abilities.Verify {

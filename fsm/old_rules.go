@@ -95,6 +95,7 @@ const (
 	holdsLargeRuns    rule = 7 // see [State.ServerLimits]
 
 	sharesRollbacks rule = 8 // see volume_point_claims.go; the record of a failover follows its rollbacks
+	renewsPoints    rule = 8 // see [RenewPoints] and [ClusterPoints].WantedAt
 )
 
 // has reports whether a rule applies.

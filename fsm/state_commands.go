@@ -238,6 +238,8 @@ var commands = [...]declaration{
 	215: bounded(theLeader[TransferAtStorage]).since(7),
 	216: bounded(aUser[NamePrimary]).since(7),
 	217: bounded(theService[ClaimRollbacks]).since(8),
+	218: bounded(theService[RenewPoints]).since(8),
+	219: bounded(theService[ReportPointPace]).since(8),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

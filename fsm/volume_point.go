@@ -15,6 +15,8 @@ import (
 //	volume_point_policy.go    what an operator sets for a cluster
 //	volume_point_set.go       which volumes belong together, and which point a failover would use
 //	volume_point_commands.go  a member takes and confirms points
+//	volume_point_renewal.go   a point stays current while its disks do not change
+//	volume_point_pace.go      how often the sets really get a point
 //	volume_point_thinning.go  which points stay
 //	volume_point_rollback.go  volumes return to a point, and new volumes are copied from one
 //	volume_point_claims.go    members share the rollbacks
@@ -34,7 +36,7 @@ type PointHistory struct {
 type Point struct {
 	ID    string        `cbor:"1,keyasint"`
 	At    Time          `cbor:"2,keyasint,omitempty"` // it has all writes from before this time
-	Clock time.Duration `cbor:"3,keyasint,omitempty"` // the retention clock at that time
+	Clock time.Duration `cbor:"3,keyasint,omitempty"` // the retention clock at that time, or at its last renewal
 	Disks []PointDisk   `cbor:"4,keyasint,omitempty"` // by volume ID
 	Sites []string      `cbor:"5,keyasint,omitempty"` // at which it is usable, sorted; empty while it is being taken
 
@@ -44,6 +46,11 @@ type Point struct {
 	// Kept says that it has the data from before a [Rollback]. It stays until an operator has Discarded it.
 	Kept      bool `cbor:"7,keyasint,omitempty"`
 	Discarded bool `cbor:"8,keyasint,omitempty"`
+
+	// RenewedAt is the time of its last [PointRenewal]. After a guest has crashed, Unsaved bounds the span
+	// of the writes that the point lacks.
+	RenewedAt Time          `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
+	Unsaved   time.Duration `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // PointDisk is a volume, or a disk of Nova, as it was at a [Point].

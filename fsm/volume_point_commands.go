@@ -18,37 +18,67 @@ func (v *Volume) CanTakePoint() bool {
 	return v.Follows() && v.HasTenantData() && v.Blocked == 0 && !v.Partial && !isLeaving && !isCopying
 }
 
-// PointDueIn returns how long some volumes of a set can wait for their next point. A change of the volumes makes
-// it due at once. It reports false while earlier points have yet to arrive.
-func (s *State) PointDueIn(set *PointSet, volumes []string, now Time) (wait time.Duration, ok bool) {
-	h := s.PointHistory(set.Cluster, set.ID)
-	targets := s.PointTargets(set.Cluster, set.Site)
-	var newest *Point
-	awaited := 0
-	for _, p := range slices.Backward(h.Points) {
-		if p.Kept || s.currentDisks(&p) == 0 {
-			continue
-		}
-		if newest == nil {
-			newest = &p
-		}
-		if len(targets) == 0 || slices.ContainsFunc(targets, p.UsableAt) || awaited == maxAwaitedPoints {
-			break
-		}
-		awaited++
-	}
+// abandonedChecks is how often in an interval a member looks whether a crashed guest has started again.
+const abandonedChecks = 4
 
-	switch {
-	case awaited == maxAwaitedPoints:
+// PointDueIn returns how long some volumes of a set can wait for their next point, or for a renewal. Any change of
+// the set's disks makes a point due within seconds. It reports false while earlier points have yet to arrive.
+func (s *State) PointDueIn(set *PointSet, volumes []string, interval time.Duration, now Time) (wait time.Duration, ok bool) {
+	h := s.PointHistory(set.Cluster, set.ID)
+	if s.awaitedPoints(&h, set.Site) >= maxAwaitedPoints {
 		return 0, false
-	case newest == nil:
+	}
+	at := s.newestCurrent(&h)
+	if at < 0 {
 		return -maxPointInterval, true
 	}
-	interval := s.PointInterval(set.Cluster)
-	if !slices.Equal(newest.volumesOf(set, s.isCurrent), volumes) {
+
+	newest := &h.Points[at]
+	age := now.Sub(max(newest.At, newest.RenewedAt)).Abs() // a clock that was set back must not stop the points
+	switch {
+	case !s.hasPresentDisks(set.Cluster, newest, volumes): //mutant:detach-brings-no-point
+		if age >= MinPointInterval {
+			return -maxPointInterval, true // ahead of the sets that are merely overdue
+		}
 		interval = MinPointInterval
+	case newest.Unsaved > 0:
+		interval = max(interval/abandonedChecks, MinPointInterval)
 	}
-	return interval - now.Sub(newest.At).Abs(), true // a clock that was set back must not stop the points
+	return interval - age, true
+}
+
+// isCurrentPoint reports whether a failover may return any disk to a point by itself, once it has arrived.
+func (s *State) isCurrentPoint(p *Point) bool { return !p.Kept && s.currentDisks(p) > 0 }
+
+// newestCurrent returns the index of the newest current point of a history, or -1.
+func (s *State) newestCurrent(h *PointHistory) int {
+	for i := range slices.Backward(h.Points) {
+		if s.isCurrentPoint(&h.Points[i]) {
+			return i
+		}
+	}
+	return -1
+}
+
+// awaitedPoints counts the current points that were taken at a site after the last one which a target has.
+func (s *State) awaitedPoints(h *PointHistory, site string) (count int) {
+	targets := s.PointTargets(h.Cluster, site)
+	for _, p := range slices.Backward(h.Points) {
+		if !s.isCurrentPoint(&p) {
+			continue
+		}
+		if len(targets) == 0 || slices.ContainsFunc(targets, p.UsableAt) {
+			break
+		}
+		count++
+	}
+	return count
+}
+
+// hasPresentDisks reports whether a new point of some volumes would have the same disks as a point.
+func (s *State) hasPresentDisks(cluster string, p *Point, volumes []string) bool {
+	disks, ok := s.disksForPoint(cluster, volumes)
+	return ok && slices.Equal(p.Disks, disks)
 }
 
 // PointTargets returns the sites that receive the points which are taken at a site of a cluster.
@@ -81,10 +111,7 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 	if err != nil {
 		return err
 	}
-	record := s.ClusterPoints(cl.Name)
-	record.Used = true
-	record.ShortOfSpace = c.ShortOfSpace
-	s.clusterPoints.Set(cl.Name, &record)
+	joinsHistory := s.notePointSpace(cl.Name, c.ShortOfSpace)
 
 	for _, asked := range c.Points {
 		h := s.PointHistory(cl.Name, asked.Set)
@@ -97,16 +124,31 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 		next := h.edit()
 		next.Points = s.withoutUntaken(next)
 		next.Ended = false
-		next.Points = append(next.Points, Point{
-			ID: asked.ID, At: c.At, Clock: s.RetentionClock(), Disks: disks, Transient: c.ShortOfSpace || record.Policy.Hold,
-		})
+		for i := range next.Points {
+			next.Points[i].endAbandonment()
+		}
+		next.Points = append(next.Points, Point{ID: asked.ID, At: c.At, Clock: s.RetentionClock(), Disks: disks, Transient: !joinsHistory})
 		s.putPointHistory(next)
 	}
 	return nil
 }
 
+// notePointSpace records that a cluster has points, and whether its storage is short of space. It reports whether
+// a point may join the history now.
+func (s *State) notePointSpace(cluster string, isShort bool) (joinsHistory bool) {
+	record := s.ClusterPoints(cluster)
+	record.Used = true
+	record.ShortOfSpace = isShort
+	s.clusterPoints.Set(cluster, &record)
+	return !isShort && !record.Policy.Hold
+}
+
 // IsUntaken reports whether no site is known to have an ordinary point.
 func (p Point) IsUntaken() bool { return len(p.Sites) == 0 && !p.Kept }
+
+func (s *State) isAtAllSites(cluster string, p *Point) bool {
+	return len(p.Sites) >= len(s.replicaSites(cluster))
+}
 
 // IsListed reports whether operators see a point. They also see kept writes that no site is known to have any more,
 // because a forced failover came before those had replicated.
@@ -213,7 +255,7 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 	switch {
 	case len(sites) > 0:
 		p.Sites = sortedSet(append(sites, p.Sites...))
-		if len(p.Sites) >= len(s.replicaSites(h.Cluster)) && !p.Kept {
+		if s.isAtAllSites(h.Cluster, p) && !p.Kept {
 			h.Problem = ""
 		}
 	case s.IsLeftOver(h, p), p.Discarded: //mutant:kept-writes-dropped-unasked

@@ -46,7 +46,7 @@ const (
 	MinPointInterval = 5 * time.Second
 	maxPointInterval = time.Hour
 	maxPointHistory  = 30 * 24 * time.Hour
-	maxPointRate     = 10_000
+	MaxPointRate     = 10_000
 )
 
 // PointPolicy has the settings of a cluster's recovery points. The zero value has the defaults.
@@ -61,14 +61,15 @@ type PointPolicy struct {
 // SnapshotRate returns the most snapshots that the cluster takes per second.
 func (p PointPolicy) SnapshotRate() int { return cmp.Or(p.Rate, DefaultPointRate) }
 
-// ShortestInterval returns how often each of a number of disks can get a point within the rate.
-func (p PointPolicy) ShortestInterval(disks int) time.Duration {
-	return time.Duration(disks) * time.Second / time.Duration(p.SnapshotRate())
+// ShortestInterval returns how long a number of snapshots takes at the rate, in whole seconds.
+func (p PointPolicy) ShortestInterval(snapshots int) time.Duration {
+	rate := p.SnapshotRate()
+	return time.Duration((snapshots+rate-1)/rate) * time.Second
 }
 
 func (p PointPolicy) check() error {
-	if p.Rate < 0 || p.Rate > maxPointRate {
-		return refuseField(ErrInvalid, RuleInvalid, "rate", p.Rate).allowing(fmt.Sprint("1 to ", maxPointRate))
+	if p.Rate < 0 || p.Rate > MaxPointRate {
+		return refuseField(ErrInvalid, RuleInvalid, "rate", p.Rate).allowing(fmt.Sprint("1 to ", MaxPointRate))
 	}
 	return cmp.Or(
 		p.Recovery.check(),
@@ -83,6 +84,11 @@ type ClusterPoints struct {
 	Policy       PointPolicy `cbor:"2,keyasint,omitzero"`
 	Used         bool        `cbor:"3,keyasint,omitempty"` // its storage may have points
 	ShortOfSpace bool        `cbor:"4,keyasint,omitempty"` // at the last point, so the history does not grow
+
+	Pace *PointPace `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // nil until a member has reported it
+
+	// WantedAt is when an upgrade, the driver or the policy last made many sets wait for their first point.
+	WantedAt Time `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // ClusterPoints returns the record of a cluster, which has the defaults if nothing was set.
@@ -108,8 +114,10 @@ func (s *State) PointInterval(cluster string) time.Duration {
 // TakesPoints reports whether the members of a cluster can take recovery points.
 func (s *State) TakesPoints(cluster string) bool {
 	can, _ := s.Abilities(cluster)
-	return can.Points && can.NoPoints == ""
+	return can.takesPoints()
 }
+
+func (a *Abilities) takesPoints() bool { return a.Points && a.NoPoints == "" }
 
 // keepsPointHistory reports whether the points of any cluster expire by their age.
 func (s *State) keepsPointHistory() bool {
@@ -148,6 +156,9 @@ func (c SetPointPolicy) apply(s *State, m Meta) error {
 	}
 	s.cancelChange(ChangeSetPoints, c.Cluster)
 	s.putPointPolicy(c.Cluster, c.Policy)
+	if present.Recovery == RecoverNewest && c.Policy.Recovery != RecoverNewest && s.TakesPoints(c.Cluster) {
+		s.notePointsWanted(c.Cluster, m)
+	}
 	return nil
 }
 

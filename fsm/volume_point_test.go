@@ -115,8 +115,12 @@ func (l *log) keepsPoints() {
 	}
 	l.do(fsm.SetPointPolicy{Cluster: member, Policy: fsm.PointPolicy{Recovery: fsm.RecoverPoint, Interval: time.Minute, History: time.Hour, Rate: 5}},
 		fsm.BeginPoints{Host: member, Epoch: 1, At: l.now, Points: []fsm.NewPoint{{Set: "db", ID: "p1", Volumes: volumes}}},
-		fsm.ReportPoints{Host: member, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p1", Sites: []string{"default", "far"}}}},
-		fsm.RequestFailover{ID: "pointed", Cluster: member, Target: "far", Mode: fsm.Forced, Moment: fsm.RecoveryMoment{Before: l.now + second}})
+		fsm.ReportPoints{Host: member, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p1", Sites: []string{"default", "far"}}}})
+	if l.s.Format() > 7 {
+		l.do(fsm.RenewPoints{Host: member, Epoch: 1, Renewals: []fsm.PointRenewal{{Set: "db", ID: "p1", At: l.now + second, Abandoned: true}}},
+			fsm.ReportPointPace{Host: member, Epoch: 1, Pace: fsm.PointPace{Snapshots: 2, Shortest: time.Hour, Limit: fsm.LimitTrimBacklog}})
+	}
+	l.do(fsm.RequestFailover{ID: "pointed", Cluster: member, Target: "far", Mode: fsm.Forced, Moment: fsm.RecoveryMoment{Before: l.now + second}})
 	l.drain("pointed")
 	l.assign("pointed", member)
 	l.claim("pointed")
@@ -145,6 +149,8 @@ func (g *generator) points(s *fsm.State) fsm.Command {
 		fsm.ReportPoints{Host: g.host(), Epoch: cl.Epoch, Reports: []fsm.PointReport{{Set: "db", ID: p.ID, Sites: pick(g, nil, s.BackendIDs(dev))}}},
 		fsm.RequestRollback{Cluster: dev, Set: "db", Point: p.ID, Volumes: h.Volumes(), KeepAs: keepAs},
 		fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: p.ID},
+		fsm.RenewPoints{Host: g.host(), Epoch: cl.Epoch, Renewals: []fsm.PointRenewal{{Set: "db", ID: p.ID, At: p.At + second, Abandoned: pick(g, false, true)}}},
+		fsm.ReportPointPace{Host: g.host(), Epoch: cl.Epoch, Pace: fsm.PointPace{Snapshots: pick(g, 0, 10_000)}},
 	}
 	if r := h.Rollback; r.IsOpen() {
 		commands = append(commands, fsm.ReportRollback{Host: g.host(), Epoch: cl.Epoch, Set: "db", KeepAs: r.KeepAs, Volumes: r.Volumes, Lock: r.Lock})
@@ -192,7 +198,7 @@ func TestG27_AFailoverUsesOnlyAPointThatItsTargetHas(t *testing.T) {
 	l.volume("third", true)
 	l.do(attachTo("db", "third"))
 	equal(t, "with a further volume", l.coverOfDB(fsm.RecoveryMoment{}), "p4[data log] partial")
-	wait, _ := l.s.PointDueIn(l.db(), l.db().Volumes, l.now)
+	wait, _ := l.s.PointDueIn(l.db(), l.db().Volumes, time.Hour, l.now)
 	if wait > fsm.MinPointInterval {
 		t.Errorf("the next point is due in %v", wait)
 	}

@@ -51,6 +51,7 @@ var (
 		preflight.NoHeartbeat:        "no member of {cluster} has seen replication heartbeats at {target} while the site worked: check the replication in both directions",
 		preflight.HeartbeatRecent:    "{target} has received a replication heartbeat of {cluster} within {limit}, or no member has probed {target} for that long",
 		preflight.NoPromise:          "{cluster} has no RPO target: run `lockstep rpo set {cluster} 5m`",
+		preflight.PointsTooRare:      "{cluster} gets a recovery point every {span}, which cannot meet its RPO target of {limit}: do what `lockstep points status {cluster}` says",
 		preflight.LossUnknown:        "the replication lag of {cluster} at {target} is unknown: see `lockstep cluster show {cluster}`",
 		preflight.LossTooLarge:       "{target} was {span} behind {cluster} at the last contact, which exceeds the RPO target of {limit}",
 		preflight.NoNova: "no member of {cluster} is configured for Nova: set openstack.nova, " +

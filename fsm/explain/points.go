@@ -33,6 +33,11 @@ func RollbackProblem(r *fsm.Rollback) string {
 	return r.Problem
 }
 
+// AwaitedPoint says that an instance waits for a recovery point of its present disks at a site.
+func AwaitedPoint(site string, n Naming) string {
+	return "the disks can recover to different moments until their recovery point has reached " + n.SiteName(site)
+}
+
 // Clock returns a time as commands show and accept it.
 func Clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 

@@ -8,8 +8,13 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// firstPointGrace is how long a set that has changed may wait for a usable recovery point before it is at risk.
-const firstPointGrace = 10 * time.Minute
+const (
+	// firstPointGrace is how long a set that has changed may wait for a usable recovery point before it is at risk.
+	firstPointGrace = 10 * time.Minute
+
+	// abilitiesGrace is how long after an upgrade the members may need to report that their driver takes points.
+	abilitiesGrace = time.Minute
+)
 
 // GapOverdue says that a set has a usable point, but has received no newer one for [OverduePointAge].
 const GapOverdue fsm.PointGap = "overdue"
@@ -26,7 +31,19 @@ func HasPoints(state *fsm.State) bool { return state.Supports(fsm.BeginPoints{})
 // OverduePointAge returns the age from which a usable point shows that points have stopped. A healthy one is
 // up to an interval old when the next is taken, and that one then has to replicate.
 func OverduePointAge(state *fsm.State, cluster string) time.Duration {
-	return state.PointInterval(cluster) + LongLag
+	achieved, _ := state.AchievedPointInterval(cluster, state.PointPaceOf(cluster, nil))
+	return achieved + LongLag
+}
+
+// PointsMissRPO reports whether a failover would return any of a cluster's sets to points that come too rarely for
+// the RPO target. It also returns their interval.
+func PointsMissRPO(state *fsm.State, cl *fsm.Cluster, sets []fsm.PointSet) (achieved time.Duration, misses bool) {
+	achieved, _ = state.AchievedPointInterval(cl.Name, state.PointPaceOf(cl.Name, sets))
+	returns := func(set fsm.PointSet) bool {
+		return set.CanTear() && set.Choice != fsm.RecoverNewest && state.WantsPoints(&set)
+	}
+	target := cl.Promise.MaxLoss
+	return achieved, target > 0 && achieved >= target && state.TakesPoints(cl.Name) && slices.ContainsFunc(sets, returns)
 }
 
 // SetCover judges the recovery points of one set of disks at one target.
@@ -48,12 +65,16 @@ func JudgeSet(state *fsm.State, set *fsm.PointSet, target string, now time.Time)
 	case fsm.GapDriver:
 		can, _ := state.Abilities(set.Cluster)
 		c.Problem = can.NoPoints
+		if c.Problem == "" && now.Sub(state.ClusterPoints(set.Cluster).WantedAt.Time()) < abilitiesGrace {
+			c.Gap = fsm.GapNoPoint
+			c.Waiting = true
+		}
 	case fsm.GapNoPoint, fsm.GapPartial:
 		c.Problem = h.Problem
-		c.Waiting = h.Problem == "" && now.Sub(awaitedSince(state, set, &h, target).Time()) < firstPointGrace
+		c.Waiting = h.Problem == "" && now.Sub(awaitedSince(state, set, &h, target).Time()) < firstPointWait(state, set.Cluster)
 	case fsm.GapSplit, fsm.GapTooMany:
 	default:
-		if c.Point != nil && now.Sub(c.Point.At.Time()) > OverduePointAge(state, set.Cluster) {
+		if c.Point != nil && now.Sub(c.Point.CurrentAt().Time()) > OverduePointAge(state, set.Cluster) {
 			c.Gap = GapOverdue
 			c.Problem = h.Problem
 		}
@@ -61,10 +82,15 @@ func JudgeSet(state *fsm.State, set *fsm.PointSet, target string, now time.Time)
 	return c
 }
 
+// firstPointWait adds to the grace the time that the rate needs if all sets wait at once.
+func firstPointWait(state *fsm.State, cluster string) time.Duration {
+	return firstPointGrace + state.ClusterPoints(cluster).Policy.ShortestInterval(state.PointPaceOf(cluster, nil).Snapshots)
+}
+
 // awaitedSince returns since when a set has been waiting for a point of all its disks at a target.
 func awaitedSince(state *fsm.State, set *fsm.PointSet, h *fsm.PointHistory, target string) fsm.Time {
 	cl, _ := state.Cluster(set.Cluster)
-	since := cl.SwitchedAt
+	since := max(cl.SwitchedAt, state.ClusterPoints(set.Cluster).WantedAt)
 	for _, id := range set.Volumes {
 		v, _ := state.Volume(id)
 		since = max(since, v.CreatedAt)
@@ -73,7 +99,7 @@ func awaitedSince(state *fsm.State, set *fsm.PointSet, h *fsm.PointHistory, targ
 		}
 	}
 
-	// Any other change, such as a restore or an upgrade, shows in the first point that is on its way.
+	// Any other change, such as a restore, shows in the first point that is on its way.
 	for _, p := range h.Points {
 		lacks := func(volume string) bool {
 			d, covered := p.Disk(volume)
@@ -139,8 +165,8 @@ func (s subject) forecastPoints() PointForecast {
 			continue
 		}
 
-		if found.Returning == 0 || cover.Point.At < found.OldestAt {
-			found.OldestAt = cover.Point.At
+		if at := cover.Point.AsOf(s.Moment.Before); found.Returning == 0 || at < found.OldestAt {
+			found.OldestAt = at
 		}
 		found.Returning++
 		if cover.Gap == fsm.GapPartial {

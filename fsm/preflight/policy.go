@@ -256,7 +256,7 @@ func ArmingFailures(state *fsm.State, p *fsm.AutoPolicy, in *PolicyInputs) []Che
 	checks = append(checks,
 		policyCheck{name: "servers", run: (*policyCluster).checkNovaConfigured},
 		policyCheck{name: "driver", run: (*policyCluster).checkHeartbeatSupport},
-		policyCheck{name: "loss", run: (*policyCluster).checkRPOConfigured},
+		policyCheck{name: "loss", run: (*policyCluster).checkRPOAchievable},
 	)
 	var failures []CheckResult
 	for _, check := range checks {

@@ -28,6 +28,7 @@ const (
 	NoHeartbeat        Fault = "no_pulse"
 	HeartbeatRecent    Fault = "receives"
 	NoPromise          Fault = "no_promise" // the cluster has no RPO target
+	PointsTooRare      Fault = "points_too_rare"
 	LossUnknown        Fault = "loss_unknown"
 	LossTooLarge       Fault = "loss_too_large"
 	LossUnproven       Fault = "loss_unproven" // too large only if the site worked while the members were down

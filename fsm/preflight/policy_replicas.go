@@ -19,6 +19,14 @@ func (c *policyCluster) checkRPOConfigured() CheckResult {
 	return CheckResult{}
 }
 
+// checkRPOAchievable fails if the recovery points come so rarely that the policy could hardly ever act.
+func (c *policyCluster) checkRPOAchievable() CheckResult {
+	if achieved, misses := PointsMissRPO(c.state, &c.cluster, c.state.PointSets(c.cluster.Name)); misses {
+		return CheckResult{Fault: PointsTooRare, Span: achieved, Limit: c.cluster.Promise.MaxLoss}
+	}
+	return c.checkRPOConfigured()
+}
+
 // checkWithinRPO passes if the lag at the site's last response was within the cluster's RPO target, for
 // all volumes except the tolerated ones.
 func (c *policyCluster) checkWithinRPO() CheckResult {
