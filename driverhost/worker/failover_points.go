@@ -196,7 +196,8 @@ func (f *pointFailover) countRollbacks(s *fsm.State, outcome *pointOutcome) {
 		returns := func(id string) bool { return f.moved[id] && s.ContinuesRollback(&h, id, f.attempt.task.Target) }
 		if slices.ContainsFunc(h.Rollback.Volumes, returns) {
 			point, _ := h.Point(h.Rollback.Point)
-			outcome.OldestAt = min(cmp.Or(outcome.OldestAt, point.At), point.At)
+			at := point.AsOf(f.failover.Moment.Before)
+			outcome.OldestAt = min(cmp.Or(outcome.OldestAt, at), at)
 			outcome.Unfinished++
 		}
 	}

@@ -22,7 +22,7 @@ func measurePoints(s *fsm.State, cluster string) pointAges {
 			cover := s.PointCover(&set, target, fsm.RecoveryMoment{})
 			for _, id := range cover.Volumes {
 				v, _ := s.Volume(id)
-				ages[replicaKey{cmp.Or(v.NameID, v.ID), target}] = cover.Point.At.Time()
+				ages[replicaKey{cmp.Or(v.NameID, v.ID), target}] = cover.Point.CurrentAt().Time()
 			}
 		}
 	}

@@ -19,18 +19,27 @@ const (
 	comparingCall = 2 * time.Second
 )
 
-// pointChecker reports when points have become usable at their targets.
+// pointChecker is the [pointLoop] that reports when points have become usable at their targets.
 type pointChecker struct {
 	*pointSession
 
-	awaited map[pointAtSite]*awaitedPoint
+	awaited  map[pointAtSite]*awaitedPoint
+	checks   backgroundCalls[checkResult]
+	checking map[setAtSite]bool
+
+	// From the last plan.
+	queue       []*awaitedPoint // the one that has been due for longest comes first
+	callsAtOnce int
 }
 
 type pointAtSite struct{ id, target string }
 
+type setAtSite struct{ set, target string }
+
 // awaitedPoint is a point that a target is not known to have.
 type awaitedPoint struct {
-	set     string
+	setAtSite
+
 	request driverhost.PointRequest
 
 	since    time.Time
@@ -38,27 +47,46 @@ type awaitedPoint struct {
 	hopeless bool // it will never be usable there
 }
 
-// round is a [pointRound]. It checks the newest point that is due, for each set and target.
-func (c *pointChecker) round(s *fsm.State) func(context.Context) error {
+type checkResult struct {
+	driverhost.PointCheck
+
+	point *awaitedPoint
+	took  time.Duration
+	err   error
+}
+
+func newPointChecker(session *pointSession) *pointChecker {
+	c := &pointChecker{pointSession: session, checking: map[setAtSite]bool{}}
+	c.checks.owner = &session.goroutines
+	return c
+}
+
+// plan queues the newest point that is due, for each set and target.
+func (c *pointChecker) plan(s *fsm.State) {
 	earlier := c.awaited
 	c.awaited = map[pointAtSite]*awaitedPoint{}
-	var due []*awaitedPoint
+	c.queue = nil
+	targets := s.PointTargets(c.cluster, "")
 	for h := range s.PointHistories(c.cluster) {
-		for _, target := range s.PointTargets(c.cluster, "") {
+		for _, target := range targets {
 			if next := c.nextCheck(s, &h, target, earlier); next != nil {
-				due = append(due, next)
+				c.queue = append(c.queue, next)
 			}
 		}
 	}
+	slices.SortStableFunc(c.queue, func(a, b *awaitedPoint) int { return a.dueAt.Compare(b.dueAt) })
+	c.callsAtOnce = callsForRate(s.ClusterPoints(c.cluster).Policy)
+}
 
-	return func(ctx context.Context) (firstFailure error) {
-		for wave := range slices.Chunk(due, 4*pointCallsAtOnce) {
-			if err := c.checkAll(ctx, wave); firstFailure == nil {
-				firstFailure = err
-			}
-		}
-		return firstFailure
+func (c *pointChecker) step(ctx context.Context) error {
+	err := c.finishChecks(ctx)
+	for len(c.queue) > 0 && c.checks.open < c.callsAtOnce {
+		next := c.queue[0]
+		c.queue = c.queue[1:]
+		c.checking[next.setAtSite] = true
+		c.checks.start(func() checkResult { return c.check(ctx, next) })
 	}
+	return err
 }
 
 // nextCheck records the points of a history that a target lacks, and returns the one to check now, or nil.
@@ -72,12 +100,12 @@ func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target strin
 		key := pointAtSite{p.ID, target}
 		awaited := earlier[key]
 		if awaited == nil {
-			awaited = &awaitedPoint{set: h.Set, since: now}
+			awaited = &awaitedPoint{set: h.Set, target: target, since: now, dueAt: now}
 		}
 		c.awaited[key] = awaited
 
 		// Every awaited point is recorded, but only the newest one that is due is checked.
-		if next != nil || awaited.hopeless || now.Before(awaited.dueAt) {
+		if next != nil || c.checking[awaited.setAtSite] || awaited.hopeless || now.Before(awaited.dueAt) {
 			continue
 		}
 		if req, ok := checkRequest(s, &p, target); ok {
@@ -108,30 +136,28 @@ func checkRequest(s *fsm.State, p *fsm.Point, target string) (req driverhost.Poi
 	return req, p.UsableAt(req.Site) || target == req.Site
 }
 
-// checkAll checks some points at the same time, and commits what is certain.
-func (c *pointChecker) checkAll(ctx context.Context, points []*awaitedPoint) error {
-	type outcome struct {
-		driverhost.PointCheck
-
-		err  error
-		took time.Duration
-	}
-	outcomes := mapConcurrently(points, func(p *awaitedPoint) (o outcome) {
-		began := time.Now()
-		defer func() { o.took = time.Since(began) }()
-		o.err = c.call(ctx, c.hasPoint(p.set, p.request.ID), func(ctx context.Context, token driverhost.Token) (err error) {
-			req := p.request
-			req.Token = token
-			o.PointCheck, err = c.driver.CheckPoint(ctx, req)
-			return err
-		})
-		return o
+func (c *pointChecker) check(ctx context.Context, p *awaitedPoint) checkResult {
+	began := time.Now()
+	result := checkResult{point: p}
+	result.err = c.call(ctx, c.hasPoint(p.set, p.request.ID), func(ctx context.Context, token driverhost.Token) (err error) {
+		req := p.request
+		req.Token = token
+		result.PointCheck, err = c.driver.CheckPoint(ctx, req)
+		return err
 	})
+	result.took = time.Since(began)
+	return result
+}
 
+// finishChecks commits what the checks that have ended are certain of.
+func (c *pointChecker) finishChecks(ctx context.Context) error {
+	outcomes := c.checks.collect()
 	var reports []fsm.PointReport
 	var failure error
-	for i, o := range outcomes {
-		p := points[i]
+	for _, o := range outcomes {
+		p := o.point
+		delete(c.checking, p.setAtSite)
+
 		// The pause before the next check grows with the time for which the point has been awaited.
 		if o.err == nil && o.took > comparingCall {
 			p.since = time.Now()
@@ -155,8 +181,8 @@ func (c *pointChecker) checkAll(ctx context.Context, points []*awaitedPoint) err
 	if err := c.commit(ctx, reports); err != nil {
 		return err
 	}
-	for i, o := range outcomes {
-		points[i].hopeless = o.err == nil && o.Problem != ""
+	for _, o := range outcomes {
+		o.point.hopeless = o.err == nil && o.Problem != ""
 	}
 	return failure
 }

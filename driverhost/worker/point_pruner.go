@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,68 +14,119 @@ import (
 )
 
 const (
-	// A sweep prunes every replicated volume, a batch in each round. It finds what a crash has left, what a failover
+	// A sweep prunes every replicated volume, one batch at a time. It finds what a crash has left, what a failover
 	// has brought back, and what the driver has left for later.
 	sweepEvery = time.Hour
-	sweepBatch = 100
+	sweepBatch = 20
 
-	// prunePause is how long pruning rests after a failure.
+	// prunePause is how long the pruning of a volume rests after a failure.
 	prunePause = 30 * time.Second
 )
 
-// pointPruner removes from the storage the points that the log does not have.
+// pointPruner is the [pointLoop] that removes from the storage the points that the log does not have.
 type pointPruner struct {
 	*pointSession
 
-	unswept     []string
-	sweptAt     time.Time
-	pausedUntil time.Time
+	measurements *measurementStore
+	removals     backgroundCalls[removal]
+	retryAt      map[string]time.Time // by volume
+
+	// From the last plan.
+	queue       []removal
+	callsAtOnce int // 0 while the active site is down
+
+	unswept    []string
+	sweptAt    time.Time
+	isSweeping bool // a batch is being pruned
 }
 
-// prune prunes the volumes that have lost a point, and the next batch of the sweep.
-func (p *pointPruner) prune(ctx context.Context) error {
-	if time.Now().Before(p.pausedUntil) {
-		return nil
+// removal is the pruning of some volumes.
+type removal struct {
+	volumes   []string
+	isSweep   bool
+	discarded []fsm.PointReport // drops the record of kept writes that an operator has given up
+	err       error
+}
+
+func newPointPruner(session *pointSession, measurements *measurementStore) *pointPruner {
+	p := &pointPruner{pointSession: session, measurements: measurements, retryAt: map[string]time.Time{}}
+	p.removals.owner = &session.goroutines
+	return p
+}
+
+func (p *pointPruner) plan(s *fsm.State) {
+	// A point has one call for its taking, and one for the removal from each volume.
+	p.callsAtOnce = 2 * callsForRate(s.ClusterPoints(p.cluster).Policy)
+	if _, isSiteUp := p.measurements.lastStatsOfWorkingSite(); !isSiteUp {
+		p.callsAtOnce = 0
 	}
+
+	p.queue = p.discardedPoints(s)
+	for _, id := range p.unprunedVolumes() {
+		p.queue = append(p.queue, removal{volumes: []string{id}})
+	}
+	maps.DeleteFunc(p.retryAt, func(_ string, at time.Time) bool { return time.Now().After(at) })
+	isResting := func(volume string) bool { return !p.retryAt[volume].IsZero() }
+	p.queue = slices.DeleteFunc(p.queue, func(r removal) bool { return slices.ContainsFunc(r.volumes, isResting) })
+
+	if len(p.unswept) == 0 && time.Since(p.sweptAt) > sweepEvery && s.ClusterPoints(p.cluster).Used {
+		p.sweptAt = time.Now()
+		for v := range s.ReplicatedVolumes(p.cluster) {
+			p.unswept = append(p.unswept, v.ID)
+		}
+	}
+}
+
+func (p *pointPruner) step(ctx context.Context) error {
+	err := p.finishRemovals(ctx)
+	for len(p.queue) > 0 && p.removals.open < p.callsAtOnce {
+		if next := p.queue[0]; p.claims.claim(next.volumes) { // otherwise the next plan has it again
+			p.start(ctx, next)
+		}
+		p.queue = p.queue[1:]
+	}
+	if len(p.unswept) > 0 && !p.isSweeping && p.removals.open < p.callsAtOnce {
+		p.isSweeping = true
+		p.start(ctx, removal{volumes: p.claimNextOfSweep(), isSweep: true})
+	}
+	return err
+}
+
+// start prunes volumes that the pruner has claimed. So the state that it reads has all their points.
+func (p *pointPruner) start(ctx context.Context, r removal) {
+	p.forgetUnpruned(r.volumes)
 	s := p.cfg.State.Applied()
-	discarded := p.discardedPoints(s)
-
-	// A removal may take seconds, so each of these volumes has a call of its own.
-	calls := slices.Collect(slices.Chunk(p.takeUnpruned(), 1))
-	errs := mapConcurrently(calls, func(volumes []string) error {
-		err := p.pruneVolumes(ctx, s, volumes)
-		if err != nil {
-			p.markUnpruned(volumes)
-		}
-		return err
+	p.removals.start(func() removal {
+		defer p.claims.release(r.volumes)
+		r.err = p.pruneVolumes(ctx, s, r.volumes)
+		return r
 	})
-	err := cmp.Or(errs...)
+}
 
-	// The log forgets discarded writes only when the storage has.
-	errs = mapConcurrently(discarded, func(d discardedPoint) error { return p.pruneVolumes(ctx, s, d.volumes) })
+// finishRemovals plans the repeat of each removal that has failed, and commits the end of discarded writes.
+func (p *pointPruner) finishRemovals(ctx context.Context) (failure error) {
 	var removed []fsm.PointReport
-	for i, d := range discarded {
-		if errs[i] == nil {
-			removed = append(removed, d.report)
+	for _, r := range p.removals.collect() {
+		p.isSweeping = p.isSweeping && !r.isSweep
+		if r.err == nil {
+			removed = append(removed, r.discarded...) // the log forgets discarded writes only when the storage has
+			continue
+		}
+
+		p.markUnpruned(r.volumes)
+		if errors.Is(r.err, errNotAdmitted) {
+			continue
+		}
+		failure = fmt.Errorf("remove old recovery points: %w", r.err)
+		for _, id := range r.volumes {
+			p.retryAt[id] = time.Now().Add(withJitter(prunePause))
 		}
 	}
-	err = cmp.Or(err, cmp.Or(errs...), p.commit(ctx, removed), p.pruneVolumes(ctx, s, p.nextOfSweep(s)))
-
-	if err == nil || errors.Is(err, errNotAdmitted) {
-		return nil
-	}
-	p.pausedUntil = time.Now().Add(prunePause)
-	return fmt.Errorf("remove old recovery points: %w", err)
+	return errors.Join(failure, p.commit(ctx, removed))
 }
 
-// discardedPoint has kept writes that an operator has given up.
-type discardedPoint struct {
-	volumes []string
-	report  fsm.PointReport // that drops its record
-}
-
-// discardedPoints returns those whose volumes are all in reach.
-func (p *pointPruner) discardedPoints(s *fsm.State) (all []discardedPoint) {
+// discardedPoints returns a removal for all discarded writes whose volumes are in reach.
+func (p *pointPruner) discardedPoints(s *fsm.State) (all []removal) {
 	for h := range s.PointHistories(p.cluster) {
 		for _, point := range h.Points {
 			if !point.Discarded {
@@ -84,27 +136,28 @@ func (p *pointPruner) discardedPoints(s *fsm.State) (all []discardedPoint) {
 			if slices.ContainsFunc(stored, func(v fsm.Volume) bool { return !v.Follows() }) {
 				continue
 			}
-			d := discardedPoint{report: fsm.PointReport{Set: h.Set, ID: point.ID}}
+			r := removal{discarded: []fsm.PointReport{{Set: h.Set, ID: point.ID}}}
 			for _, v := range stored {
-				d.volumes = append(d.volumes, v.ID)
+				r.volumes = append(r.volumes, v.ID)
 			}
-			all = append(all, d)
+			all = append(all, r)
 		}
 	}
 	return all
 }
 
-// nextOfSweep returns the next batch of the sweep, and begins a sweep when one is due.
-func (p *pointPruner) nextOfSweep(s *fsm.State) []string {
-	if len(p.unswept) == 0 && time.Since(p.sweptAt) > sweepEvery && s.ClusterPoints(p.cluster).Used {
-		p.sweptAt = time.Now()
-		for v := range s.ReplicatedVolumes(p.cluster) {
-			p.unswept = append(p.unswept, v.ID)
-		}
-	}
+// claimNextOfSweep returns the next batch of the sweep. A volume that is getting a point is pruned by itself later.
+func (p *pointPruner) claimNextOfSweep() (claimed []string) {
 	batch := p.unswept[:min(len(p.unswept), sweepBatch)]
 	p.unswept = p.unswept[len(batch):]
-	return batch
+	for volume := range slices.Chunk(batch, 1) {
+		if p.claims.claim(volume) {
+			claimed = append(claimed, volume...)
+		} else {
+			p.markUnpruned(volume)
+		}
+	}
+	return claimed
 }
 
 // pruneVolumes makes one call for each site of some volumes. It leaves out those that are out of reach, or going.

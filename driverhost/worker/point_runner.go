@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -16,7 +17,8 @@ const (
 	// pointsLock is held by the member that looks after the recovery points of its cluster.
 	pointsLock = fsm.PointsLock
 
-	// pointCallsAtOnce bounds each kind of call. Most of a call is a wait for the storage.
+	// pointCallsAtOnce is how many calls of one kind a member may make at once, unless a high rate needs more. Most
+	// of a call is a wait for the storage.
 	pointCallsAtOnce = 32
 
 	// pointCallTimeout is how long a call about points may make no progress.
@@ -42,8 +44,11 @@ type pointSession struct {
 	cluster string
 	epoch   uint64
 
+	goroutines sync.WaitGroup // of the loops and their calls
+	claims     volumeClaims
+
 	unprunedMu sync.Mutex
-	unpruned   map[string]bool // volumes that may have points which the log has dropped
+	unpruned   map[string]time.Time // the volumes that may have points which the log has dropped, and since when
 }
 
 // run works until ctx ends, if the driver can.
@@ -64,7 +69,7 @@ func (r *pointRunner) run(ctx context.Context, driver driverhost.Driver) {
 		} else {
 			idleAt = s.Index()
 		}
-		r.rest(ctx, planning)
+		_ = sleep.For(ctx, r.restAfter(planning))
 	}
 }
 
@@ -93,7 +98,7 @@ func (r *pointRunner) runWithLock(ctx context.Context, driver driverhost.PointKe
 	defer unlock()
 	held, stopHolding := r.state.contextWhile(wanted, func(s *fsm.State) bool {
 		lock, _ := s.Lock(r.clusterName(s), pointsLock)
-		return lock.Host == r.svc.Host
+		return lock.Host == r.svc.Host && !r.hasCloserRival(s)
 	})
 	defer stopHolding()
 
@@ -103,47 +108,51 @@ func (r *pointRunner) runWithLock(ctx context.Context, driver driverhost.PointKe
 	}
 }
 
-// runSession runs the three loops until the next epoch. A long call of one kind delays no other kind.
+// hasCloserRival reports whether this member is away from the active site, while one there waits for the lock.
+// A point delays the guest's writes for several round trips to the storage.
+func (r *pointRunner) hasCloserRival(s *fsm.State) bool {
+	cl, _ := s.Cluster(r.clusterName(s))
+	site := s.PhysicalSite(cl.Name, cl.ActiveBackendID)
+	isClose := func(svc fsm.Service) bool {
+		node, _ := s.Node(svc.Node)
+		return node.Site == site
+	}
+	if own, _ := s.Service(r.svc.Host); site == "" || isClose(own) {
+		return false
+	}
+	for svc := range s.Members(cl.Name) {
+		waits := slices.ContainsFunc(s.LocksOf(svc.Host), func(l fsm.Lock) bool { return l.Name == pointsLock })
+		if waits && isClose(svc) && svc.CannotWork(&cl) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// runSession runs the loops until the next epoch. A long call of one kind delays no other kind.
 func (r *pointRunner) runSession(ctx context.Context, driver driverhost.PointKeeper) {
 	s := r.cfg.State.Applied()
 	session := &pointSession{
-		member: r.member, driver: driver, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch, unpruned: map[string]bool{},
+		member: r.member, driver: driver, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch, unpruned: map[string]time.Time{},
 	}
 	ctx, stop := r.state.contextWhile(ctx, session.isCurrent)
 	defer stop()
 
-	var loops sync.WaitGroup
-	loops.Go(func() { session.repeat(ctx, newPointTaker(session, r.measurements).round) })
-	loops.Go(func() { session.repeat(ctx, (&pointChecker{pointSession: session}).round) })
+	loops := &session.goroutines
+	loops.Go(func() { session.drive(ctx, newPointTaker(session, r.measurements)) })
+	loops.Go(func() { session.drive(ctx, newPointChecker(session)) })
+	loops.Go(func() { session.drive(ctx, newPointPruner(session, r.measurements)) })
 	loops.Go(func() { newPointReturner(session, 0).run(ctx) })
 	loops.Wait()
 }
 
-// rest waits between two rounds, of which the last has spent some time on planning.
-func (m *member) rest(ctx context.Context, planning time.Duration) {
-	_ = sleep.For(ctx, max(m.cfg.StatsEvery/2, restShare*planning))
+// restAfter returns the pause between two plans, of which the last has taken some time.
+func (m *member) restAfter(planning time.Duration) time.Duration {
+	return max(m.cfg.StatsEvery/2, restShare*planning)
 }
 
 func (ps *pointSession) isCurrent(s *fsm.State) bool {
 	return tokenOf(s, ps.svc.Host).Epoch == ps.epoch
-}
-
-// pointRound plans some work from a state, and returns the function that does it.
-type pointRound func(s *fsm.State) func(context.Context) error
-
-// repeat plans and works while the gate is open, until ctx ends.
-func (ps *pointSession) repeat(ctx context.Context, plan pointRound) {
-	var logged lastLogged
-	for ctx.Err() == nil {
-		ps.gate.await(ctx, fsm.CallLook, ps.isCurrent)
-		began := time.Now()
-		work := plan(ps.cfg.State.Applied())
-		planning := time.Since(began)
-		if err := work(ctx); err != nil && ctx.Err() == nil && logged.changes(err.Error()) {
-			ps.logger.Warn("work on recovery points failed", "error", err)
-		}
-		ps.rest(ctx, planning)
-	}
 }
 
 // call makes one driver call through the gate, while the state wants it. A freeze stops no point, because the
@@ -176,6 +185,9 @@ func (ps *pointSession) hasPoint(set, id string) func(*fsm.State) bool {
 
 // commit commits reports, and has the points pruned that the log drops because of them.
 func (ps *pointSession) commit(ctx context.Context, reports []fsm.PointReport) error {
+	if len(reports) == 0 {
+		return nil
+	}
 	before := ps.cfg.State.Applied()
 	err := reportChunks(ctx, ps.member, reports, func(part []fsm.PointReport) fsm.Command {
 		return fsm.ReportPoints{Host: ps.svc.Host, Epoch: ps.epoch, Reports: part}
@@ -201,33 +213,23 @@ func (ps *pointSession) markUnpruned(volumes []string) {
 	ps.unprunedMu.Lock()
 	defer ps.unprunedMu.Unlock()
 	for _, id := range volumes {
-		ps.unpruned[id] = true
+		ps.unpruned[id] = cmp.Or(ps.unpruned[id], time.Now())
 	}
 }
 
-// takeUnpruned returns the marked volumes, and forgets them.
-func (ps *pointSession) takeUnpruned() []string {
+func (ps *pointSession) forgetUnpruned(volumes []string) {
 	ps.unprunedMu.Lock()
 	defer ps.unprunedMu.Unlock()
-	volumes := slices.Sorted(maps.Keys(ps.unpruned))
-	clear(ps.unpruned)
-	return volumes
+	for _, id := range volumes {
+		delete(ps.unpruned, id)
+	}
 }
 
-// mapConcurrently calls f for each item, [pointCallsAtOnce] at a time, and returns the results in order.
-func mapConcurrently[T, R any](items []T, f func(T) R) []R {
-	results := make([]R, len(items))
-	slots := make(chan struct{}, pointCallsAtOnce)
-	var calls sync.WaitGroup
-	for i, item := range items {
-		slots <- struct{}{}
-		calls.Go(func() {
-			defer func() { <-slots }()
-			results[i] = f(item)
-		})
-	}
-	calls.Wait()
-	return results
+// unprunedVolumes returns the marked volumes, the one that has waited longest first.
+func (ps *pointSession) unprunedVolumes() []string {
+	ps.unprunedMu.Lock()
+	defer ps.unprunedMu.Unlock()
+	return slices.SortedFunc(maps.Keys(ps.unpruned), func(a, b string) int { return ps.unpruned[a].Compare(ps.unpruned[b]) })
 }
 
 // volumesByID describes volumes for a request about points.

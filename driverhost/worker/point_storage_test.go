@@ -21,6 +21,7 @@ type image struct {
 type mirroredDisk struct {
 	versions []image // the last one is the disk
 	delay    time.Duration
+	crashed  bool // its guest has left a lock behind, so it can get no point
 }
 
 // pointStorage is a driver with two sites and recovery points.
@@ -35,6 +36,10 @@ type pointStorage struct {
 	freeGiB  float64
 	complete bool                        // a forced failover gets the last writes
 	step     func(context.Context) error // precedes each change of a rollback
+
+	findsIdle     bool // an inspection can tell that a disk has not changed
+	trimBacklog   uint64
+	snapshotsEach uint32 // for one disk of a point
 }
 
 func newPointStorage() *pointStorage {
@@ -96,7 +101,7 @@ func (d *pointStorage) Stats(context.Context) (driverhost.Stats, error) {
 		return driverhost.Stats{}, errBroken
 	}
 	stats := driverhost.Stats{
-		At: time.Now(), TotalCapacityGiB: 100, FreeCapacityGiB: d.freeGiB,
+		At: time.Now(), TotalCapacityGiB: 100, FreeCapacityGiB: d.freeGiB, TrimBacklog: d.trimBacklog, PointSnapshots: d.snapshotsEach,
 		Targets: []driverhost.TargetStats{{BackendID: d.standby(), Healthy: true, Lag: time.Second}},
 	}
 	for id, m := range d.disks {
@@ -142,6 +147,10 @@ func (d *pointStorage) TakePoint(ctx context.Context, req driverhost.PointReques
 	failure := d.call(ctx, "take", "")
 	err := d.onSite(req.Site, func() {
 		for i, v := range req.Volumes {
+			if d.disks[v.ID].crashed {
+				failure = errBroken
+				return
+			}
 			d.taken++
 			d.disks[v.ID].change(func(disk *image) {
 				disk.points[req.ID] = disk.record
@@ -173,7 +182,8 @@ func (d *pointStorage) InspectPoint(_ context.Context, req driverhost.PointReque
 		for _, v := range req.Volumes {
 			disk := d.disks[v.ID].now()
 			record, has := disk.points[req.ID]
-			found = append(found, driverhost.PointVolume{Missing: !has, Changed: record != disk.record})
+			changed := record != disk.record || !d.findsIdle
+			found = append(found, driverhost.PointVolume{Missing: !has, Changed: changed, Abandoned: changed && d.disks[v.ID].crashed})
 		}
 	})
 	return found, err
@@ -203,7 +213,10 @@ func (d *pointStorage) ReturnToPoint(ctx context.Context, req driverhost.PointRe
 	return nil
 }
 
-func (d *pointStorage) PrunePoints(_ context.Context, req driverhost.PruneRequest) error {
+func (d *pointStorage) PrunePoints(ctx context.Context, req driverhost.PruneRequest) error {
+	if err := d.call(ctx, "prune", ""); err != nil {
+		return err
+	}
 	return d.onSite(req.Site, func() {
 		for _, v := range req.Volumes {
 			d.disks[v.Volume.ID].change(func(disk *image) {

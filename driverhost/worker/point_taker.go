@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -15,11 +17,6 @@ import (
 )
 
 const (
-	// pointBurst is for how long unused snapshots of the rate are saved up. A round that has taken longer
-	// gets those of its whole duration, up to longestRound.
-	pointBurst   = 10 * time.Second
-	longestRound = 2 * time.Minute
-
 	// thinEvery is how often all histories are checked for points that have expired. Each report also thins its own.
 	thinEvery = time.Minute
 
@@ -30,67 +27,106 @@ const (
 	quietTries = 3
 )
 
-// pointTaker takes the points that are due, within the cluster's rate. It also prunes, so that a removal never
-// meets a point that the log did not have when the removal was planned.
+// pointTaker is the [pointLoop] that keeps the point of each set current. When a point is due, it first tries
+// to renew the last one. Only a set whose disks have changed gets snapshots, within the cluster's rate.
 type pointTaker struct {
 	*pointSession
 
 	measurements *measurementStore
-	pruner       *pointPruner
+	pacer        *pointPacer
+	progressOf   map[string]*setProgress // by set
 
-	budget    float64 // snapshots that the rate allows now
-	budgetAt  time.Time
-	setbackOf map[string]pointSetback // by set
+	// From the last plan. The most overdue points come first.
+	stats     driverhost.Stats
+	toReport  []fsm.PointReport
+	toInspect []duePoint
+	toTake    []duePoint
+	newPace   *fsm.PointPace // nil if the log has it
+
+	inspections backgroundCalls[pointResult]
+	takes       backgroundCalls[pointResult]
 
 	thinnedFor fsm.PointPolicy
 	thinnedAt  time.Time
 }
 
-// pointSetback delays the next point of a set whose last ones have failed.
-type pointSetback struct {
-	failures int
-	until    time.Time
+// setProgress is what the taker knows about a set beyond the log.
+type setProgress struct {
+	isBusy     bool // a call runs, or its result is not committed yet
+	hasChanged bool // an inspection has found that the due point needs snapshots
+
+	failures int // of its last points
+	retryAt  time.Time
+
+	inspecting, taking time.Duration // of its last calls
 }
 
-// duePoint is a point to take.
+// duePoint is a point to take, unless an earlier one can be renewed.
 type duePoint struct {
 	fsm.NewPoint
 
-	site string
-	wait time.Duration // not positive
+	progress  *setProgress
+	site      string
+	renewable string        // the ID of that earlier point, if any
+	wait      time.Duration // not positive
+}
+
+// pointResult is the outcome of a call about a due point.
+type pointResult struct {
+	duePoint
+
+	began time.Time
+	found []driverhost.PointVolume // by an inspection
+	err   error
 }
 
 func newPointTaker(session *pointSession, measurements *measurementStore) *pointTaker {
-	return &pointTaker{
-		pointSession: session, measurements: measurements, pruner: &pointPruner{pointSession: session},
-		budgetAt: time.Now().Add(-pointBurst), setbackOf: map[string]pointSetback{},
+	t := &pointTaker{pointSession: session, measurements: measurements, pacer: newPointPacer(session.logger), progressOf: map[string]*setProgress{}}
+	t.inspections.owner = &session.goroutines
+	t.takes.owner = &session.goroutines
+	return t
+}
+
+func (t *pointTaker) plan(s *fsm.State) {
+	stats, isSiteUp := t.measurements.lastStatsOfWorkingSite()
+	t.stats = stats
+	t.pacer.policy = s.ClusterPoints(t.cluster).Policy
+	sets := slices.DeleteFunc(s.PointSets(t.cluster), func(set fsm.PointSet) bool { return !s.WantsPoints(&set) })
+	maps.DeleteFunc(t.progressOf, func(id string, p *setProgress) bool { return !p.isBusy && !hasSet(sets, id) })
+	for _, set := range sets {
+		if t.progressOf[set.ID] == nil {
+			t.progressOf[set.ID] = &setProgress{}
+		}
+	}
+
+	t.toReport = t.housekeeping(s, sets)
+	t.toInspect = nil
+	t.toTake = nil
+	if !isSiteUp || !s.TakesPoints(t.cluster) {
+		return
+	}
+	if t.pacer.isWindowOver() {
+		t.adjustPace(s, sets)
+	}
+	for _, due := range t.duePoints(s, sets) {
+		if due.renewable == "" || due.progress.hasChanged {
+			t.toTake = append(t.toTake, due)
+		} else {
+			t.toInspect = append(t.toInspect, due)
+		}
 	}
 }
 
-// round is a [pointRound].
-func (t *pointTaker) round(s *fsm.State) func(context.Context) error {
-	stats, isSiteUp := t.measurements.lastStatsOfWorkingSite()
-	sets := slices.DeleteFunc(s.PointSets(t.cluster), func(set fsm.PointSet) bool { return !s.WantsPoints(&set) })
-	housekeeping := t.housekeeping(s, sets)
-	var due []duePoint
-	if isSiteUp && s.TakesPoints(t.cluster) {
-		due = t.withinRate(s, t.duePoints(s, sets, &stats))
-	}
+func (t *pointTaker) step(ctx context.Context) error {
+	err := errors.Join(t.finishTakes(ctx), t.finishInspections(ctx), t.reportPace(ctx))
+	t.startInspections(ctx)
+	return errors.Join(err, t.startTakes(ctx))
+}
 
-	return func(ctx context.Context) error {
-		if err := t.commit(ctx, housekeeping); err != nil {
-			return err
-		}
-		for wave := range slices.Chunk(due, pointCallsAtOnce) {
-			if err := t.takeAll(ctx, wave, isShortOfSpace(&stats)); err != nil {
-				return err
-			}
-		}
-		if !isSiteUp {
-			return nil
-		}
-		return t.pruner.prune(ctx)
-	}
+// hasSet searches sets that are sorted by ID.
+func hasSet(sets []fsm.PointSet, id string) bool {
+	_, found := slices.BinarySearchFunc(sets, id, func(set fsm.PointSet, id string) int { return cmp.Compare(set.ID, id) })
+	return found
 }
 
 func isShortOfSpace(stats *driverhost.Stats) bool {
@@ -107,13 +143,12 @@ func (t *pointTaker) housekeeping(s *fsm.State, sets []fsm.PointSet) (reports []
 	}
 
 	for h := range s.PointHistories(t.cluster) {
-		_, isWanted := slices.BinarySearchFunc(sets, h.Set, func(set fsm.PointSet, id string) int { return cmp.Compare(set.ID, id) })
-		if !isWanted {
-			delete(t.setbackOf, h.Set)
+		if progress := t.progressOf[h.Set]; progress != nil && progress.isBusy {
+			continue
 		}
 
-		// No point is being taken now, so no member knows whether an untaken one is consistent.
-		report := fsm.PointReport{Set: h.Set, Ended: !isWanted && !h.Ended}
+		// No point of the set is being taken now, so no member knows whether an untaken one is consistent.
+		report := fsm.PointReport{Set: h.Set, Ended: !hasSet(sets, h.Set) && !h.Ended}
 		if at := slices.IndexFunc(h.Points, func(p fsm.Point) bool { return s.IsLeftOver(&h, &p) }); at >= 0 {
 			report.ID = h.Points[at].ID
 		}
@@ -125,21 +160,67 @@ func (t *pointTaker) housekeeping(s *fsm.State, sets []fsm.PointSet) (reports []
 	return reports
 }
 
-// duePoints returns the points that are due, the most overdue one first.
-func (t *pointTaker) duePoints(s *fsm.State, sets []fsm.PointSet, stats *driverhost.Stats) (due []duePoint) {
-	now := time.Now()
-	replicas := newRecoveryPoints(stats)
+// adjustPace lets the pacer judge the storage, and plans a report if the log has another pace.
+func (t *pointTaker) adjustPace(s *fsm.State, sets []fsm.PointSet) {
+	var cost roundCost
 	for _, set := range sets {
-		if now.Before(t.setbackOf[set.ID].until) {
+		progress := t.progressOf[set.ID]
+		cost.inspecting += progress.inspecting
+
+		// A set whose point was renewed is likely to stay unchanged.
+		points := s.PointHistory(t.cluster, set.ID).Points
+		if len(points) == 0 || points[len(points)-1].RenewedAt == 0 {
+			cost.snapshots += t.snapshotsFor(set.Volumes)
+			cost.taking += progress.taking
+			cost.longest = max(cost.longest, progress.taking)
+		}
+	}
+
+	t.pacer.adjust(t.stats.TrimBacklog, cost.snapshots)
+	pace := t.pacer.pace(cost, s.PointInterval(t.cluster))
+	reported := s.ClusterPoints(t.cluster).Pace
+	if (reported == nil || *reported != pace) && s.Supports(fsm.ReportPointPace{}) == nil {
+		t.newPace = &pace
+	}
+}
+
+func (t *pointTaker) reportPace(ctx context.Context) error {
+	if t.newPace == nil {
+		return nil
+	}
+	report := fsm.ReportPointPace{Host: t.svc.Host, Epoch: t.epoch, Pace: *t.newPace}
+	t.newPace = nil
+	return t.report(ctx, report)
+}
+
+func (t *pointTaker) snapshotsFor(volumes []string) int {
+	return len(volumes) * int(max(t.stats.PointSnapshots, 1))
+}
+
+// duePoints returns the points that are due, the most overdue one first.
+func (t *pointTaker) duePoints(s *fsm.State, sets []fsm.PointSet) (all []duePoint) {
+	now := time.Now()
+	interval := t.pacer.stretch(s.PointInterval(t.cluster))
+	replicas := newRecoveryPoints(&t.stats)
+	for _, set := range sets {
+		progress := t.progressOf[set.ID]
+		if progress.isBusy || now.Before(progress.retryAt) {
 			continue
 		}
 		volumes := volumesForPoint(s, &set, replicas)
-		if wait, ok := s.PointDueIn(&set, volumes, fsm.TimeOf(now)); ok && wait <= 0 && len(volumes) > 0 {
-			due = append(due, duePoint{Set: set.ID, ID: uuid.NewString(), Volumes: volumes, site: set.Site, wait: wait})
+		wait, ok := s.PointDueIn(&set, volumes, interval, fsm.TimeOf(now))
+		if !ok || wait > 0 || len(volumes) == 0 {
+			continue
 		}
+
+		due := duePoint{Set: set.ID, Volumes: volumes, progress: progress, site: set.Site, wait: wait}
+		if last, isRenewable := s.RenewablePoint(&set, volumes); isRenewable {
+			due.renewable = last.ID
+		}
+		all = append(all, due)
 	}
-	slices.SortStableFunc(due, func(a, b duePoint) int { return cmp.Compare(a.wait, b.wait) })
-	return due
+	slices.SortStableFunc(all, func(a, b duePoint) int { return cmp.Compare(a.wait, b.wait) })
+	return all
 }
 
 // volumesForPoint returns the volumes of a set that get its next point, or none if that would be of no use. A replica
@@ -160,66 +241,92 @@ func volumesForPoint(s *fsm.State, set *fsm.PointSet, replicas recoveryPoints) (
 	return volumes
 }
 
-// withinRate returns the first of the due points, as many as the rate allows.
-func (t *pointTaker) withinRate(s *fsm.State, due []duePoint) []duePoint {
-	rate := float64(s.ClusterPoints(t.cluster).Policy.SnapshotRate())
-	elapsed := time.Since(t.budgetAt)
-	t.budget = min(t.budget+rate*elapsed.Seconds(), rate*min(max(elapsed, pointBurst), longestRound).Seconds())
-	t.budgetAt = time.Now()
-	for i, p := range due {
-		if t.budget <= 0 { //mutant:points-ignore-their-rate
-			return due[:i]
+// nextTakes removes as many points from the queue as the pacer allows, and claims their volumes.
+func (t *pointTaker) nextTakes() (points []duePoint) {
+	for len(t.toTake) > 0 && t.takes.open+len(points) < t.pacer.callsAtOnce() && t.pacer.hasBudget() {
+		due := t.toTake[0]
+		t.toTake = t.toTake[1:]
+		if !t.claims.claim(due.Volumes) {
+			continue // the next plan has it again
 		}
-		t.budget -= float64(len(p.Volumes))
+		t.pacer.spend(t.snapshotsFor(due.Volumes))
+		due.ID = uuid.NewString()
+		points = append(points, due)
 	}
-	return due
+	return points
 }
 
-// takeAll records some points, takes them at the same time, and reports the results.
-func (t *pointTaker) takeAll(ctx context.Context, points []duePoint, shortOfSpace bool) error {
-	begin := fsm.BeginPoints{Host: t.svc.Host, Epoch: t.epoch, At: fsm.TimeOf(time.Now()), ShortOfSpace: shortOfSpace}
-	for _, p := range points {
-		begin.Points = append(begin.Points, p.NewPoint)
+// startTakes records the next points in the log, and starts their calls.
+func (t *pointTaker) startTakes(ctx context.Context) error {
+	points := t.nextTakes()
+	if len(points) == 0 {
+		return nil
 	}
-	if err := t.report(ctx, begin); err != nil {
-		return err
-	}
-
-	s := t.cfg.State.Applied()
-	errs := mapConcurrently(points, func(p duePoint) error {
-		return t.call(ctx, t.hasPoint(p.Set, p.ID), func(ctx context.Context, token driverhost.Token) error {
-			return t.driver.TakePoint(ctx, driverhost.PointRequest{Token: token, ID: p.ID, Site: p.site, Volumes: volumesByID(s, p.Volumes)})
-		})
+	began := time.Now()
+	err := reportList(ctx, t.member, points, func(part []duePoint) fsm.Command {
+		begin := fsm.BeginPoints{Host: t.svc.Host, Epoch: t.epoch, At: fsm.TimeOf(began), ShortOfSpace: isShortOfSpace(&t.stats)}
+		for _, due := range part {
+			begin.Points = append(begin.Points, due.NewPoint)
+		}
+		return begin
 	})
 
-	reports := make([]fsm.PointReport, len(points))
-	for i, p := range points {
-		reports[i] = t.noteResult(s, p, errs[i])
+	// After an error, the gate refuses the calls for the points that the log lacks.
+	s := t.cfg.State.Applied()
+	for _, due := range points {
+		due.progress.isBusy = true
+		t.takes.start(func() pointResult { return pointResult{duePoint: due, began: began, err: t.take(ctx, s, due)} })
+	}
+	return err
+}
+
+func (t *pointTaker) take(ctx context.Context, s *fsm.State, due duePoint) error {
+	defer t.claims.release(due.Volumes)
+	return t.call(ctx, t.hasPoint(due.Set, due.ID), func(ctx context.Context, token driverhost.Token) error {
+		return t.driver.TakePoint(ctx, driverhost.PointRequest{Token: token, ID: due.ID, Site: due.site, Volumes: volumesByID(s, due.Volumes)})
+	})
+}
+
+// finishTakes commits the results of the calls that have ended, together with the housekeeping.
+func (t *pointTaker) finishTakes(ctx context.Context) error {
+	reports := t.toReport
+	t.toReport = nil
+	for _, result := range t.takes.collect() {
+		reports = append(reports, t.noteResult(&result))
 	}
 	return t.commit(ctx, reports)
 }
 
 // noteResult returns the report about a point, and delays the next one after a failure.
-func (t *pointTaker) noteResult(s *fsm.State, p duePoint, err error) fsm.PointReport {
-	report := fsm.PointReport{Set: p.Set, ID: p.ID}
+func (t *pointTaker) noteResult(r *pointResult) fsm.PointReport {
+	progress := r.progress
+	progress.isBusy = false
+	progress.hasChanged = false
+	report := fsm.PointReport{Set: r.Set, ID: r.ID}
 	switch {
-	case err == nil: //mutant:failed-point-counts
-		delete(t.setbackOf, p.Set)
-		report.Sites = []string{p.site}
+	case r.err == nil: //mutant:failed-point-counts
+		progress.failures = 0
+		progress.taking = time.Since(r.began)
+		t.pacer.noteSuccess()
+		report.Sites = []string{r.site}
 		return report
-	case errors.Is(err, errNotAdmitted):
+	case errors.Is(r.err, errNotAdmitted):
 		return report
 	}
 
-	// Each attempt delays the guest's writes, so the pause doubles up to the interval.
-	failures := t.setbackOf[p.Set].failures + 1
-	pause := sleep.Backoff(time.Second, s.PointInterval(t.cluster), failures)
-	t.setbackOf[p.Set] = pointSetback{failures: failures, until: time.Now().Add(pause)}
-	if !isRetryable(err) || failures > quietTries {
-		report.Problem = sanitizeText(err.Error())
-		if s.PointHistory(t.cluster, p.Set).Problem == "" {
-			t.logger.Warn("recovery point failed", "set", p.Set, "error", err)
+	// Each attempt delays the guest's writes, so the pause doubles until it reaches the interval, jitter included.
+	s := t.cfg.State.Applied()
+	progress.failures++
+	progress.retryAt = time.Now().Add(withJitter(sleep.Backoff(time.Second, s.PointInterval(t.cluster)*2/3, progress.failures)))
+	t.pacer.noteFailure(r.Set, progress.failures)
+	if !isRetryable(r.err) || progress.failures > quietTries {
+		report.Problem = sanitizeText(r.err.Error())
+		if s.PointHistory(t.cluster, r.Set).Problem == "" {
+			t.logger.Warn("recovery point failed", "set", r.Set, "error", r.err)
 		}
 	}
 	return report
 }
+
+// withJitter lengthens a pause by up to a half, so that calls which have failed together are not repeated together.
+func withJitter(pause time.Duration) time.Duration { return pause + rand.N(pause/2) }

@@ -38,6 +38,7 @@ func (db *database) live() map[string]bool {
 func runningDatabase(t *testing.T) *database {
 	t.Helper()
 	db := &database{node: &node{world: newWorld(t), stop: func() {}}, storage: newPointStorage()}
+	db.storage.findsIdle = true
 	db.restart()
 	db.must(fsm.FinalizeFormat{Format: fsm.Format})
 	db.attach("a")
@@ -352,6 +353,7 @@ func TestPointsKeepTheirRateAndSpace(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		db := runningDatabase(t)
+		db.storage.locked(func() { db.storage.findsIdle = false })
 		for i := range 40 {
 			id := fmt.Sprint("v", i)
 			db.must(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Size: 1, Host: hostName, Replicated: true}})
@@ -376,7 +378,7 @@ func TestPointsKeepTheirRateAndSpace(t *testing.T) {
 	})
 }
 
-// Random histories mix points with attaches, transfers, crashes, failovers, rollbacks and state restores.
+// Random histories mix points with renewals, attaches, transfers, crashes, failovers, rollbacks and state restores.
 func TestG27_AnyHistory(t *testing.T) {
 	t.Parallel()
 	seeds := uint64(40)
@@ -389,7 +391,7 @@ func TestG27_AnyHistory(t *testing.T) {
 			h := pointHistory{database: runningDatabase(t), rng: rng}
 			h.writes(3 * time.Second)
 			h.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{Interval: 15 * time.Second, History: time.Duration(seed%2) * time.Hour}})
-			steps := []func(){h.restart, h.changesThirdDisk, h.failsOver, h.failsOver, h.rollsBack, h.restoresState, h.failsPoints, h.changesDelay}
+			steps := []func(){h.restart, h.changesThirdDisk, h.failsOver, h.failsOver, h.rollsBack, h.restoresState, h.failsPoints, h.changesDelay, h.idles, h.idles, h.guestCrashes}
 			for range 15 {
 				h.writes(time.Duration(1+rng.IntN(60)) * time.Second)
 				if rng.IntN(3) == 0 {
@@ -455,6 +457,45 @@ func (h *pointHistory) failsPoints() {
 	h.on("take", answers(errBroken))
 	h.writes(20 * time.Second)
 	h.on("take", nil)
+}
+
+// idles lets the guest rest until its point is renewed. A site loss then loses nothing.
+func (h *pointHistory) idles() {
+	time.Sleep(3 * time.Minute)
+	h.checkRenewed()
+	if h.rng.IntN(2) == 0 {
+		return
+	}
+	wantA, wantB := h.records()
+	h.failsOver()
+	if a, b := h.records(); a != wantA || b != wantB {
+		h.tb.Fatalf("the idle disks had the records %d and %d, and now have %d and %d", wantA, wantB, a, b)
+	}
+}
+
+// checkRenewed checks that the point which a failover would use counts as current, and has the present data.
+func (h *pointHistory) checkRenewed() {
+	s := h.Applied()
+	set := s.PointSets(clusterName)[0]
+	p := s.PointCover(&set, s.PointTargets(clusterName, set.Site)[0], fsm.RecoveryMoment{}).Point
+	if p == nil || p.RenewedAt == 0 || time.Since(p.CurrentAt().Time()) > 20*time.Second {
+		h.tb.Fatalf("the point %+v is not renewed, in %+v", p, h.history())
+	}
+	for _, d := range p.Disks {
+		if disk := h.disk(d.VolumeID); disk.points[p.ID] != disk.record {
+			h.tb.Fatalf("the renewed point lacks record %d of %s", disk.record, d.VolumeID)
+		}
+	}
+}
+
+// guestCrashes leaves the guest off for a while, perhaps until a site loss.
+func (h *pointHistory) guestCrashes() {
+	h.setsCrashed(true)
+	time.Sleep(time.Duration(h.rng.IntN(120)) * time.Second)
+	h.setsCrashed(false)
+	if h.rng.IntN(2) == 0 {
+		h.failsOver()
+	}
 }
 
 // failsOver loses the site, and perhaps crashes in the rollback. The disks are torn only if the failover says so.

@@ -85,13 +85,13 @@
 - name: points-ignore-their-rate
   guarantee: G27
   rule: points keep the rate of the policy
-  new: 'if false {'
+  new: 'return true'
   tests: [./driverhost/worker TestPointsKeepTheirRate]
 
 - name: failed-point-counts
   guarantee: G27
   rule: a point that has failed is never used
-  new: 'case !errors.Is(err, errNotAdmitted):'
+  new: 'case !errors.Is(r.err, errNotAdmitted):'
   tests: [./driverhost/worker TestAFailedPoint]
 
 - name: point-usable-before-it-arrives
@@ -159,3 +159,33 @@
   rule: no retype, migration or release deletes kept writes
   new: 'if false {'
   tests: [./fsm TestG27_OnlyAnOperator]
+
+- name: changed-disks-renewed
+  guarantee: G27
+  rule: only the point of unchanged disks is renewed
+  new: 'case r.err != nil:'
+  tests: [./driverhost/worker TestG27_AnUnchangedInstance]
+
+- name: outdated-point-renewed
+  guarantee: G27
+  rule: a point with an outdated disk is not renewed
+  new: 'if p.IsUntaken() {'
+  tests: [./fsm TestG27_OnlyTheNewestPoint]
+
+- name: crash-hides-lost-writes
+  guarantee: G27
+  rule: the lag covers the writes that the point of a crashed guest lacks
+  new: 'case false:'
+  tests: [./fsm TestG27_ThePointOfACrashedGuest]
+
+- name: detach-brings-no-point
+  guarantee: G27
+  rule: any change of a set's disks brings a point
+  new: 'case !slices.Equal(newest.volumesOf(set, s.isCurrent), volumes):'
+  tests: [./fsm TestG27_AnyChangeOfTheDisks]
+
+- name: prune-meets-a-new-point
+  guarantee: G27
+  rule: no volume gets a point while it is being pruned
+  new: 'if slices.Contains(volumes, "") {'
+  tests: [./driverhost/worker TestG27_SlowPruning]
