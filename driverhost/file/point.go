@@ -59,6 +59,13 @@ func (v pointVolume) equals(ctx context.Context, point blockMap) (bool, error) {
 	return content.sameData(point), err
 }
 
+// wasWrittenSince reports whether the file's times show a write since a point. That saves reading a busy volume.
+func (v pointVolume) wasWrittenSince(id string) bool {
+	last, known := v.store.readLast()
+	now, _, err := look(v.path())
+	return known && err == nil && last.ID == id && now.Inode == last.State.Inode && now.ModTime != last.State.ModTime
+}
+
 // InspectPoint implements [driverhost.PointKeeper].
 func (d *Driver) InspectPoint(ctx context.Context, req driverhost.PointRequest) ([]driverhost.PointVolume, error) {
 	defer d.need(req.Site)()
@@ -82,7 +89,7 @@ func (d *Driver) inspectPoint(ctx context.Context, req driverhost.PointRequest) 
 		if err == nil {
 			err = v.store.checkBlocks(point)
 		}
-		if err == nil {
+		if err == nil && !v.wasWrittenSince(req.ID) {
 			equal, err = v.equals(ctx, point)
 		}
 

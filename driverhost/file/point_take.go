@@ -128,11 +128,16 @@ func (t *taking) commit(*site) error {
 	return nil
 }
 
+func (ps pointStore) readLast() (last lastPoint, known bool) {
+	data, err := readStart(ps.file(lastPointFile), maxHeader)
+	known = err == nil && json.Unmarshal(data, &last) == nil && validID(last.ID)
+	return last, known
+}
+
 // knownContent returns the map of a volume that has not changed since its last point.
 func (ps pointStore) knownContent(now fileState) (blockMap, bool) {
-	var last lastPoint
-	data, err := readStart(ps.file(lastPointFile), maxHeader)
-	if err != nil || json.Unmarshal(data, &last) != nil || last.State != now || !validID(last.ID) {
+	last, known := ps.readLast()
+	if !known || last.State != now {
 		return blockMap{}, false
 	}
 	m, err := ps.read(last.ID)

@@ -36,6 +36,16 @@ func (d *broken) ReturnToPoint(ctx context.Context, req driverhost.PointRequest)
 	return nil
 }
 
+func (d *broken) InspectPoint(ctx context.Context, req driverhost.PointRequest) ([]driverhost.PointVolume, error) {
+	found, err := d.Driver.InspectPoint(ctx, req)
+	if d.has("inspects only the first volume") && err == nil {
+		for i := range found {
+			found[i] = found[0]
+		}
+	}
+	return found, err
+}
+
 func (d *broken) PrunePoints(ctx context.Context, req driverhost.PruneRequest) error {
 	if d.has("prunes kept writes") {
 		d.mu.Lock()

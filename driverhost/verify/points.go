@@ -21,6 +21,7 @@ func (r *run) pointChecks() []check {
 	return []check{
 		{"a volume of a recovery point has its data, and outlives it", r.onPoint((*point).copies)},
 		{"volumes return to a recovery point, twice, and later writes are kept", r.onPoint((*point).returns)},
+		{"an inspection finds the one volume that was written after its recovery point", r.onPoint((*point).findsOneWrite)},
 		{"pruning removes kept writes only when they are discarded", r.onPoint((*point).prunes)},
 		{"a drill makes a copy of a recovery point", r.needs(r.driver.Capabilities().Drill, "drill", r.onPoint((*point).drills))},
 	}
@@ -75,11 +76,19 @@ func (r *run) takePoint(ctx context.Context, volumes ...driverhost.Volume) (*poi
 		return nil, err
 	}
 
+	if err := p.take(ctx); err != nil {
+		return nil, err
+	}
+	return p, p.write(ctx, afterPoint)
+}
+
+// take takes a new point of the volumes, and waits until it is usable.
+func (p *point) take(ctx context.Context) error {
 	// Like an agent, the kit gives each attempt another ID.
 	var failed error
 	err := within(ctx, replicaTimeout, func() error {
 		p.req.ID = uuid.NewString()
-		err := keeper.TakePoint(ctx, p.req)
+		err := p.keeper.TakePoint(ctx, p.req)
 		if _, again := driverhost.RetryDelay(err); again {
 			return err
 		}
@@ -87,12 +96,9 @@ func (r *run) takePoint(ctx context.Context, volumes ...driverhost.Volume) (*poi
 		return nil
 	})
 	if err := errors.Join(err, failed); err != nil {
-		return nil, err
+		return err
 	}
-	if err := p.awaitUsable(ctx); err != nil {
-		return nil, err
-	}
-	return p, p.write(ctx, afterPoint)
+	return p.awaitUsable(ctx)
 }
 
 // moveTo makes the next calls use a site.
@@ -210,6 +216,30 @@ func (p *point) returns(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// findsOneWrite makes the calls with which an agent renews a point. A missed write would be lost in a failover.
+func (p *point) findsOneWrite(ctx context.Context) error {
+	if err := p.take(ctx); err != nil {
+		return err
+	}
+	exists := func(v driverhost.PointVolume) bool { return !v.Missing }
+	if err := p.inspect(ctx, p.req.ID, "has just got its point", exists); err != nil {
+		return err
+	}
+
+	last := len(p.req.Volumes) - 1
+	if err := p.r.writes(ctx, &p.req.Volumes[last], inPoint); err != nil {
+		return err
+	}
+	found, err := p.keeper.InspectPoint(ctx, p.req)
+	if err != nil {
+		return err
+	}
+	if len(found) <= last || found[last] != (driverhost.PointVolume{Changed: true}) {
+		return fmt.Errorf("the last volume was written and closed after its point, but the inspection says %+v", found)
+	}
+	return nil
 }
 
 func (p *point) prunes(ctx context.Context) error {

@@ -264,9 +264,10 @@ func faultsOfOptionalCalls() map[string][]string {
 			"a drill makes a copy of its own and removes it, each twice",
 			"a drill does not take the reserve of its target",
 		},
-		"copies the volume for its point; keeps nothing; prunes kept writes; drills the replica for its point": {
+		"copies the volume for its point; keeps nothing; inspects only the first volume; prunes kept writes; drills the replica for its point": {
 			"a volume of a recovery point has its data, and outlives it",
 			"volumes return to a recovery point, twice, and later writes are kept",
+			"an inspection finds the one volume that was written after its recovery point",
 			"pruning removes kept writes only when they are discarded",
 			"a drill makes a copy of a recovery point",
 		},
