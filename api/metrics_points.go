@@ -31,6 +31,11 @@ func collectPoints(out chan<- prometheus.Metric, state *fsm.State) {
 			float64(status.Kept.Count), "cluster", cl.Name)
 		gauge(out, "lockstep_points_stuck_rollbacks", "Rollbacks to a recovery point whose last try has failed. Their volumes are blocked.",
 			float64(stuck), "cluster", cl.Name)
+		achieved, _ := state.AchievedPointInterval(cl.Name, state.PointPaceOf(cl.Name, sets))
+		gauge(out, "lockstep_points_interval_seconds", "The interval at which instances really get a recovery point.",
+			achieved.Seconds(), "cluster", cl.Name)
+		gauge(out, "lockstep_points_too_rare", "1 if recovery points come less often than their interval, or too rarely for the RPO target.",
+			oneIf(status.Slowed != "" || status.Misses != ""), "cluster", cl.Name)
 		for _, site := range status.Sites {
 			collectSiteCover(out, cl.Name, site)
 		}

@@ -41,16 +41,18 @@ type PointPolicy struct {
 type PointStatus struct {
 	Naming
 
-	Cluster  string      `json:"cluster"`
-	Policy   PointPolicy `json:"policy"`
-	Interval string      `json:"interval"`             // that follows from the policy
-	NoPoints string      `json:"no_points,omitempty"`  // why the cluster takes none
-	Slowed   string      `json:"slowed_to,omitempty"`  // the interval that the rate allows, if that is longer
-	Misses   string      `json:"misses_rpo,omitempty"` // the RPO target, if the interval is too long for it
-	LowSpace bool        `json:"low_space,omitempty"`  // no point joins the history
-	Sites    []SiteCover `json:"sites"`                // to which a failover can go
-	Kept     KeptWrites  `json:"kept_writes,omitzero"` // from before rollbacks
-	Open     []Rollback  `json:"rollbacks,omitempty"`  // the first 50 that have not ended
+	Cluster    string      `json:"cluster"`
+	Policy     PointPolicy `json:"policy"`
+	Interval   string      `json:"interval"`              // that follows from the policy
+	NoPoints   string      `json:"no_points,omitempty"`   // why the cluster takes none
+	Slowed     string      `json:"slowed_to,omitempty"`   // the interval that is achieved, if that is longer
+	SlowedBy   string      `json:"slowed_by,omitempty"`   // why: rate, slow_storage, trim_backlog or failures
+	NeededRate int         `json:"needed_rate,omitempty"` // with which the interval could be kept, if the rate is too low
+	Misses     string      `json:"misses_rpo,omitempty"`  // the RPO target, if the achieved interval is too long for it
+	LowSpace   bool        `json:"low_space,omitempty"`   // no point joins the history
+	Sites      []SiteCover `json:"sites"`                 // to which a failover can go
+	Kept       KeptWrites  `json:"kept_writes,omitzero"`  // from before rollbacks
+	Open       []Rollback  `json:"rollbacks,omitempty"`   // the first 50 that have not ended
 }
 
 // SiteCover counts the sets of disks by what a forced failover to one site would do with them. A set is
@@ -116,6 +118,11 @@ type Point struct {
 	Sites []string    `json:"sites"`          // that have all its data
 	Kept  bool        `json:"kept,omitempty"` // it has the data from before a rollback, and stays until it is discarded
 	Disks []PointDisk `json:"disks"`          // that are still on the storage
+
+	// RenewedAt is when its disks were last found unchanged, so that it counts as a point of that time. With
+	// Abandoned, they had changed, but their guest had crashed. The point then lacks the guest's last writes.
+	RenewedAt time.Time `json:"renewed_at,omitzero"`
+	Abandoned bool      `json:"abandoned,omitempty"`
 
 	// Restores has the volumes that a restore would change. It lacks those that were detached, transferred
 	// or given another key since.

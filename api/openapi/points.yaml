@@ -60,8 +60,10 @@ components:
             hold: {is: boolean, description: "No point of the history expires, and none joins it."}
         interval: {is: duration, description: The interval that follows from the policy.}
         no_points?: {is: text, description: Why the cluster takes no points.}
-        slowed_to?: {is: duration, description: "The interval that the rate allows, if that is longer."}
-        misses_rpo?: {type: string, description: "The RPO target, if the interval is too long for it."}
+        slowed_to?: {is: duration, description: "The interval that is achieved, if that is longer."}
+        slowed_by?: {type: string, enum: [rate, slow_storage, trim_backlog, failures]}
+        needed_rate?: {is: number, description: "With which the interval could be kept, if the rate is too low."}
+        misses_rpo?: {type: string, description: "The RPO target, if the achieved interval is too long for it."}
         low_space?: {const: true, description: No point joins the history.}
         sites: [site_cover]
         kept_writes?:
@@ -104,6 +106,8 @@ components:
         id: text
         at: {type: string, format: date-time}
         sites: {is: [text], description: Those that have all its data.}
+        renewed_at?: {type: string, format: date-time, description: When its disks were last found unchanged.}
+        abandoned?: {const: true, description: "They had changed, but their guest had crashed. The point lacks the guest's last writes."}
         kept?: {const: true, description: It has the data from before a rollback.}
         disks: [{record: {volume_id: text, name: text, project_id: text, size: number}}]
         restores: {is: [text], description: The volumes that a rollback would change.}

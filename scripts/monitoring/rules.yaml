@@ -212,6 +212,13 @@ groups:
         annotations:
           summary: "Instances of cluster {{ $labels.cluster }} lack a recent recovery point of all their disks at {{ $labels.backend_id }} ({{ $labels.cause }}). Type: lockstep points status"
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+      - alert: LockstepPointsTooRare
+        expr: min by (job, cluster) (lockstep_points_too_rare) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} takes recovery points less often than its settings or its RPO target need. Type: lockstep points status"
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepRollbackStuck
         expr: min by (job, cluster) (lockstep_points_stuck_rollbacks) > 0
         for: 5m

@@ -314,6 +314,19 @@ tests:
             exp_annotations:
               summary: "Instances of cluster prod@files lack a recent recovery point of all their disks at site-b (overdue). Type: lockstep points status"
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+  - name: LockstepPointsTooRare
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_points_too_rare{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 1+0x80'}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LockstepPointsTooRare}
+      - eval_time: 27m
+        alertname: LockstepPointsTooRare
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files"}
+            exp_annotations:
+              summary: "Cluster prod@files takes recovery points less often than its settings or its RPO target need. Type: lockstep points status"
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepRollbackStuck
     interval: 1m
     input_series:

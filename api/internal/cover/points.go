@@ -35,21 +35,10 @@ func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time
 		Sites:    []client.SiteCover{},
 	}
 
-	disks := 0
-	for i := range sets {
-		if state.WantsPoints(&sets[i]) {
-			disks += len(sets[i].Volumes)
-		}
-	}
-	if shortest := policy.ShortestInterval(disks); shortest > state.PointInterval(cluster) && status.NoPoints == "" {
-		status.Slowed = explain.Span((shortest + time.Second - 1).Truncate(time.Second))
-	}
-
 	cl, _ := state.Cluster(cluster)
-	if target := cl.Promise.MaxLoss; target > 0 && policy.Interval >= target && disks > 0 && status.NoPoints == "" {
-		status.Misses = explain.Span(target)
+	if status.NoPoints == "" {
+		addPace(&status, state, &cl, sets)
 	}
-
 	for _, site := range state.Standbys(&cl) {
 		status.Sites = append(status.Sites, siteCover(state, sets, site, now))
 	}
@@ -57,6 +46,23 @@ func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time
 		addRollbacks(&status, &h)
 	}
 	return status
+}
+
+// addPace says whether the points come less often than the policy or the RPO target needs.
+func addPace(status *client.PointStatus, state *fsm.State, cl *fsm.Cluster, sets []fsm.PointSet) {
+	pace := state.PointPaceOf(cl.Name, sets)
+	achieved, limit := state.AchievedPointInterval(cl.Name, pace)
+	if limit != "" {
+		status.Slowed = explain.Span(achieved)
+		status.SlowedBy = string(limit)
+	}
+	if limit == fsm.LimitRate {
+		seconds := int(state.PointInterval(cl.Name) / time.Second)
+		status.NeededRate = min((pace.Snapshots+seconds-1)/seconds, fsm.MaxPointRate)
+	}
+	if _, misses := preflight.PointsMissRPO(state, cl, sets); misses {
+		status.Misses = explain.Span(cl.Promise.MaxLoss)
+	}
 }
 
 func whyNoPoints(state *fsm.State, cluster string) string {
@@ -91,8 +97,8 @@ func siteCover(state *fsm.State, sets []fsm.PointSet, site string, now time.Time
 			counts.Covered++
 		}
 
-		if p := judged.Point; p != nil && (counts.OldestAt.IsZero() || p.At.Time().Before(counts.OldestAt)) {
-			counts.OldestAt = p.At.Time()
+		if p := judged.Point; p != nil && (counts.OldestAt.IsZero() || p.CurrentAt().Time().Before(counts.OldestAt)) {
+			counts.OldestAt = p.CurrentAt().Time()
 		}
 		if judged.Gap != "" && !judged.Waiting {
 			addGap(&counts, set.ID, &judged, explain.NamingOf(state, set.Cluster))
@@ -179,13 +185,24 @@ func (c *Census) pointCauses(t serverMove, ofDisks []client.Cause) []client.Caus
 	}
 	judged := preflight.JudgeSet(c.State, set, t.target, time.Now())
 	followsFromDisks := len(ofDisks) > 0 && (judged.Gap == fsm.GapNoPoint || judged.Gap == fsm.GapPartial)
-	if !judged.AtRisk() || followsFromDisks {
+	naming := explain.NamingOf(c.State, t.cluster)
+	cause := client.Cause{Cluster: t.cluster, Site: t.target}
+	switch {
+	case followsFromDisks:
+		return nil
+	case judged.Waiting: // like a volume in its first copy
+		cause.Code = client.CausePointsWaiting
+		cause.Verdict = verdictOf(preflight.Syncing)
+		cause.Message = explain.AwaitedPoint(t.target, naming)
+	case judged.AtRisk():
+		cause.Code = "points_" + string(judged.Gap)
+		cause.Verdict = client.Unprotected
+		cause.Message = explain.PointGap(judged.Gap, t.target, naming)
+		cause.Detail = judged.Problem
+	default:
 		return nil
 	}
-	return []client.Cause{{
-		Code: "points_" + string(judged.Gap), Verdict: client.Unprotected, Cluster: t.cluster, Site: t.target,
-		Message: explain.PointGap(judged.Gap, t.target, explain.NamingOf(c.State, t.cluster)), Detail: judged.Problem,
-	}}
+	return []client.Cause{cause}
 }
 
 func (c *Census) pointCoverage(cluster string) *client.PointStatus {

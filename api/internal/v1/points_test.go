@@ -296,6 +296,50 @@ func TestAnIntervalThatMissesTheRPOTargetIsNamed(t *testing.T) {
 	wantPhrases(t, c.steps(t), "cannot meet its RPO target of 1m", "--interval auto")
 }
 
+func TestSlowedPointsNameTheirCauseAndARemedyThatWorks(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	reportPace := func(pace fsm.PointPace) {
+		cl, _ := c.node.Known().Cluster(apitest.ClusterAA)
+		c.node.Do(t, fsm.ReportPointPace{Host: "vol1@aa", Epoch: cl.Epoch, Pace: pace})
+	}
+	c.node.Do(t, fsm.SetPromise{Cluster: apitest.ClusterAA, Promise: fsm.Promise{MaxLoss: 10 * time.Minute}})
+	reportPace(fsm.PointPace{Snapshots: 20_000})
+	wantPhrases(t, c.steps(t), "only every 16m40s instead of 5m", "cannot meet its RPO target of 10m", "--rate 67")
+	if status := must(c.SetPointPolicy(t.Context(), apitest.ClusterAA, client.PointPolicy{Rate: 67})); status.Slowed+status.Misses != "" {
+		t.Errorf("with the advised rate, got %+v", status)
+	}
+
+	// No rate helps a storage that cannot keep up.
+	reportPace(fsm.PointPace{Snapshots: 20_000, Shortest: 40 * time.Minute, Limit: fsm.LimitTrimBacklog})
+	must(c.SetPointPolicy(t.Context(), apitest.ClusterAA, client.PointPolicy{Rate: 1000}))
+	wantPhrases(t, c.steps(t), "only every 40m instead of 5m", "behind in trimming", "cannot meet its RPO target of 10m")
+
+	policy := fsm.AutoPolicy{Terms: fsm.AutoTerms{Clusters: []string{apitest.ClusterAA}, Target: "site-b"}}
+	failures := preflight.ArmingFailures(c.node.Known(), &policy, &preflight.PolicyInputs{})
+	if !slices.ContainsFunc(failures, func(r preflight.CheckResult) bool { return r.Fault == preflight.PointsTooRare }) {
+		t.Errorf("an auto-failover policy has only the failures %+v", failures)
+	}
+}
+
+func TestAnInstanceIsNotProtectedBeforeItsFirstPoint(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	waits := func() bool {
+		protection := must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
+		return slices.ContainsFunc(protection.Causes, func(cause client.SharedCause) bool {
+			return cause.Code == client.CausePointsWaiting && cause.Verdict == client.ProtectionUnknown
+		})
+	}
+	if !waits() {
+		t.Error("the missing point does not count")
+	}
+	c.node.TakePoint(t, "p1", time.Now())
+	if waits() {
+		t.Error("the instance still waits for its point")
+	}
+}
+
 func TestAGapIsARiskUntilTheNewestWritesAreChosen(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)

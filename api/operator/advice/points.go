@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
+// acceptNewest is the command with which an instance does without recovery points.
+const acceptNewest = "openstack volume set --property " + fsm.RecoveryKey + "=newest VOLUME"
+
 // pointNeeds returns what the recovery points of a cluster need: rollbacks, gaps, limits and kept writes.
 func pointNeeds(cl client.Cluster) (needs []need) {
 	if cl.Coverage == nil || cl.Coverage.Points == nil || cl.Failover != "" {
@@ -81,14 +84,13 @@ func PointGapStep(cluster string, gap client.PointGap) Step {
 }
 
 func pointGapRemedy(gap fsm.PointGap, cluster, instance string) Step {
-	accept := "openstack volume set --property " + fsm.RecoveryKey + "=newest VOLUME"
 	switch gap {
 	case fsm.GapDriver:
 		return Step{Action: "use a driver that takes points, or accept the risk", Command: "lockstep points set " + cluster + " --recovery newest"}
 	case fsm.GapSplit:
-		return Step{Action: "bring the disks into one cluster and site, or accept the risk with a volume in each", Command: accept}
+		return Step{Action: "bring the disks into one cluster and site, or accept the risk with a volume in each", Command: acceptNewest}
 	case fsm.GapTooMany:
-		return Step{Action: "use fewer disks, or accept the risk", Command: accept}
+		return Step{Action: "use fewer disks, or accept the risk", Command: acceptNewest}
 	case fsm.GapNoPoint, fsm.GapPartial:
 	}
 	return Step{Action: "repair replication or what the driver reports, and check", Command: "lockstep points list " + instance}
@@ -96,22 +98,13 @@ func pointGapRemedy(gap fsm.PointGap, cluster, instance string) Step {
 
 // PointLimitSteps returns a step for each limit that keeps a cluster from following its policy.
 func PointLimitSteps(s client.PointStatus) (steps []Step) {
+	interval, _ := client.ParseSpan(s.Interval)
+	target, _ := client.ParseSpan(s.Misses)
 	if s.Slowed != "" {
-		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: fmt.Sprintf("the snapshot rate of %s allows a recovery point only every %s, not every %s", s.Cluster, s.Slowed, s.Interval),
-			Action:  "raise the rate",
-			Command: "lockstep points set " + s.Cluster + " --rate N",
-		})
+		steps = append(steps, slowedPointsStep(s))
 	}
-
-	if s.Misses != "" {
-		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: fmt.Sprintf("%s takes a recovery point every %s, which cannot meet its RPO target of %s", s.Cluster, s.Interval, s.Misses),
-			Action:  "let the interval follow the target",
-			Command: "lockstep points set " + s.Cluster + " --interval " + client.PointIntervalAuto,
-		})
+	if s.Misses != "" && interval >= target {
+		steps = append(steps, longPointIntervalStep(s, target))
 	}
 
 	if s.LowSpace && s.Policy.History != client.PointHistoryOff {
@@ -123,6 +116,49 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 		})
 	}
 	return steps
+}
+
+// slowedPointsStep says why a cluster takes its points less often than its policy says, and what helps.
+func slowedPointsStep(s client.PointStatus) Step {
+	var why string
+	step := Step{Level: Warn}
+	switch fsm.PointLimit(s.SlowedBy) {
+	case fsm.LimitTrimBacklog:
+		why = "its storage is behind in trimming removed snapshots"
+		step.Action = "let the storage trim faster; on Ceph, look for the flag nosnaptrim, unclean placement groups and osd_snap_trim_sleep"
+	case fsm.LimitFailures:
+		why = "most points have failed"
+		step.Action = "repair the storage; the members' logs have the errors"
+	case fsm.LimitSlowStorage:
+		why = "its storage needs that long"
+		step.Action = "speed up the storage, or exempt the instances that need no points"
+		step.Command = acceptNewest
+	default:
+		why = "its snapshot rate allows no more"
+		step.Action = "raise the rate, if the storage can bear it"
+		step.Command = fmt.Sprint("lockstep points set ", s.Cluster, " --rate ", s.NeededRate)
+	}
+
+	step.Problem = fmt.Sprintf("%s gets a recovery point only every %s instead of %s, because %s", s.Cluster, s.Slowed, s.Interval, why)
+	if s.Misses != "" {
+		step.Problem += "; that cannot meet its RPO target of " + s.Misses
+	}
+	return step
+}
+
+// longPointIntervalStep is about a policy whose own interval is too long for the RPO target.
+func longPointIntervalStep(s client.PointStatus, target time.Duration) Step {
+	step := Step{
+		Level:   Warn,
+		Problem: fmt.Sprintf("%s takes a recovery point every %s, which cannot meet its RPO target of %s", s.Cluster, s.Interval, s.Misses),
+		Action:  "let the interval follow the target",
+		Command: "lockstep points set " + s.Cluster + " --interval " + client.PointIntervalAuto,
+	}
+	if target <= fsm.MinPointInterval {
+		step.Action = "raise the target, because no interval is shorter than " + explain.Span(fsm.MinPointInterval)
+		step.Command = "lockstep rpo set " + s.Cluster + " 1m"
+	}
+	return step
 }
 
 // RollbackProgress says how far a rollback is.
@@ -239,6 +275,17 @@ func pointNotes(f client.Failover) (notes []string) {
 	note(p.Newest, "kept the newest writes of each disk, as chosen")
 	note(p.Uncovered, "had no recovery point of all disks")
 	return notes
+}
+
+// PointRenewal says why a point counts as newer than it is, or nothing.
+func PointRenewal(p client.Point) string {
+	switch {
+	case p.Abandoned:
+		return "lacks the last writes of a crashed guest"
+	case !p.RenewedAt.IsZero():
+		return "unchanged until " + explain.Clock(p.RenewedAt)
+	}
+	return ""
 }
 
 // CopiedMoment says which moment the copy of a volume has.

@@ -158,7 +158,7 @@ func Point(h client.PointHistory, p client.Point) Sentence {
 	case len(p.Lacks) > 0:
 		return say(Warn, "partial").with("at " + strings.Join(h.SiteLabels(others), ", ") + ", but lacks " + explain.Count(len(p.Lacks), "present disk"))
 	}
-	return say(Good, "replicated").with("at " + strings.Join(h.SiteLabels(others), ", "))
+	return say(Good, "replicated").with(join("; ", "at "+strings.Join(h.SiteLabels(others), ", "), PointRenewal(p)))
 }
 
 // DrillFinding is the row of what one drill has found. It is Good only if that drill still vouches for its subject.

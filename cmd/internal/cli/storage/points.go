@@ -112,6 +112,9 @@ func printPointPolicy(w *term.Screen, s client.PointStatus) {
 	if s.Policy.Interval == client.PointIntervalAuto {
 		interval += " (auto: half of the RPO target, or 5m without one)"
 	}
+	if s.Slowed != "" {
+		interval = s.Slowed + " at present; should be " + interval
+	}
 	history := s.Policy.History
 	if span, err := time.ParseDuration(history); err == nil && span%(24*time.Hour) == 0 {
 		history = explain.RetentionPeriod(span)
@@ -173,6 +176,9 @@ func pointsSetCommand(a *term.App) *cobra.Command {
 		Use: "set [CLUSTER]", Short: "Change how often points are taken, and how long they stay", Args: term.Arguments("[CLUSTER]"),
 		Long: `Change the given settings of a cluster's recovery points, and leave the others.
 
+An instance whose disks have not changed keeps its point, and costs no snapshot. If the rate
+is too low for the interval, 'lockstep points status' names the rate that is needed.
+
 Without a history, only instances with several disks get points, and only the newest stay.
 With one, every instance gets points, which are thinned with age. During an incident, --hold
 keeps the history as it is. A shorter history and the end of a hold wait for the retention lock.`,
@@ -199,7 +205,7 @@ keeps the history as it is. A shorter history and the end of a hold wait for the
 	flags.StringVar(&change.Recovery, "recovery", "", "what a forced failover gives an instance: consistent, point or newest")
 	flags.StringVar(&change.Interval, "interval", "", "time between two points, from 5s to 1h, or auto")
 	flags.StringVar(&change.History, "history", "", "how long older points stay, from 1m to 30d, or off")
-	flags.IntVar(&change.Rate, "rate", 0, "the most snapshots per second")
+	flags.IntVar(&change.Rate, "rate", 0, "the most snapshots per second; a disk takes three with Ceph snapshot mirroring")
 	flags.BoolVar(&hold, "hold", false, "let no point of the history expire; --hold=false ends that")
 	consent.Register(cmd)
 	return a.DefaultToOnlyCluster(a.TakesReason(cmd))

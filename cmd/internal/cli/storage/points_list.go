@@ -82,6 +82,9 @@ func pointNote(p client.Point, h client.PointHistory) string {
 	if p.Kept {
 		notes = append(notes, "kept writes")
 	}
+	if renewal := advice.PointRenewal(p); renewal != "" {
+		notes = append(notes, renewal)
+	}
 	switch {
 	case len(p.Sites) == 0:
 		notes = append(notes, "not replicated before the site loss; can only be discarded")
