@@ -126,8 +126,11 @@ func BenchmarkPointThroughput(b *testing.B) {
 }
 
 const (
-	benchmarkPoint   = "benchmark"
-	pointCallsAtOnce = 32 // as in the agent
+	benchmarkPoint = "benchmark"
+
+	// The agent begins with firstReturns at a time, and doubles that each second up to pointCallsAtOnce.
+	firstReturns     = 4
+	pointCallsAtOnce = 32
 )
 
 // failoverCalls are the two steps of a forced failover with points.
@@ -196,7 +199,7 @@ func timePointFailover(b *testing.B, calls failoverCalls) (times failoverTimes) 
 	measure("return", func() {
 		began := time.Now()
 		noteFirst := sync.OnceFunc(func() { times.first = times.promoted + time.Since(began) })
-		n.must(eachOf(instances, pointCallsAtOnce, func(p *pointLab) error {
+		n.must(returnAsTheAgent(instances, func(p *pointLab) error {
 			defer noteFirst()
 			return calls.returnToPoint(p)
 		}))
@@ -209,6 +212,31 @@ func timePointFailover(b *testing.B, calls failoverCalls) (times failoverTimes) 
 	b.ReportMetric(times.first.Seconds(), "s/first")
 	b.ReportMetric(times.last.Seconds(), "s/last")
 	return times
+}
+
+// returnAsTheAgent calls do for the instances in their order, with as many at a time as one member would.
+func returnAsTheAgent(instances []*pointLab, do func(*pointLab) error) error {
+	var calls errgroup.Group
+	ended := make(chan struct{}, len(instances))
+	doubling := time.Tick(time.Second)
+	slots := firstReturns
+	running := 0
+	for _, p := range instances {
+		for running >= slots {
+			select {
+			case <-ended:
+				running--
+			case <-doubling:
+				slots = min(2*slots, pointCallsAtOnce)
+			}
+		}
+		running++
+		calls.Go(func() error {
+			defer func() { ended <- struct{}{} }()
+			return do(p)
+		})
+	}
+	return calls.Wait()
 }
 
 func eachOf[T any](all []T, atOnce int, do func(T) error) error {
