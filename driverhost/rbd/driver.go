@@ -35,6 +35,7 @@ type Driver struct {
 
 	rosterBackfilled atomic.Bool // backfillRoster is done
 	baselineExpiry   baselineExpiry
+	refused          refusedReturns
 	resyncPlan       atomic.Pointer[resyncPlan]
 	jobs             blockjobs.Table[*blockJob]
 

@@ -3,6 +3,7 @@
 package rbd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,6 +138,15 @@ func (p *pool) demandsOf(growth []poolGrowth) (demands []driverhost.ReturnDemand
 		}
 	}
 	return demands, nil
+}
+
+// fittingDemands is [pool.demandsOf], with an error with ENOSPC unless each demand fits.
+func (p *pool) fittingDemands(growth []poolGrowth) ([]driverhost.ReturnDemand, error) {
+	demands, err := p.demandsOf(growth)
+	for _, demand := range demands {
+		err = cmp.Or(err, demand.Check())
+	}
+	return demands, err
 }
 
 // recentLimits remembers the last measurement of each pool of a cluster.

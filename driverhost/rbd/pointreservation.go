@@ -5,12 +5,14 @@ package rbd
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/ceph/go-ceph/rados"
@@ -29,6 +31,8 @@ const (
 	// never released, and that of a killed driver needs no clean-up.
 	reservationLifetime = 30 * time.Second
 	reservationRenewal  = 5 * time.Second
+	// maxClockSkew keeps the entries of a member whose clock is far ahead from blocking the capacity until then.
+	maxClockSkew = 10 * time.Minute
 	// reservationPoll is the longest pause of a return that waits for others.
 	reservationPoll = 4 * time.Second
 )
@@ -45,8 +49,8 @@ type reservation struct {
 
 // withReservation calls do once the site has the capacity for some growth. It returns an error with ENOSPC if even
 // the free capacity is too small, and waits if only the reservations of other returns are in the way.
-func (d *Driver) withReservation(ctx context.Context, siteID string, growth []poolGrowth, do func(*reservation) error) error {
-	s, err := d.site(siteID)
+func (d *Driver) withReservation(ctx context.Context, req driverhost.PointRequest, growth []poolGrowth, do func(*reservation) error) error {
+	s, err := d.site(req.Site)
 	if err != nil {
 		return err
 	}
@@ -54,6 +58,9 @@ func (d *Driver) withReservation(ctx context.Context, siteID string, growth []po
 		r := &reservation{p: p, growth: growth}
 		for {
 			granted, err := r.try()
+			if errors.Is(err, syscall.ENOSPC) {
+				d.refused.remember(req, growth)
+			}
 			if err != nil {
 				return err
 			}
@@ -74,14 +81,9 @@ func (d *Driver) withReservation(ctx context.Context, siteID string, growth []po
 // try reports whether the capacity is reserved. It writes its entry before it reads the others, so of two
 // simultaneous returns, at least one counts the other.
 func (r *reservation) try() (granted bool, err error) {
-	demands, err := r.p.demandsOf(r.growth)
+	demands, err := r.p.fittingDemands(r.growth)
 	if err != nil || len(demands) == 0 {
-		return true, err
-	}
-	for _, demand := range demands {
-		if err := demand.Check(); err != nil {
-			return false, err
-		}
+		return err == nil, err
 	}
 
 	if err := r.write(demands); err != nil {
@@ -144,8 +146,9 @@ func (r *reservation) readOthers() (reserved map[string]uint64, obsolete []strin
 	for key, value := range entries {
 		seconds, _, _ := strings.Cut(key, ".")
 		expiry, _ := strconv.ParseInt(seconds, 10, 64) // 0 has expired
+		left := time.Until(time.Unix(expiry, 0))
 		var amounts map[string]uint64
-		if expiry < time.Now().Unix() || json.Unmarshal([]byte(value), &amounts) != nil {
+		if left < 0 || left > maxClockSkew || json.Unmarshal([]byte(value), &amounts) != nil {
 			obsolete = append(obsolete, key)
 			continue
 		}

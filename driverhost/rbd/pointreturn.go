@@ -32,6 +32,9 @@ func (d *Driver) ReturnToPoint(ctx context.Context, req driverhost.PointRequest)
 	}
 
 	err := d.withPointImages(ctx, req.Token, req.Site, req.Volumes, func(images []pointImage) error {
+		if err := d.repeatRefusal(ctx, req); err != nil {
+			return err
+		}
 		return d.returnImages(ctx, req, images)
 	})
 	if err != nil {
@@ -75,7 +78,7 @@ func (d *Driver) returnImages(ctx context.Context, req driverhost.PointRequest, 
 	for _, r := range all {
 		growth = append(growth, r.growth...)
 	}
-	return d.withReservation(ctx, req.Site, growth, func(reserved *reservation) error {
+	return d.withReservation(ctx, req, growth, func(reserved *reservation) error {
 		return each(func(r *returningImage, ctx context.Context) error { return r.restore(ctx, reserved) })
 	})
 }

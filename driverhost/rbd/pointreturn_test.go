@@ -297,9 +297,18 @@ func TestSimultaneousReturnsOfTwoMembersDoNotFillThePool(t *testing.T) {
 	}
 	t.Log(errors.Join(errs...))
 
+	// A repeated call does not plan again. It does not even open the image, so it misses a server.
+	guest, err := ceph.OpenImage(n.a, imageName(refused[0].disks[0]), ceph.NoSnapshot)
+	n.must(err)
+	keeper, _ := members[slices.Index(instances, refused[0])%len(members)].(driverhost.PointKeeper)
+	if err := keeper.ReturnToPoint(n.leased(), refused[0].returnRequest("p", "kept-1")); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v, want ENOSPC again", err)
+	}
+	n.must(guest.Close())
+
 	lift()
 	n.eventually(time.Minute, "a refused return succeeds", func() error {
-		return refused[0].keeper().ReturnToPoint(n.leased(), refused[0].returnRequest("p", "kept-1"))
+		return keeper.ReturnToPoint(n.leased(), refused[0].returnRequest("p", "kept-1"))
 	})
 	refused[0].expectReturn("p", "kept-1")
 }
