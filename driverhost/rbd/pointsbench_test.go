@@ -157,7 +157,7 @@ func BenchmarkPointFailover(b *testing.B) {
 
 		expectWithin := func(what string, took time.Duration, factor float64, baseline time.Duration) {
 			if baseline > 0 && took.Seconds() > factor*baseline.Seconds() {
-				b.Errorf("%s after %v, want at most %v times %v; the floor has %+v", what, took, factor, baseline, floor)
+				b.Errorf("%s after %v, want at most %v times %v", what, took, factor, baseline)
 			}
 		}
 		expectWithin("the images are promoted", got.promoted, 1.2, floor.promoted)
@@ -181,14 +181,19 @@ func timePointFailover(b *testing.B, calls failoverCalls) (times failoverTimes) 
 	n.control("kill a")
 	defer n.control("start a")
 
+	// The agent keeps asking for the sites, so its driver knows of the loss before a failover begins.
+	_, err := n.driver.Sites(n.leased())
+	n.must(err)
+
 	// Unlike times, the requests and the processor time of each instance do not depend on other load.
 	conn, _ := n.connection("b")
 	measure := func(step string, do func()) {
 		requests := n.workOfOSD(conn).Requests
 		processor := n.processorTime()
 		do()
-		b.ReportMetric(1000*(n.processorTime()-processor).Seconds()/float64(len(instances)), "cpu-ms/"+step)
-		b.ReportMetric(float64(n.workOfOSD(conn).Requests-requests)/float64(len(instances)), "requests/"+step)
+		processor = n.processorTime() - processor
+		requests = n.workOfOSD(conn).Requests - requests
+		b.Logf("%s of one instance: %d OSD requests, %v of CPU time", step, requests/len(instances), processor/time.Duration(len(instances)))
 	}
 	measure("promotion", func() {
 		began := time.Now()
@@ -207,6 +212,7 @@ func timePointFailover(b *testing.B, calls failoverCalls) (times failoverTimes) 
 	})
 	n.expectAt(target, all, want)
 
+	b.Logf("promoted after %v, first instance usable after %v, last after %v", times.promoted, times.first, times.last)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(times.promoted.Seconds(), "s/promoted")
 	b.ReportMetric(times.first.Seconds(), "s/first")
