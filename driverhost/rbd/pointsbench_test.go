@@ -182,8 +182,10 @@ func timePointFailover(b *testing.B, calls failoverCalls) (times failoverTimes) 
 	defer n.control("start a")
 
 	// The agent keeps asking for the sites, so its driver knows of the loss before a failover begins.
-	_, err := n.driver.Sites(n.leased())
-	n.must(err)
+	for range 2 {
+		_, err := n.driver.Sites(n.leased())
+		n.must(err)
+	}
 
 	// Unlike times, the requests and the processor time of each instance do not depend on other load.
 	conn, _ := n.connection("b")

@@ -107,6 +107,11 @@ func readBothReports(ctx context.Context, sites, diskSites map[string]*site) []d
 	var reads sync.WaitGroup
 	for id, s := range diskSites {
 		reads.Go(func() { quarantined.Store(id, s.quarantinedDisks(ctx)) })
+
+		// Find out whether Nova's pool is lost too, so that a forced failover does not have to wait for that.
+		if sites[id].isOverdue() {
+			reads.Go(func() { s.reportInTime(ctx) })
+		}
 	}
 	reports := readReports(ctx, sites)
 	reads.Wait()
