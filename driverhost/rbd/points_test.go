@@ -208,11 +208,7 @@ func TestPointSurvivesASiteLossInTheMiddleOfACopy(t *testing.T) {
 
 		// The driver has not been told the new site.
 		p.active = target
-		if p.program.name == oursWithSnapshots.name {
-			p.expectChanged(id, "c--") // the promotion has rolled the interrupted copy back
-		} else {
-			p.expectChanged(id, "cc-")
-		}
+		p.expectChanged(id, "cc-")
 		p.must(p.keeper().ReturnToPoint(p.leased(), p.returnRequest(id, "kept-1")))
 		if got := p.content(target, ""); got != want {
 			p.Errorf("got %s, want %s", got, want)
