@@ -114,10 +114,15 @@ class Console:
         self.lab.revive(host)
 
     def admit(self, host: str) -> None:
-        """Waits until Nova uses a revived host. Nova refuses until that host has cleaned up after its evacuations."""
+        """Waits until Nova uses a revived host. Nova refuses until that host has cleaned up after its evacuations.
+
+        The state alone is not enough. For a minute, Nova calls a host up by its last heartbeat before the loss. It then
+        calls the host down until the first new heartbeat, which comes 5 s after the clean-up, and a failback is refused."""
         def service() -> Any:
             return self.admin.get("nova", f"/os-services?host={host}")["services"][0]
 
         path = f"/os-services/{service()['id']}"
         self.lab.wait(f"{host} to clean up", lambda: self.admin.ask("nova", "PUT", path, {"forced_down": False}).ok)
+        admitted_at = service()["updated_at"]
+        self.lab.wait(f"{host} to send a heartbeat", lambda: service()["updated_at"] > admitted_at)
         self.lab.wait(f"{host} to be up", lambda: service()["state"] == "up")
