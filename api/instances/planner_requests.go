@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -102,7 +103,7 @@ func buildBlocker(s *Server, code, problem string) Note {
 // unshelveBlocker names the database, because Nova's API ends a task only together with the state shelved_offloaded.
 func unshelveBlocker(s *Server) Note {
 	return Note{codeUnplaced, "no host has begun to unshelve the instance, so Nova may have chosen a lost one: " +
-		"empty the queue of each lost host with `rabbitmqctl purge_queue compute.HOST`, " +
+		"empty the queues of each lost host with `" + advice.PurgeQueues("HOST") + "`, " +
 		"run `UPDATE instances SET task_state=NULL WHERE uuid='" + s.ID + "'` in Nova's cell database, " +
 		"run `openstack server unshelve " + s.ID + "`, and retry"}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -129,7 +130,7 @@ func remainingWork(record *fsm.RunServer) string {
 		}
 		if r.harm != "" {
 			warning = fmt.Sprintf("the %s may still be queued for a lost host, and would %s: before nova-compute starts on "+
-				"such a host, empty its queue, as in `rabbitmqctl purge_queue compute.%s`", r.name, r.harm, record.Host)
+				"such a host, empty its queues, as in `%s`", r.name, r.harm, advice.PurgeQueues(record.Host))
 		}
 	}
 	if warning != "" {

@@ -23,7 +23,7 @@ func (s *twoSites) wantProblem(commands ...string) {
 }
 
 func TestEveryTaskOfNovaHasAnOutcomeOnALostHost(t *testing.T) {
-	const purge, runs, off = "rabbitmqctl purge_queue compute.a1", "followed active az2", "followed stopped az2"
+	const purge, runs, off = "purge_queue compute.a1; rabbitmqctl purge_queue compute-alt.a1", "followed active az2", "followed stopped az2"
 	for _, tt := range []struct {
 		state, tasks, want string
 		commands           []string

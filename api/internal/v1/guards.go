@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -125,8 +126,8 @@ func readmitGuard(x *web.Exchange) error {
 	g, _ := x.State.Guard(host)
 	if g.Mode == fsm.GuardFenced && !isQueueEmpty && slices.Contains(hostsWithHarmfulQueues(x.State), host) {
 		return &fsm.Refusal{Code: fsm.ErrConflict, Field: "host", Value: host, Message: fmt.Sprintf(
-			"a request in the queue of %[1]s may harm a recovered instance: "+
-				"run 'rabbitmqctl purge_queue compute.%[1]s', and repeat this request with queue_empty=true", host)}
+			"a request in the queue of %s may harm a recovered instance: run '%s', and repeat this request with queue_empty=true",
+			host, advice.PurgeQueues(host))}
 	}
 	return commitOnGuard(x, fsm.ReadmitGuard{Host: host})
 }

@@ -126,7 +126,13 @@ func TestReadmitRefusesAHostWithAHarmfulRequestInItsQueue(t *testing.T) {
 	site.hosts = []client.ComputeHost{{Name: "back"}}
 	site.guards = []client.Guard{{Host: "back", Mode: "fenced", Confirmed: true}}
 	site.queuedOn = "back"
-	screens{t, addr}.expect("guard readmit back", term.ExitRefused, map[string]int{"purge_queue compute.back": 1})
+	site.before = func(request string) { // somebody has started nova-compute
+		if request == "GET /v1/compute-hosts" {
+			site.hosts[0].Reporting = true
+			site.hosts[0].UpdatedAt = site.hosts[0].UpdatedAt.Add(10 * time.Second)
+		}
+	}
+	screens{t, addr}.expect("guard readmit back", term.ExitRefused, map[string]int{"compute.back": 1, "compute-alt.back": 1, "--queues-emptied": 1})
 	site.wantChanges(t, "")
 	screens{t, addr}.expect("guard readmit back --queues-emptied", term.ExitDone, nil)
 	site.wantChanges(t, "guards/back/readmit")

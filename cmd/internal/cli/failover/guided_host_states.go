@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -59,14 +60,14 @@ func (r *hostReturn) advance(ctx context.Context, h absentHost) (hostWait, error
 		return r.markUp(ctx, h)
 	}
 	if r.queuedOn[h.name] {
-		return harmfulQueueWait(h.name), nil
+		return harmfulQueueWait(h.name, "and then start nova-compute there"), nil
 	}
 	return hostWait{host: h.name, reason: "nova-compute does not run there: start the host, and that service"}, nil
 }
 
-func harmfulQueueWait(host string) hostWait {
+func harmfulQueueWait(host, afterwards string) hostWait {
 	return hostWait{host: host, reason: "a request in its queue may harm a recovered instance: " +
-		"run 'rabbitmqctl purge_queue compute." + host + "', and then start nova-compute there"}
+		"run '" + advice.PurgeQueues(host) + "', " + afterwards}
 }
 
 // startCompute waits for new heartbeats, because Nova calls a host up for a minute after on_fence has stopped it.
@@ -96,14 +97,14 @@ func (r *hostReturn) startCompute(ctx context.Context, h absentHost) (hostWait, 
 		return starting, nil
 	}
 
+	// A heartbeat does not show that a queue is empty. For a harmful request, only the operator can say so.
+	if r.queuedOn[h.name] {
+		return harmfulQueueWait(h.name, "start nova-compute there, and run 'lockstep guard readmit "+h.name+" --queues-emptied'"), nil
+	}
+
 	progress.countHeartbeat(h.nova.UpdatedAt)
 	if progress.heartbeats >= heartbeatsOfAStart {
 		return hostWait{}, nil
-	}
-	if r.queuedOn[h.name] {
-		wait := harmfulQueueWait(h.name)
-		wait.endsSoon = h.nova.Reporting
-		return wait, nil
 	}
 	starting.reason = "nova-compute does not send heartbeats yet: " +
 		cmp.Or(guard.Problem, "if that lasts, start it there, and check on_readmit in guard.yaml")

@@ -65,7 +65,7 @@ func readmitCommand(a *term.App, prepare Preparation) *cobra.Command {
 
 A request that has waited for a host could start a second guest of a recovered instance. So the
 guard first starts nova-compute, and the host stays fenced until that has sent two heartbeats.
-If a recovery has seen a harmful request, the command asks you to empty the host's queue.`
+If a recovery has seen a harmful request, empty the host's queues and add --queues-emptied.`
 	cmd.Flags().BoolVar(&queuesEmptied, "queues-emptied", false, "readmit at once: you have emptied Nova's queue of each host")
 	return cmd
 }
