@@ -34,7 +34,7 @@ func CheckRelease(ctx context.Context, nova Compute, state *fsm.State, a fsm.Att
 
 	// When Nova moves a server, it creates the new attachment before it deletes the old one.
 	isReplaced := slices.ContainsFunc(state.Attachments(v.ID), func(other fsm.Attachment) bool {
-		return other.ID != a.ID && other.Instance == a.Instance
+		return other.ID != a.ID && strings.EqualFold(other.Instance, a.Instance)
 	})
 	if isReplaced {
 		var cancel context.CancelFunc
@@ -80,7 +80,7 @@ func CheckReplacement(ctx context.Context, nova Compute, state *fsm.State, added
 
 	v, _ := state.Volume(added.VolumeID)
 	for _, a := range state.Attachments(v.ID) {
-		if a.Instance != added.Instance || !mayGetStrayRequests(state, &v, &a) {
+		if !strings.EqualFold(a.Instance, added.Instance) || !mayGetStrayRequests(state, &v, &a) {
 			continue
 		}
 		if err := checkAnnounced(ctx, nova, &a, (*Server).mayReplaceAttachments); errors.Is(err, ErrStrayRequest) {

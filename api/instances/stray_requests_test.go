@@ -2,6 +2,7 @@ package instances_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -33,6 +34,17 @@ func TestANovaThatHangsLeavesAMoveTimeToReplaceItsAttachment(t *testing.T) {
 		s.log.do(fsm.CreateAttachment{Attachment: added})
 		if err := instances.CheckRelease(ctx, hangingNova{}, s.log.Applied(), used); err != nil || ctx.Err() != nil {
 			t.Errorf("the check of the release gives %v, and its request %v", err, ctx.Err())
+		}
+	})
+}
+
+func TestAStrayRequestIsRefusedWhateverTheCaseOfItsID(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.add("one")
+		s.recoverFromLoss(nil)
+		added := fsm.Attachment{ID: "next", VolumeID: "one" + member, Instance: "ONE"}
+		if err := instances.CheckReplacement(t.Context(), s, s.log.Applied(), added); !errors.Is(err, instances.ErrStrayRequest) {
+			t.Errorf("got %v", err)
 		}
 	})
 }
