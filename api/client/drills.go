@@ -131,8 +131,15 @@ type DrillRequest struct {
 
 // RequestDrill starts a drill. The key works as in [Client.RequestFailover].
 func (c *Client) RequestDrill(ctx context.Context, r DrillRequest, key string) (Run, error) {
-	return ask[Run](ctx, c, request{method: http.MethodPost, path: "/v1/drills", body: r, key: key})
+	start := request{method: http.MethodPost, path: "/v1/drills", body: r, key: key}
+	if r.Boot != nil {
+		start.needs = DrillBootTime
+	}
+	return ask[Run](ctx, c, start)
 }
+
+// DrillBootTime is how long a node waits for Nova to describe the instances that a drill is to boot.
+const DrillBootTime = 2 * time.Minute
 
 // Drills yields the drills of a cluster, like [Client.Runs].
 func (c *Client) Drills(ctx context.Context, cluster string) iter.Seq2[Run, error] {

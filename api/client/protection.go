@@ -90,8 +90,8 @@ const (
 // Causes for which the protection of instances is unknown, besides the doubts of a [PlannedServer].
 const (
 	CauseNoNova         = "no_nova"         // Nova is not configured on the node
-	CauseNovaSilent     = "nova_silent"     // Nova did not respond within 20 s (`--nova-wait`), or the node is still filling its inventory; the web UI waits 3 s, and then offers to wait longer
-	CauseNotChecked     = "not_checked"     // in a large cloud, the pages of instances use the node's periodic check, which has not included the instance
+	CauseNovaSilent     = "nova_silent"     // Nova has failed, has listed only some instances, or did not respond within 20 s (`--nova-wait`) while the node has no earlier check; the web UI waits 3 s, and then offers to wait longer
+	CauseNotChecked     = "not_checked"     // the report uses the node's periodic check, which has not included the instance with its present disks
 	CauseNotInNova      = "not_in_nova"     // an attachment refers to an instance that Nova does not know
 	CauseImageUnchecked = "image_unchecked" // the instance is shelved, and Glance does not answer, or `openstack.image_stores` is not set
 	CauseEmptyProject   = "empty_project"   // `--project` matched no volume or instance; the flag takes an ID, not a name

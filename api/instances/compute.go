@@ -3,6 +3,7 @@ package instances
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -13,10 +14,10 @@ import (
 // Compute is the part of Nova that instance recovery needs. Each call has a deadline of its own.
 type Compute interface {
 	// Servers lists the servers of all projects, and tells Nova's time. Unless since is zero, it
-	// lists only those that have changed since then. It may miss some, and returns the others
-	// together with [ErrCellDown].
+	// lists only those that have changed since then. With an error, it returns those that it has read.
+	// It may miss a server without an error, so the absence from one list proves nothing.
 	Servers(ctx context.Context, since time.Time) ([]Server, time.Time, error)
-	// Server returns one server. Its state is Deleted if Nova does not know it.
+	// Server returns one server. Its state is Deleted if Nova does not know it, or has no mapping to its cell.
 	Server(ctx context.Context, id string) (Server, error)
 	// Attachments returns the ids of the attachments that a server uses, by volume.
 	Attachments(ctx context.Context, server string) (map[string]string, error)
@@ -76,8 +77,19 @@ var ErrUnavailable = errors.New("service unavailable")
 // Nova gives each cell 60 s, and then answers without it.
 const CellWait = 55 * time.Second
 
-// ErrCellDown means that a list was cut short, because each of its pages takes [CellWait].
-var ErrCellDown = errors.New("a cell of Nova does not answer")
+// ErrIncomplete means that a list is known to lack servers.
+var ErrIncomplete = errors.New("the list of instances is incomplete")
+
+// ErrCellDown means that a list lacks the servers of a cell. If a page takes [CellWait], it also lacks the later pages.
+var ErrCellDown = fmt.Errorf("%w: a cell of Nova does not answer", ErrIncomplete)
+
+// CheckCells returns [ErrCellDown] if the cell of any host is down.
+func CheckCells(hosts []Host) error {
+	if slices.ContainsFunc(hosts, func(h Host) bool { return h.CellDown }) {
+		return ErrCellDown
+	}
+	return nil
+}
 
 // Action is Nova's name for an operation on a server. The log stores it.
 type Action string
@@ -147,6 +159,7 @@ type Server struct {
 	Revision          uint64 `json:",omitempty"` // changes whenever an [Inventory] finds the server in a list of changes
 
 	isCached                 bool          // it comes from an [Inventory], so no action may rest on it
+	isUnmapped               bool          // Nova lists it, but denies it by its id, and so takes no action on it
 	hasShares, sharesChecked bool          // see [planner.checkShares]
 	imageFinding             *imageFinding // see [planner.checkImages]
 }
@@ -183,6 +196,9 @@ type Host struct {
 	Up, Disabled, ForcedDown bool
 	Updated                  time.Time     // by Nova's clock: the last heartbeat, or another change of the record
 	Silent                   time.Duration // since Updated, to a second
+	CellDown                 bool          // Nova knows only its name
+
+	reportInterval time.Duration // see survey_report_interval.go; only in a [hostTracker]
 }
 
 // Evacuation is Nova's record of an evacuation.

@@ -36,6 +36,9 @@ func HostsOfSiteLeft(ctx context.Context, nova Compute, state *fsm.State, r *fsm
 // StoppedByFence returns the servers that the fence of an auto-failover policy would stop, and that its
 // failover would not recover, by id. If the hosts of the site are unknown, any host may be one of them.
 func (v *Survey) StoppedByFence(ctx context.Context, state *fsm.State, t *fsm.AutoTerms) ([]*Server, error) {
+	if v.listErr != nil {
+		return nil, v.listErr
+	}
 	recovered, err := v.recoveredByPolicy(ctx, state, t)
 	if err != nil {
 		return nil, err

@@ -17,9 +17,8 @@ type ImageLister interface {
 
 // ImageInventory is what Glance has said at one time.
 type ImageInventory struct {
-	Stores  []string // one at each site, or a single one that survives the loss of either
-	Guessed bool     // no operator has named Stores, but Glance has just these two
-	Images  []StoredImage
+	Stores []string // one at each site, or a single one that survives the loss of either
+	Images []StoredImage
 }
 
 // StoredImage is an image with data.
@@ -35,6 +34,14 @@ type StoredImage struct {
 // MissingFrom returns those of the stores that lack the image.
 func (i *StoredImage) MissingFrom(stores []string) []string {
 	return slices.DeleteFunc(slices.Clone(stores), func(store string) bool { return slices.Contains(i.Stores, store) })
+}
+
+// Lacking returns the stores of the sites that lack an image. A Glance with a single store does not name it.
+func (all *ImageInventory) Lacking(image *StoredImage) []string {
+	if len(all.Stores) == 1 && len(image.Stores) == 0 {
+		return nil
+	}
+	return image.MissingFrom(all.Stores)
 }
 
 // IsShelvedToImage reports whether a server may have no other root disk than an image in Glance.

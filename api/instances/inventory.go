@@ -18,6 +18,8 @@ var ErrInventoryCold = errors.New("this node is still reading its first list of 
 // ErrInventoryDistrusted means that an [Inventory] may have changes that Nova has lost, and no pass has corrected it.
 var ErrInventoryDistrusted = errors.New("this node must read all instances again, because Nova may run on an older copy of its database")
 
+var errPassPostponed = errors.New("the next pass waits for a pause, or for a cell that is down")
+
 // InventoryKeeper is a [Compute] with an inventory. For any other, each reader lists all servers.
 type InventoryKeeper interface {
 	// Inventory returns one whose [Inventory.Run] is, or will be, running.
@@ -37,22 +39,28 @@ type Inventory struct {
 	entries map[string]*inventoryEntry
 	tickets ticket
 
-	cursor     time.Time // by Nova's clock: the entries have all changes up to then
-	updatedAt  time.Time // likewise, by this node's clock
-	newest     string    // the id of the server that Nova has changed last
-	lateCursor time.Time // like cursor, for the changes that a slow clock has stamped
-	update     attempt
-	pass       attempt
+	cursor      time.Time // by Nova's clock: the entries have all changes up to then
+	updatedAt   time.Time // likewise, by this node's clock
+	lateCursor  time.Time // like cursor, for the changes that the updates have missed
+	lateAskedAt time.Time // of the last regular list of those
+	update      attempt
+	pass        attempt
 
 	passedAt     time.Time     // when the last pass has ended; zero while the inventory is cold
 	passTook     time.Duration // of that pass
-	distrustedAt ticket        // zero unless Nova may have lost changes that the entries have
-	distrusts    uint64        // how often that was suspected
-	passWanted   ticket        // a reader waits for a pass that begins after this one
-	failingSince time.Time     // zero while updates succeed
+	completeness completeness
+	extraPasses  int       // since the last regular one
+	distrustedAt ticket    // zero unless Nova may have lost changes that the entries have
+	distrusts    uint64    // how often that was suspected
+	passWanted   ticket    // a reader waits for a pass that begins after this one
+	failingSince time.Time // zero while updates succeed
 
 	attached map[string]string    // by server: its volumes according to the log, at the last update
 	doubts   map[string]time.Time // by server: until when Nova may still be changing its volumes
+
+	hosts     hostReading
+	intervals reportIntervals
+	images    *ImageInventory // as last listed, or nil
 
 	answers      *answers
 	answersScope string // see [answersScopeOf]
@@ -60,6 +68,15 @@ type Inventory struct {
 
 // ticket orders the requests of an inventory. A clock could give two the same time.
 type ticket uint64
+
+// completeness says what shows that an inventory has all servers.
+type completeness int
+
+const (
+	partial   completeness = iota // each pass so far is known to have missed servers
+	plausible                     // a pass has ended without an error
+	confirmed                     // the last such pass has agreed with what the inventory had
+)
 
 // attempt is the last update or pass that has ended.
 type attempt struct {
@@ -70,6 +87,8 @@ type attempt struct {
 type inventoryEntry struct {
 	server  Server
 	askedAt ticket // when the request began that has read it
+
+	isDenied bool // Nova has answered 404 for it
 }
 
 // isListed reports whether Nova's list of all servers would have the entry.
@@ -101,6 +120,7 @@ type InventoryStatus struct {
 	PassedAt  time.Time // when it last read all servers
 
 	Distrusted bool // see [ErrInventoryDistrusted]
+	Partial    bool // no pass has listed all servers
 }
 
 // Status asks Nova nothing.
@@ -108,6 +128,7 @@ func (inv *Inventory) Status() InventoryStatus {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	status := InventoryStatus{UpdatedAt: inv.updatedAt, PassedAt: inv.passedAt, Distrusted: inv.distrustedAt != 0}
+	status.Partial = inv.completeness == partial
 	for _, e := range inv.entries {
 		if e.isListed() {
 			status.Servers++
@@ -118,7 +139,7 @@ func (inv *Inventory) Status() InventoryStatus {
 
 // ListServers returns all servers, with the changes that Nova has listed after the call began. Properties names
 // the keys of metadata whose values the caller needs, besides Lockstep's own. It returns a part of the servers
-// together with [ErrCellDown].
+// together with [ErrIncomplete].
 func ListServers(ctx context.Context, nova Compute, properties ...string) ([]Server, error) {
 	inv := InventoryOf(nova)
 	if inv == nil {
@@ -126,7 +147,7 @@ func ListServers(ctx context.Context, nova Compute, properties ...string) ([]Ser
 		return all, err
 	}
 	err := inv.awaitUpdate(ctx)
-	if err != nil && !errors.Is(err, ErrCellDown) {
+	if err != nil && !errors.Is(err, ErrIncomplete) {
 		return nil, err
 	}
 	if err := inv.readWithheld(ctx, properties); err != nil {
@@ -136,7 +157,7 @@ func ListServers(ctx context.Context, nova Compute, properties ...string) ([]Ser
 	return all, err
 }
 
-// listServersAfresh is [ListServers] for a caller that needs proof of which volumes no server has.
+// listServersAfresh returns the servers of a pass that begins after the call.
 func listServersAfresh(ctx context.Context, nova Compute) ([]Server, error) {
 	inv := InventoryOf(nova)
 	if inv == nil {
@@ -177,6 +198,9 @@ func (inv *Inventory) awaitUpdate(ctx context.Context) error {
 		if inv.passedAt.IsZero() {
 			return inv.pass.began > asked, inv.pass.err
 		}
+		if inv.update.err == nil && inv.completeness == partial {
+			return inv.update.began > asked, inv.pass.err
+		}
 		return inv.update.began > asked, inv.update.err
 	})
 }
@@ -188,9 +212,12 @@ func (inv *Inventory) awaitTrust(ctx context.Context) error {
 		if inv.distrustedAt == 0 {
 			return true, nil
 		}
+		if !inv.mayRepeatPass() {
+			return true, errPassPostponed
+		}
 		return inv.pass.began > asked && inv.pass.err != nil, inv.pass.err
 	})
-	if errors.Is(err, ErrCellDown) { // a caller would settle for the entries
+	if errors.Is(err, ErrIncomplete) { // a caller would settle for the entries
 		return fmt.Errorf("%w: %s", ErrInventoryDistrusted, err.Error())
 	}
 	if err != nil {
@@ -233,11 +260,12 @@ func (inv *Inventory) isCold() bool {
 	return inv.passedAt.IsZero()
 }
 
-// isTrusted reports whether the inventory is complete, and nothing suggests that Nova's database is older.
+// isTrusted reports whether two lists show that the inventory is complete, and nothing suggests that Nova's
+// database is older.
 func (inv *Inventory) isTrusted() bool {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	return !inv.passedAt.IsZero() && inv.distrustedAt == 0
+	return inv.completeness == confirmed && inv.distrustedAt == 0
 }
 
 // snapshot returns copies of the listed servers, ordered by id, and Nova's time of the last update.
@@ -272,82 +300,46 @@ func (inv *Inventory) nextTicket() ticket {
 
 // store keeps a reading, unless a request that began later has read the server. If the discarded reading was
 // the newer one after all, the next list of changes has it.
-func (inv *Inventory) store(s Server, askedAt ticket) {
-	old := inv.entries[s.ID]
+func (inv *Inventory) store(e *inventoryEntry) {
+	old := inv.entries[e.server.ID]
 	if old != nil {
-		if old.askedAt > askedAt {
+		if old.askedAt > e.askedAt {
 			return
 		}
-		s.Revision = old.server.Revision
+		e.server.Revision = old.server.Revision
 	}
-	inv.entries[s.ID] = &inventoryEntry{server: s, askedAt: askedAt}
-	if newest := inv.entries[inv.newest]; newest == nil || s.UpdatedAt > newest.server.UpdatedAt {
-		inv.newest = s.ID
+	inv.entries[e.server.ID] = e
+}
+
+// storeListed stores a server of a list. One that is listed after a 404 has no mapping to its cell.
+func (inv *Inventory) storeListed(s Server, askedAt ticket) {
+	if old := inv.entries[s.ID]; old != nil && s.State != Deleted {
+		s.isUnmapped = old.isDenied || old.server.isUnmapped
 	}
+	inv.store(&inventoryEntry{server: s, askedAt: askedAt})
 }
 
 func (inv *Inventory) storeAll(listed []Server, askedAt ticket) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	for _, s := range listed {
-		inv.store(s, askedAt)
+		inv.storeListed(s, askedAt)
 	}
+}
+
+// entry returns a copy of a server's entry, or the zero value.
+func (inv *Inventory) entry(id string) (e inventoryEntry, exists bool) {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	if found := inv.entries[id]; found != nil {
+		return *found, true
+	}
+	return inventoryEntry{}, false
 }
 
 func (inv *Inventory) announce() {
 	close(inv.changed)
 	inv.changed = make(chan struct{})
-}
-
-// readServer reads one server by its id, and keeps it in the inventory if Nova has one.
-func readServer(ctx context.Context, nova Compute, id string) (Server, error) {
-	if inv := InventoryOf(nova); inv != nil {
-		return inv.readServer(ctx, id)
-	}
-	return nova.Server(ctx, id)
-}
-
-func (inv *Inventory) readServer(ctx context.Context, id string) (Server, error) {
-	asked := inv.takeTicket()
-	s, err := inv.nova.Server(ctx, id)
-	if err == nil && s.State != "" { // without a state, its cell is down
-		inv.mu.Lock()
-		defer inv.mu.Unlock()
-		inv.store(s, asked)
-	}
-	return s, err
-}
-
-// readServers reads several servers by their ids, and returns the first error.
-func (inv *Inventory) readServers(ctx context.Context, ids []string) (first error) {
-	var once sync.Once
-	forEachParallel(ids, func(id string) {
-		if _, err := inv.readServer(ctx, id); err != nil {
-			once.Do(func() { first = fmt.Errorf("read server %s: %w", id, err) })
-		}
-	})
-	return first
-}
-
-// verify reads a server again that the inventory has just shown. If Nova then shows an earlier moment of it,
-// Nova may run on an older copy of its database, of which its lists of changes tell nothing.
-func (inv *Inventory) verify(ctx context.Context, shown *Server) (Server, error) {
-	now, err := inv.readServer(ctx, shown.ID)
-	if err == nil && now.State != "" && now.precedes(shown) {
-		inv.distrust()
-	}
-	return now, err
-}
-
-// precedes reports whether a reading is probably older than one that was made before it.
-func (s *Server) precedes(earlier *Server) bool {
-	switch {
-	case earlier.State == Deleted:
-		return s.State != Deleted
-	case s.State == Deleted:
-		return earlier.Task != "deleting" && earlier.State != SoftDeleted
-	}
-	return s.UpdatedAt < earlier.UpdatedAt
 }
 
 // distrust keeps runs and reports from using the inventory until a further pass has ended.

@@ -189,12 +189,18 @@ func reuseForReport(nova Compute) reuse {
 	return reuse{answers: inv.currentAnswers(), maxAge: maxAnswerAge, maxShareAge: maxShareAge, isShared: true}
 }
 
+// reuseForCheck is for a survey that nobody waits for.
+func reuseForCheck(nova Compute) reuse {
+	r := reuseForReport(nova)
+	r.isPatient = true
+	return r
+}
+
 // reuseForRenewal is for the periodic check, which renews each answer before a report would have to.
 func reuseForRenewal(nova Compute) reuse {
-	r := reuseForReport(nova)
+	r := reuseForCheck(nova)
 	r.maxAge = 0
 	r.maxShareAge = max(r.maxShareAge-maxAnswerAge, 0)
-	r.isPatient = r.isShared
 	return r
 }
 
@@ -222,7 +228,27 @@ func (r reuse) listImages(ctx context.Context, nova Compute) (ImageInventory, er
 	if !ok {
 		return ImageInventory{}, nil
 	}
-	return r.images.ifSlow(r.maxAge, func() (ImageInventory, error) { return lister.ImageInventory(ctx) })
+	images, err := r.images.ifSlow(r.maxAge, func() (ImageInventory, error) { return lister.ImageInventory(ctx) })
+	if inv := InventoryOf(nova); inv != nil && err == nil {
+		inv.mu.Lock()
+		defer inv.mu.Unlock()
+		inv.images = &images
+	}
+	return images, err
+}
+
+// RememberedImages returns the last result of [ListImages] or of a periodic check, and whether there is one.
+func RememberedImages(nova Compute) (ImageInventory, bool) {
+	inv := InventoryOf(nova)
+	if inv == nil {
+		return ImageInventory{}, false
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	if inv.images == nil {
+		return ImageInventory{}, false
+	}
+	return *inv.images, true
 }
 
 // reusingChecker is a [NetworkChecker] that reuses all answers except the agents.

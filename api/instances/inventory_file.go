@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// inventoryVersion changes with the meaning of the file, and with the fields of [Server].
+	// inventoryVersion changes with the meaning of a field of the file or of [Server].
 	inventoryVersion = 1
 	// maxInventoryFile bounds the file, in bytes. A server takes about 700.
 	maxInventoryFile = 256 << 20
@@ -24,17 +24,19 @@ const (
 	withheldValue = "\x00"
 )
 
-// inventoryFile is what outlasts a restart. No release needs to read that of another.
+// inventoryFile is what outlasts a restart.
 type inventoryFile struct {
 	Version                     int
 	Cursor, UpdatedAt, PassedAt time.Time
 	PassTook                    time.Duration
 	Distrusted                  bool
+	Confirmed                   bool          `json:",omitempty"` // otherwise a pass follows the start
+	ReportInterval              time.Duration `json:",omitempty"`
 	Attached                    map[string]string
 	Servers                     []Server
 }
 
-// Encode returns the inventory for [Inventory.Load], or nil while it is cold. It omits what may be secret.
+// Encode returns the inventory for [Inventory.Load], or nil until a pass has listed all servers. It omits what may be secret.
 func (inv *Inventory) Encode() ([]byte, error) {
 	file := inv.toFile()
 	if file.PassedAt.IsZero() {
@@ -66,9 +68,16 @@ func (inv *Inventory) Encode() ([]byte, error) {
 func (inv *Inventory) toFile() inventoryFile {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
+	if inv.completeness == partial {
+		return inventoryFile{}
+	}
 	file := inventoryFile{
 		Version: inventoryVersion, Cursor: inv.cursor, UpdatedAt: inv.updatedAt, PassedAt: inv.passedAt, PassTook: inv.passTook,
 		Distrusted: inv.distrustedAt != 0, Attached: maps.Clone(inv.attached),
+		Confirmed: inv.completeness == confirmed, ReportInterval: inv.intervals.usual,
+	}
+	if covered := inv.lateCursor.Add(lateInterval); covered.Before(file.Cursor) { // see [Inventory.Load]
+		file.Cursor = covered
 	}
 	for id := range inv.doubts {
 		file.Attached[id] = "unknown" // it differs from any list of volumes
@@ -95,7 +104,7 @@ func (inv *Inventory) Load(r io.Reader) error {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	for _, s := range file.Servers {
-		inv.store(s, 0)
+		inv.storeListed(s, 0)
 	}
 	inv.cursor = file.Cursor
 	inv.lateCursor = file.Cursor.Add(-lateInterval)
@@ -103,6 +112,11 @@ func (inv *Inventory) Load(r io.Reader) error {
 	inv.passedAt = file.PassedAt
 	inv.passTook = file.PassTook
 	inv.attached = file.Attached
+	inv.intervals.usual = file.ReportInterval
+	inv.completeness = plausible
+	if file.Confirmed {
+		inv.completeness = confirmed
+	}
 	if file.Distrusted {
 		inv.distrustedAt = inv.nextTicket()
 	}

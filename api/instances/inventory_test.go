@@ -70,6 +70,8 @@ func (n *changingNova) Servers(_ context.Context, since time.Time) (all []instan
 	return all, time.Now(), nil
 }
 
+func (*changingNova) Hosts(context.Context) ([]instances.Host, error) { return nil, nil }
+
 func (n *changingNova) Server(_ context.Context, id string) (instances.Server, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -118,8 +120,8 @@ func (n *changingNova) want(t *testing.T, passes int, want string, properties ..
 		got = append(got, strings.Join(slices.Concat([]string{s.ID, s.State}, s.Volumes), " ")+s.Metadata["key"])
 	}
 	n.locked(func() {
-		if err != nil || strings.Join(got, ", ") != want || n.passes != passes {
-			t.Errorf("got %q, %v after %d passes; want %q after %d", got, err, n.passes, want, passes)
+		if err != nil || strings.Join(got, ", ") != want || n.passes != passes+1 { // the first pass needs a second
+			t.Errorf("got %q, %v after %d passes; want %q after %d", got, err, n.passes, want, passes+1)
 		}
 	})
 }
@@ -149,10 +151,12 @@ func TestTheInventoryFollowsChangesWithoutAFurtherPass(t *testing.T) {
 
 func TestAPassFindsWhatChangesHideAndKeepsTheServersOfADownCell(t *testing.T) {
 	withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
-		n.changeUnseen(instances.Server{ID: "c", State: instances.Stopped})
+		n.change(instances.Server{ID: "c", State: instances.Active})
+		time.Sleep(6 * time.Minute)
+		n.changeUnseen(instances.Server{ID: "b", State: instances.Stopped})
 		n.locked(func() { n.silent = "a" })
 		time.Sleep(16 * time.Minute)
-		n.want(t, 2, "a active, b active, c stopped")
+		n.want(t, 2, "a active, b stopped, c active")
 		if _, err := instances.FindUses(t.Context(), n, fsm.NewState()); !errors.Is(err, instances.ErrCellDown) {
 			t.Errorf("an incomplete list counts as proof: %v", err)
 		}
@@ -173,6 +177,7 @@ func TestTheInventoryReadsAServerWhoseAttachmentsHaveChangedInTheLog(t *testing.
 
 func TestTheInventoryNoticesAnOlderCopyOfNovasDatabase(t *testing.T) {
 	withInventory(t, func(t *testing.T, n *changingNova, _ func()) {
+		time.Sleep(6 * time.Minute) // no list of late changes reaches the copy
 		var copied instances.Server
 		n.locked(func() { copied = n.rows["a"] })
 		n.change(instances.Server{ID: "a", State: instances.Deleted})
@@ -214,12 +219,7 @@ type inventoriedSites struct {
 
 func (s inventoriedSites) Inventory() *instances.Inventory { return s.inventory }
 
-func (s inventoriedSites) ServersOn(ctx context.Context, host string) ([]instances.Server, error) {
-	all, _, err := s.Servers(ctx, time.Time{})
-	return slices.DeleteFunc(all, func(server instances.Server) bool { return server.Host != host }), err
-}
-
-// unchangingNova answers only its first list of all servers, if any.
+// unchangingNova answers only its first lists of all servers, if any.
 type unchangingNova struct {
 	instances.Compute
 
@@ -274,7 +274,7 @@ func TestG18_NoActionRestsOnAnInventoryThatIsNewerThanNova(t *testing.T) {
 		db := s.CopyDatabase()
 		s.add("young")
 		attachment := s.log.Applied().Attachments("young" + member)[0]
-		defer s.keepInventory(1)()
+		defer s.keepInventory(2)()
 
 		s.recoverFromCopy(db)
 		s.log.want("a0", "followed active [evacuate]", "")
@@ -337,11 +337,12 @@ func TestARecoveryBootsNoServerWhoseStopASlowClockHasStamped(t *testing.T) {
 }
 
 func TestNoReportRestsOnADistrustedInventory(t *testing.T) {
-	for passes, want := range map[int]error{1: instances.ErrInventoryDistrusted, 2: nil} {
+	for passes, want := range map[int]error{2: instances.ErrInventoryDistrusted, 3: nil} {
 		atTwoSites(t, func(t *testing.T, s *twoSites) {
 			s.add("plain")
 			db := s.CopyDatabase()
 			s.add("young")
+			s.Edit("plain", func(g *novatest.Guest) { g.UpdatedAt = stamp(time.Now()) })
 			defer s.keepInventory(passes)()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()

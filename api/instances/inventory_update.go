@@ -18,9 +18,11 @@ import (
 //
 //	a volume is attached or detached          the log has that, so the server is read by its id
 //	Nova's database is replaced by a copy     the server that has changed last is read by its id
+//	a new server without a host is deleted    it is read by its id
 //	a slow clock stamps a change              a further list reaches back by maxClockError
+//	a cell is down                            that list also covers the whole outage
 //	a property is removed, a port attached    only a pass over all servers shows it
-//	a worse clock, or a cell that is down     likewise
+//	a worse clock                             likewise
 
 const (
 	// updateInterval is the longest pause between two lists of changes.
@@ -31,35 +33,39 @@ const (
 	maxClockError = 3 * time.Minute
 	// lateInterval is the pause between two regular lists of late changes, which keeps that of a run short.
 	lateInterval = 2 * time.Minute
-	// minPassPause is the least pause between two regular passes.
-	minPassPause = 15 * time.Minute
-	// passPauseFactor times the duration of a pass is the pause after it in a large cloud.
-	passPauseFactor = 20
 	// listTimeout bounds an update or a pass.
 	listTimeout = time.Hour
 	// restoreTime is the shortest outage of Nova after which its database is assumed to be another copy.
 	restoreTime = 30 * time.Second
+	// brokenListPause times the duration of a list of changes that has broken off is the pause after it.
+	brokenListPause = 4
 	// volumeChangeTime is how long Nova may take to list a change of attachments that the log has.
 	volumeChangeTime = time.Minute
 )
 
 // Run keeps the inventory current until ctx ends.
 func (inv *Inventory) Run(ctx context.Context) {
-	var passes sync.WaitGroup
-	defer passes.Wait()
-	passes.Go(func() {
+	var loops sync.WaitGroup
+	defer loops.Wait()
+	loops.Go(func() {
+		for ctx.Err() == nil {
+			inv.readHosts(ctx)
+			sleepUnlessWoken(ctx, nil)
+		}
+	})
+	loops.Go(func() {
 		for ctx.Err() == nil {
 			if inv.isPassDue() {
 				inv.readAll(ctx)
-			} else if inv.areLateChangesDue() {
-				_ = inv.readLateChanges(ctx, lateInterval) // the next list covers the same time
+			} else if inv.takeTurnOfLateChanges() {
+				_ = inv.readLateChanges(ctx, listTimeout) // the next list covers the same time
 			}
 			sleepUnlessWoken(ctx, inv.wakePass)
 		}
 	})
 	for ctx.Err() == nil {
 		if !inv.isCold() {
-			inv.readChanges(ctx)
+			_ = pause(ctx, inv.readChanges(ctx)) // the loop notices the end of ctx
 		}
 		sleepUnlessWoken(ctx, inv.wakeUpdate)
 	}
@@ -83,22 +89,17 @@ func sleepUnlessWoken(ctx context.Context, woken <-chan struct{}) {
 	}
 }
 
-// isPassDue postpones a regular pass while a run needs Nova.
-func (inv *Inventory) isPassDue() bool {
+// takeTurnOfLateChanges reports whether a regular list of late changes is due, and then counts it as begun.
+func (inv *Inventory) takeTurnOfLateChanges() bool {
 	isNovaBusy := isAnyRunRunning(inv.state())
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	if inv.passedAt.IsZero() || inv.distrustedAt != 0 || inv.passWanted > inv.pass.began {
-		return true
+	isDue := inv.cursor.Sub(inv.lateCursor) >= lateInterval && time.Since(inv.lateAskedAt) >= lateInterval
+	if isNovaBusy || inv.update.err != nil || !isDue {
+		return false
 	}
-	return !isNovaBusy && time.Since(inv.passedAt) >= max(minPassPause, passPauseFactor*inv.passTook)
-}
-
-func (inv *Inventory) areLateChangesDue() bool {
-	isNovaBusy := isAnyRunRunning(inv.state())
-	inv.mu.Lock()
-	defer inv.mu.Unlock()
-	return !isNovaBusy && inv.failingSince.IsZero() && inv.cursor.Sub(inv.lateCursor) >= lateInterval
+	inv.lateAskedAt = time.Now()
+	return true
 }
 
 // readLateChanges finds the changes that the updates have missed, because a host with a slow clock has stamped them.
@@ -114,7 +115,7 @@ func (inv *Inventory) readLateChanges(ctx context.Context, limit time.Duration) 
 		return nil
 	}
 
-	changed, at, err := inv.nova.Servers(ctx, cursor.Add(-maxClockError))
+	changed, at, err := inv.listChanges(ctx, cursor.Add(-maxClockError))
 	inv.storeAll(changed, asked)
 	if err != nil {
 		return err
@@ -134,76 +135,28 @@ func isAnyRunRunning(state *fsm.State) bool {
 	return false
 }
 
-// readAll is a pass over all servers.
-func (inv *Inventory) readAll(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-	began := time.Now()
-	asked := inv.takeTicket()
-	attached := volumesByServer(inv.state())
-	listed, at, err := inv.nova.Servers(ctx, time.Time{})
-
-	// The list silently omits a cell that is down, so a missing server stays until Nova denies that it exists.
-	missing := inv.storePass(listed, asked)
-	if err == nil {
-		_ = inv.readServers(ctx, missing) // the next pass asks again
-	}
-
-	inv.mu.Lock()
-	defer inv.mu.Unlock()
-	defer inv.announce()
-	inv.pass = attempt{began: asked, err: err}
-	if err != nil {
-		return
-	}
-	if inv.passedAt.IsZero() {
-		inv.cursor = at
-		inv.updatedAt = began
-		inv.attached = attached
-	}
-	inv.lateCursor = at
-	inv.passedAt = time.Now()
-	inv.passTook = time.Since(began)
-	if inv.distrustedAt < asked {
-		inv.distrustedAt = 0
-	}
-	wake(inv.wakeUpdate)
-}
-
-// storePass stores the result of a pass, and returns the servers that it lacks.
-func (inv *Inventory) storePass(listed []Server, asked ticket) (missing []string) {
-	inv.storeAll(listed, asked)
-	inv.mu.Lock()
-	defer inv.mu.Unlock()
-	for id, e := range inv.entries {
-		switch {
-		case e.askedAt >= asked:
-		case e.isListed():
-			missing = append(missing, id)
-		case id != inv.newest: // the entry of a deleted server has only kept an earlier pass from reviving it
-			delete(inv.entries, id)
-		}
-	}
-	return missing
-}
-
-// readChanges is an update.
-func (inv *Inventory) readChanges(ctx context.Context) {
+// readChanges is an update. It returns the least pause before the next one.
+func (inv *Inventory) readChanges(ctx context.Context) (rest time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	began := time.Now()
 	inv.mu.Lock()
 	asked := inv.nextTicket()
 	since := inv.cursor.Add(-updateOverlap)
-	newest := inv.newest
 	inv.mu.Unlock()
 
-	changed, at, err := inv.nova.Servers(ctx, since)
+	changed, at, err := inv.listChanges(ctx, since)
 	inv.storeChanges(changed, asked)
-	if err == nil {
-		inv.verifyEntry(ctx, newest)
+	isCellDown := errors.Is(err, ErrCellDown)
+	switch {
+	case err == nil:
+		inv.verifyNewestEntries(ctx)
+		inv.readUnplacedBuilds(ctx, asked)
 		inv.readChangedVolumes(ctx)
-	} else if !errors.Is(err, ErrCellDown) {
+	case isCellDown:
+	case len(changed) > 0: // the next list has all of these again
+		rest = min(brokenListPause*time.Since(began), lateInterval)
+	default:
 		inv.noteFailure(began)
 	}
 
@@ -211,42 +164,39 @@ func (inv *Inventory) readChanges(ctx context.Context) {
 	defer inv.mu.Unlock()
 	defer inv.announce()
 	inv.update = attempt{began: asked, err: err}
-	if err == nil {
+	if err == nil || isCellDown { // otherwise the lists would grow for as long as the cell is down
 		inv.cursor = at
-		inv.updatedAt = began
 		inv.failingSince = time.Time{}
 	}
+	if err == nil {
+		inv.updatedAt = began
+	}
+	return rest
 }
 
 func (inv *Inventory) storeChanges(changed []Server, asked ticket) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	for _, s := range changed {
-		inv.store(s, asked)
+		inv.storeListed(s, asked)
 		inv.entries[s.ID].server.Revision = uint64(asked)
 	}
 }
 
-// noteFailure distrusts the inventory once Nova has been away for long enough to be restored.
+// noteFailure distrusts the inventory once Nova has been away for long enough to be restored. A request that has
+// taken so long by itself may only show that Nova is slow. Reports then continue, and runs wait for a pass.
 func (inv *Inventory) noteFailure(began time.Time) {
 	inv.mu.Lock()
-	if inv.failingSince.IsZero() {
+	isSlow := time.Since(began) >= restoreTime
+	if isSlow {
+		inv.completeness = min(inv.completeness, plausible)
+	} else if inv.failingSince.IsZero() {
 		inv.failingSince = began
 	}
-	outage := time.Since(inv.failingSince)
+	isAway := !isSlow && time.Since(inv.failingSince) >= restoreTime
 	inv.mu.Unlock()
-	if outage >= restoreTime {
+	if isAway {
 		inv.distrust()
-	}
-}
-
-// verifyEntry ignores an error, because the server's cell may be down.
-func (inv *Inventory) verifyEntry(ctx context.Context, id string) {
-	inv.mu.Lock()
-	e := inv.entries[id]
-	inv.mu.Unlock()
-	if e != nil { // only this goroutine changes an entry in place
-		_, _ = inv.verify(ctx, &e.server)
 	}
 }
 

@@ -98,7 +98,7 @@ func (w *stepWorker) work(ctx context.Context) error {
 			return err
 		}
 		err := w.verifyReachability(ctx)
-		return cmp.Or(err, w.removeSpentConsents(ctx))
+		return cmp.Or(err, w.removeSpentConsents(ctx), w.checkAllListed())
 	}
 
 	// A blocked server ends a planned failover before any guest is stopped.

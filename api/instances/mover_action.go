@@ -197,7 +197,7 @@ func (w *stepWorker) reloadServer(ctx context.Context, t *trackedServer) error {
 	if err != nil {
 		return err
 	}
-	if t.server.isCached && s.precedes(&t.server) && s.State != Deleted {
+	if t.server.isCached && s.precedes(&t.server) {
 		InventoryOf(w.Compute).distrust()
 	}
 

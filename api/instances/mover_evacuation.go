@@ -223,7 +223,7 @@ func (t *trackedServer) timeForTask(work Evacuation) time.Duration {
 
 // checkDestination returns why Nova could not carry out a move to the server's destination now.
 func (w *stepWorker) checkDestination(ctx context.Context, t *trackedServer) error {
-	if host := w.hosts.byName[t.destination.Host]; host.Silent >= heartbeatGap {
+	if host := w.hosts.byName[t.destination.Host]; host.hasHeartbeatGap() {
 		return fmt.Errorf("compute host %s sends no heartbeats: "+
 			"check its nova-compute, nova-conductor and the message bus", host.Name)
 	}

@@ -26,7 +26,7 @@ func (w *stepWorker) checkHostWorks(t *trackedServer) error {
 	switch {
 	case !host.Up || w.hostLost(name) || t.server.rebuilding():
 		return nil
-	case host.Silent >= heartbeatGap && !w.hosts.inOutage():
+	case host.hasHeartbeatGap() && !w.hosts.inOutage():
 		return fmt.Errorf("compute host %s has stopped sending heartbeats: if it hangs or is lost, %s", name, w.declareLost(name))
 	case !touchedByRun(t) && w.mayHaveLostPool(name):
 		return fmt.Errorf("compute host %s may have lost Nova's pool with the storage of its site, so it must first "+

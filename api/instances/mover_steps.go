@@ -141,7 +141,7 @@ func (w *stepWorker) reassess(t *trackedServer) {
 		t.finish(fsm.ServerCurrent, "")
 	case Left:
 		if !c.Deletes() {
-			t.finish(fsm.ServerLeft, "")
+			t.finish(fsm.ServerLeft, c.leftBecause)
 		}
 	case Blocked:
 		w.block(t, c)

@@ -80,6 +80,8 @@ type Verdict struct {
 	Doubts    []Note   `json:"doubts,omitempty"`
 	NewHost   string   `json:"new_host,omitempty"` // empty if Nova's scheduler chooses
 	NewZone   string   `json:"new_zone,omitempty"` // of NewHost
+
+	basis string // see [Plan.Updated]
 }
 
 // Note is a blocker, a loss, a doubt or a warning.

@@ -2,6 +2,7 @@ package instances
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -39,6 +40,7 @@ func (v *Survey) Look(ctx context.Context, state *fsm.State, q Question) (Plan, 
 	plan, _, err := p.buildPlan(ctx, func(cluster string) []fsm.RunServer {
 		return state.UnfinishedServers(cluster, kind, fsm.TimeOf(time.Now()))
 	})
+	plan.noteBases(state)
 	return plan, err
 }
 
@@ -74,6 +76,7 @@ type planner struct {
 	attachmentsByServer map[string][]fsm.Attachment // as they were when the plan was built
 	indexedState        *fsm.State                  // of that time
 
+	shelvedImages   shelvedImages
 	quotaRisks      map[string]quotaRisk // by server
 	diskGenerations *sync.Map            // by server: the id of its [DiskGeneration], if Nova was asked
 }
@@ -97,7 +100,9 @@ func (p *planner) buildPlan(ctx context.Context, recorded recordSource) (Plan, [
 	if err != nil {
 		return Plan{}, nil, err
 	}
+	p.recheckUnmapped(ctx, found)
 	p.checkServers(ctx, found)
+	p.checkShelvedImages(ctx, found)
 	p.differences = p.compareAggregates()
 	plan := p.newPlan(inOwnCluster)
 	p.leaveIDs, plan.UnknownLeave = resolveServerNames(p.Leave, found)
@@ -242,10 +247,7 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 	if p.siteHostsUnknown {
 		plan.Warnings = append(plan.Warnings, noSitesNote())
 	}
-	if p.cellDown {
-		const problem = "each list of Nova takes a minute, so only the instances with volumes were read"
-		plan.Warnings = append(plan.Warnings, newWarning(warnCellDown, problem))
-	}
+	plan.Warnings = slices.Concat(plan.Warnings, p.listWarnings(), p.priorityWarnings())
 
 	// Warn about the servers at the site that no failover would move.
 	var staying []string
@@ -260,6 +262,17 @@ func (p *planner) newPlan(listed map[string]bool) Plan {
 		plan.Warnings = append(plan.Warnings, newWarning(warnNoVolumes, message))
 	}
 	return plan
+}
+
+// listWarnings says that the plan may lack servers.
+func (p *planner) listWarnings() []Note {
+	switch {
+	case p.cellDown:
+		return []Note{newWarning(warnCellDown, "a cell of Nova is down, so instances without volumes may be missing")}
+	case p.listErr != nil:
+		return []Note{newWarning(warnIncomplete, fmt.Sprintf("instances without volumes may be missing (%.300v)", p.listErr))}
+	}
+	return nil
 }
 
 // allocateCapacity completes the verdicts in the given order. It starts a new ledger, unless the plan is prepared.

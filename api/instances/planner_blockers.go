@@ -65,6 +65,11 @@ func stateBlocker(s *Server) Note {
 	return Note{"state", "the instance status is " + s.Status + ": make it ACTIVE, SHUTOFF or SHELVED_OFFLOADED"}
 }
 
+func unmappedBlocker(s *Server) Note {
+	return Note{"unmapped", "Nova lists the instance, but has no mapping to its cell, and so cannot move it: " +
+		"run `nova-manage cell_v2 verify_instance --uuid " + s.ID + "` and `nova-manage cell_v2 map_instances`, and retry"}
+}
+
 func lockedBlocker(s *Server) Note {
 	return Note{"locked", "the instance is locked: run `openstack server unlock " + s.ID + "`"}
 }

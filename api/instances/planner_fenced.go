@@ -21,7 +21,7 @@ func (p *planner) addFencedHosts() {
 func (p *planner) forgetEndedHeartbeats() {
 	for name := range p.lostHostSet {
 		beats := p.hosts.beats[name]
-		hasEnded := p.hosts.alive[name] && p.hosts.byName[name].Silent >= heartbeatGap
+		hasEnded := p.hosts.alive[name] && p.hosts.byName[name].hasHeartbeatGap()
 		if hasEnded && p.isFenced(name) {
 			beats.count = 0
 			p.hosts.beats[name] = beats

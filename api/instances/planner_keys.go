@@ -34,7 +34,7 @@ func (p *planner) checkKeys(ctx context.Context, servers map[string]bool) {
 		}
 	}
 	if checker, ok := p.nova.(KeyChecker); ok && len(volumes) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, keyCheckTimeout)
+		ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(keyCheckTimeout))
 		defer cancel()
 		p.recordKeyReport(checker.CheckKeys(ctx, volumes), users)
 	}

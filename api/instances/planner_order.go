@@ -2,6 +2,7 @@ package instances
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
@@ -36,6 +37,36 @@ func (p *planner) sortForMove(candidates []*candidate) {
 		turns[c.Project]++
 	}
 	slices.SortStableFunc(candidates, compareAcrossProjects)
+}
+
+// priorityWarnings names the priority projects that own no server, as when a name was given for an id.
+func (p *planner) priorityWarnings() (warnings []Note) {
+	ranker, ok := p.nova.(ProjectRanker)
+	if !ok || len(ranker.PriorityProjects()) == 0 || p.listErr != nil {
+		return nil
+	}
+
+	// A survey of some hosts lacks the other servers.
+	owns := map[string]bool{}
+	if p.source == fromHosts {
+		if InventoryOf(p.nova).Status().Partial {
+			return nil
+		}
+		for _, s := range RememberedServers(p.nova) {
+			owns[s.Project] = true
+		}
+	}
+	for _, s := range p.servers {
+		owns[s.Project] = true
+	}
+
+	for _, project := range ranker.PriorityProjects() {
+		if !owns[project] {
+			problem := fmt.Sprintf("openstack.priority_projects has %.64q, which is not the project of any instance", project)
+			warnings = append(warnings, newWarning(warnPriority, problem))
+		}
+	}
+	return warnings
 }
 
 // compareWithinProject orders servers by priority. Among equals those that will run come first, and then the

@@ -57,7 +57,7 @@ func (p *planner) checkQuotas(ctx context.Context, candidates []*candidate) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, quotaCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(quotaCheckTimeout))
 	defer cancel()
 	own, errOwn := reader.Quota(ctx, "")
 	if errors.Is(errOwn, errors.ErrUnsupported) {

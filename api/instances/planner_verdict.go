@@ -24,7 +24,8 @@ type candidate struct {
 	mayStayOff  bool   // see [topology.mayStayOff]
 	poolCluster string // see [planner.poolCluster]
 
-	position movePosition
+	position    movePosition
+	leftBecause string // why it is left, unless the operator has asked for that
 
 	reservedHost string // by the ledger
 	exceedsRun   bool   // see [planner.applyRunLimit]
@@ -73,14 +74,15 @@ func (p *planner) assessServer(s *Server, record fsm.RunServer) *candidate {
 	// The first case that applies decides. Only the last one chooses a method to move the server.
 	switch {
 	case len(c.Obstacles) > 0:
+	case s.isUnmapped && !slices.Contains(p.leaveIDs, s.ID):
+		c.Obstacles = []Note{unmappedBlocker(s)}
 	case p.mustFinishDeletion(s):
 		p.planOwnersDeletion(c)
 	case s.State == SoftDeleted && s.Task != taskRestoring:
 		c.Outlook = Current
 		c.Losses = []Note{softDeletedWarning(p.Cluster)}
 	case !touched && s.State == Offloaded && !p.isUnshelvingOnLostHost(s):
-		c.Outlook = Current
-		c.Losses = p.shelvedWarning(c)
+		p.planShelved(c)
 	case !touched && p.needsNoRecovery(c):
 		c.Outlook = Current
 		c.Losses = slices.Concat(errorWarning(s), p.strandedGuestWarning(c))

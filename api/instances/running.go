@@ -18,7 +18,7 @@ func ListRunning(ctx context.Context, nova Compute) ([]fsm.RunningServer, error)
 		_ = inv.readLateChanges(ctx, runningLateWait) // without any list, running servers might be recovered as stopped
 	}
 	listed, err := ListServers(ctx, nova)
-	if err != nil && !errors.Is(err, ErrCellDown) { // a part of the list is still of use
+	if err != nil && !errors.Is(err, ErrIncomplete) { // a part of the list is still of use
 		return nil, fmt.Errorf("list servers: %w", err)
 	}
 	var running []fsm.RunningServer

@@ -22,7 +22,9 @@ type Survey struct {
 	hosts    hostTracker
 	servers  map[string]*Server
 	listedAt time.Time // of the last list, by Nova's clock
-	cellDown bool      // servers is incomplete, see [ErrCellDown]
+	listErr  error     // why servers is incomplete, or nil
+	cellDown bool      // Nova's other lists fail too
+	unlisted []string  // the lost hosts whose servers are unknown
 	network  network
 
 	reuse        reuse
@@ -46,15 +48,22 @@ func Ask(ctx context.Context, nova Compute) (*Survey, error) {
 	return v, v.read(ctx)
 }
 
-// AskAndRenew is [Ask] for a periodic check. It takes its time, and leaves its slow answers to later surveys.
+// AskPatiently is [Ask] for a periodic check. It takes its time, and leaves its slow answers to later surveys.
+func AskPatiently(ctx context.Context, nova Compute) (*Survey, error) {
+	return askForCheck(ctx, nova, reuseForCheck)
+}
+
+// AskAndRenew is like [AskPatiently], but asks again for the answers that it could reuse.
 func AskAndRenew(ctx context.Context, nova Compute) (*Survey, error) {
+	return askForCheck(ctx, nova, reuseForRenewal)
+}
+
+func askForCheck(ctx context.Context, nova Compute, reuseFor func(Compute) reuse) (*Survey, error) {
 	if inv := InventoryOf(nova); inv != nil && inv.isCold() {
 		_ = inv.awaitUpdate(ctx) // what is kept depends on the number of servers; read reports an error
 	}
-	v := &Survey{nova: nova, reuse: reuseForRenewal(nova)}
-	if _, wasSlow := v.reuse.images.load("", maxAnswerAge); wasSlow {
-		_, _ = v.reuse.listImages(ctx, nova) // after an error, a report asks by itself
-	}
+	v := &Survey{nova: nova, reuse: reuseFor(nova)}
+	_, _ = v.reuse.listImages(ctx, nova) // after an error, a report asks by itself
 	return v, v.read(ctx)
 }
 
@@ -96,7 +105,7 @@ func (v *Survey) read(ctx context.Context) error {
 		})
 		calls.Go(func() { aggregatesErr = v.readAggregates(ctx, placer) })
 	}
-	calls.Go(func() { v.network = readNetwork(ctx, v.nova) })
+	calls.Go(func() { v.network = v.reuse.readNetwork(ctx, v.nova) })
 	err := v.readServers(ctx)
 	calls.Wait()
 
@@ -122,6 +131,9 @@ func (v *Survey) readAggregates(ctx context.Context, placer Placer) error {
 	v.cloud.Aggregates = withoutStandbyTrait(aggregates)
 	return nil
 }
+
+// Incomplete returns an [ErrIncomplete] if the survey is known to lack servers.
+func (v *Survey) Incomplete() error { return v.listErr }
 
 // Servers returns the servers that exist or may exist, by id. The caller must not change one.
 func (v *Survey) Servers() map[string]*Server {

@@ -11,7 +11,7 @@ import (
 func DownHosts(hosts []Host) []string {
 	var names []string
 	for _, host := range hosts {
-		if !host.Up && !host.Disabled && !host.ForcedDown {
+		if !host.Up && !host.Disabled && !host.ForcedDown && !host.CellDown {
 			names = append(names, host.Name)
 		}
 	}

@@ -62,7 +62,7 @@ func (n *network) readGateways(ctx context.Context) {
 		return
 	}
 	const portsPerNetwork = 3 // an interface, a gateway, and as much work for the router
-	ctx, cancel := withPortTimeout(ctx, portsPerNetwork*len(unread))
+	ctx, cancel := n.withTimeout(ctx, portsPerNetwork*len(unread))
 	defer cancel()
 	gateways, err := n.checker.Gateways(ctx, distinct(unread))
 	if err != nil {
@@ -96,7 +96,7 @@ func (n *network) readAssignments(ctx context.Context, routers []string) {
 		_, read := r.assigned[id]
 		return read
 	})
-	ctx, cancel := withPortTimeout(ctx, len(unread))
+	ctx, cancel := n.withTimeout(ctx, len(unread))
 	defer cancel()
 
 	var mu sync.Mutex

@@ -3,6 +3,7 @@ package instances
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -42,30 +43,31 @@ func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 		byName: map[string]Host{}, alive: map[string]bool{}, missed: map[string]bool{}, beats: map[string]heartbeats{},
 		allSilentAt: time.Now(), slow: took >= CellWait,
 	}
-	for _, now := range all {
+	for _, now := range withReportIntervals(nova, all) {
+		if now.CellDown {
+			next.keepUnread(h, now.Name)
+			continue
+		}
 		if next.slow {
 			now = now.before(took)
 		}
 		beats := h.beats[now.Name]
 		old, seen := h.byName[now.Name]
-		// Disabling a host or forcing it down updates the same timestamp as a heartbeat.
-		edited := old.ForcedDown != now.ForcedDown || old.Disabled != now.Disabled
 		switch {
-		case !seen:
+		case !seen || (old.CellDown && old.Updated.IsZero()):
 			beats = heartbeats{stamp: now.Updated, steadySince: time.Now()}
-		case !edited && now.Updated.After(old.Updated):
+		case now.hasReportedSince(old):
 			beats.add(now.Updated)
 		}
 
 		// One host that reports in time shows that heartbeats get through, so the last general silence stays
 		// the earlier one.
-		overdue := now.Silent >= heartbeatInterval+heartbeatRounding
-		if now.Up && !overdue {
+		if now.Up && !now.isOverdue() {
 			next.allSilentAt = h.allSilentAt
 		}
 		next.byName[now.Name] = now
 		next.beats[now.Name] = beats
-		next.missed[now.Name] = h.missed[now.Name] || overdue
+		next.missed[now.Name] = h.missed[now.Name] || now.hasMissedHeartbeat()
 	}
 
 	for name, beats := range next.beats {
@@ -73,6 +75,22 @@ func (h *hostTracker) refresh(ctx context.Context, nova Compute) error {
 	}
 	*h = next
 	return nil
+}
+
+// keepUnread keeps what an earlier reading has of a host whose cell is down. That says nothing about its heartbeats.
+func (h *hostTracker) keepUnread(earlier *hostTracker, name string) {
+	host := earlier.byName[name]
+	host.Name = name
+	host.Up = false
+	host.CellDown = true
+	h.byName[name] = host
+	h.beats[name] = earlier.beats[name]
+	h.missed[name] = earlier.missed[name]
+}
+
+// isAnyCellDown reports whether Nova's lists lack a cell.
+func (h *hostTracker) isAnyCellDown() bool {
+	return h.slow || CheckCells(slices.Collect(maps.Values(h.byName))) != nil
 }
 
 // before returns the host as it was when Nova read its record. Nova judges a host only after it has waited
@@ -85,7 +103,7 @@ func (h Host) before(wait time.Duration) Host {
 
 // IsReporting reports whether a host sends heartbeats, even if it is forced down. Forcing a host down
 // looks like a heartbeat, so a dead host also passes for a minute after that.
-func (h Host) IsReporting() bool { return h.Silent < serviceDownTime }
+func (h Host) IsReporting() bool { return !h.CellDown && h.Silent < serviceDownTime }
 
 // unknownNames returns the names that no host has.
 func (h *hostTracker) unknownNames(names []string) []string {
@@ -111,7 +129,9 @@ func (h *hostTracker) anySchedulable(matches func(Host) bool) bool {
 func (h *hostTracker) spansZones() bool {
 	zones := map[string]bool{}
 	for _, host := range h.byName {
-		zones[host.Zone] = true
+		if !host.CellDown {
+			zones[host.Zone] = true
+		}
 	}
 	return len(zones) > 1
 }

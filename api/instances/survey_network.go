@@ -110,16 +110,20 @@ type network struct {
 	segments map[string]string // by subnet
 	physnets map[string]string // by network
 
+	extraTime time.Duration // for each request, if nobody waits for the survey
+
 	routing routing // see [network.readGateways]
 }
 
-func readNetwork(ctx context.Context, nova Compute) network {
+func readNetwork(ctx context.Context, nova Compute) network { return noReuse().readNetwork(ctx, nova) }
+
+func (r reuse) readNetwork(ctx context.Context, nova Compute) network {
 	checker, ok := nova.(NetworkChecker)
 	if !ok {
 		return network{}
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.timeout(networkTimeout))
 	defer cancel()
 	agents, err := checker.Agents(ctx)
 	if errors.Is(err, errors.ErrUnsupported) {
@@ -132,6 +136,7 @@ func readNetwork(ctx context.Context, nova Compute) network {
 	n := network{
 		checker: checker, agents: agents, switches: map[string]*Agent{}, deviceHosts: hostSet{}, unjudgedHosts: hostSet{},
 		ports: map[string][]Port{}, segments: map[string]string{}, physnets: map[string]string{},
+		extraTime: r.timeout(networkTimeout) - networkTimeout,
 	}
 
 	hasChassis := slices.ContainsFunc(agents, func(a Agent) bool { return a.isChassis() })
@@ -189,13 +194,18 @@ func (v *Survey) readPorts(ctx context.Context, all []*Server) {
 		return
 	}
 
-	ctx, cancel := withPortTimeout(ctx, len(unread))
+	ctx, cancel := n.withTimeout(ctx, len(unread))
 	defer cancel()
 	ports, err := n.addPorts(ctx, unread)
 	if err == nil && v.portsTieServers() {
 		err = n.addTies(ctx, ports)
 	}
 	n.err = err
+}
+
+// withTimeout is like [withPortTimeout], and adds the extra time.
+func (n *network) withTimeout(ctx context.Context, servers int) (context.Context, context.CancelFunc) {
+	return withPortTimeout(ctx, servers+int(n.extraTime/timePerPort))
 }
 
 // withPortTimeout bounds the requests about the ports of some servers.

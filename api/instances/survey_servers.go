@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,7 +23,7 @@ const (
 
 // HostLister is a [Compute] that can list a part of the servers.
 type HostLister interface {
-	// ServersOn lists the servers of all projects on one host. It may return some together with [ErrCellDown].
+	// ServersOn lists the servers of all projects on one host. With an error, it returns those that it has read.
 	ServersOn(ctx context.Context, host string) ([]Server, error)
 }
 
@@ -57,25 +57,34 @@ func (v *Survey) readServers(ctx context.Context) error {
 		v.useInventory(inv)
 	default:
 		err = inv.awaitRecentUpdate(ctx)
-		if err == nil || errors.Is(err, ErrCellDown) {
+		if err == nil || errors.Is(err, ErrIncomplete) {
 			err = cmp.Or(inv.awaitTrust(ctx), err)
 			v.distrusts = Distrusts(v.nova)
 		}
 		v.useInventory(inv)
 	}
 
-	// A cell that is down leaves the list incomplete, but is no error.
-	v.cellDown = errors.Is(err, ErrCellDown) || (inv != nil && v.hosts.slow)
-	if err != nil && !errors.Is(err, ErrCellDown) {
+	// An incomplete list is no error, because the servers that the log names are read by their ids.
+	if err != nil && !errors.Is(err, ErrIncomplete) {
 		return fmt.Errorf("list servers: %w", err)
 	}
+	v.noteIncomplete(err)
 	return nil
+}
+
+// noteIncomplete records the error of a list, which may be nil, or that the hosts show a cell to be down.
+func (v *Survey) noteIncomplete(err error) {
+	if err == nil && v.hosts.isAnyCellDown() {
+		err = ErrCellDown
+	}
+	v.listErr = err
+	v.cellDown = errors.Is(err, ErrCellDown)
 }
 
 // updateInTime reports whether a plan can use the inventory. A cold or outdated one would make it wait for servers
 // that it does not concern.
 func (v *Survey) updateInTime(ctx context.Context, inv *Inventory) bool {
-	if v.hosts.slow || !inv.isTrusted() {
+	if v.hosts.isAnyCellDown() || !inv.isTrusted() {
 		wake(inv.wakeUpdate) // see [Inventory.RunOnDemand]
 		return false
 	}
@@ -97,6 +106,9 @@ func (inv *Inventory) awaitRecentUpdate(ctx context.Context) error {
 	if err := inv.awaitUpdate(limited); limited.Err() == nil {
 		return err
 	}
+	if ctx.Err() == nil && inv.Status().Partial {
+		return ErrIncomplete
+	}
 	return ctx.Err()
 }
 
@@ -113,7 +125,7 @@ func (v *Survey) useInventory(inv *Inventory) {
 func (v *Survey) dropInventory() {
 	v.setServers(fromHosts, nil)
 	v.listedAt = v.hosts.novaTime()
-	v.cellDown = v.hosts.slow
+	v.noteIncomplete(nil)
 }
 
 func (v *Survey) setServers(source serverSource, listed []Server) {
@@ -190,13 +202,20 @@ func (p *planner) verifyNewest(ctx context.Context, logged map[string]bool) {
 	slices.SortFunc(concerned, func(a, b *Server) int { return cmp.Or(cmp.Compare(b.UpdatedAt, a.UpdatedAt), cmp.Compare(a.ID, b.ID)) })
 
 	inv := InventoryOf(p.nova)
+	var vanished atomic.Int64
 	forEachParallel(concerned[:min(len(concerned), verifiedServers)], func(s *Server) {
 		now, err := inv.verify(ctx, s)
 		if err != nil {
-			now = Server{ID: s.ID, Name: s.Name, State: unknown, Status: "UNKNOWN"}
+			now = s.unanswered()
+		}
+		if now.State == Deleted && !s.isBeingDeleted() {
+			vanished.Add(1)
 		}
 		*s = now
 	})
+	if vanished.Load() == verifiedServers { // none is left that could show an earlier moment
+		inv.distrust()
+	}
 	p.isVerified = len(concerned) > verifiedServers // which bounds the requests of a survey with many plans
 }
 
@@ -208,6 +227,8 @@ func (p *planner) readConcernedHosts(ctx context.Context, logged map[string]bool
 	if err := p.readHosts(ctx, hosts.sorted()); err != nil {
 		return err
 	}
+	p.addRemembered(ctx, hosts)
+	p.noteUnlistedHosts()
 
 	var related []string
 	isConcerned := func(id string) bool {
@@ -234,36 +255,17 @@ func (p *planner) readConcernedHosts(ctx context.Context, logged map[string]bool
 	return err
 }
 
-// readHosts adds the servers of some hosts. While a cell is down, each list would take [CellWait].
-func (v *Survey) readHosts(ctx context.Context, hosts []string) (first error) {
-	lister, ok := v.nova.(HostLister)
-	if !ok || v.cellDown {
-		return nil
-	}
+// unanswered returns what stays known of a server for which Nova does not answer.
+func (s *Server) unanswered() Server {
+	return Server{ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host, State: unknown, Status: "UNKNOWN"}
+}
 
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var mu sync.Mutex
-	inv := InventoryOf(v.nova)
-	forEachParallel(hosts, func(host string) {
-		asked := inv.takeTicket()
-		listed, err := lister.ServersOn(ctx, host)
-		inv.storeAll(listed, asked)
-
-		mu.Lock()
-		defer mu.Unlock()
-		for i := range listed {
-			v.servers[listed[i].ID] = &listed[i]
-		}
-		if err != nil && first == nil {
-			first = fmt.Errorf("list the servers of host %s: %w", host, err)
-			cancel()
+// recheckUnmapped reads the servers again that Nova has denied, because an operator may have mapped them since.
+func (v *Survey) recheckUnmapped(ctx context.Context, all []*Server) {
+	unmapped := slices.DeleteFunc(slices.Clone(all), func(s *Server) bool { return !s.isUnmapped })
+	forEachParallel(unmapped, func(s *Server) {
+		if got, err := readServer(ctx, v.nova, s.ID); err == nil {
+			*s = got
 		}
 	})
-
-	if errors.Is(first, ErrCellDown) {
-		v.cellDown = true
-		return nil
-	}
-	return first
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -15,10 +16,9 @@ import (
 // the answer from Nova.
 
 // FindUses asks Nova which servers have the volumes whose use is in doubt. It omits a volume if the request for its
-// server fails, or if that server is changing its volumes. It returns the other volumes with the first error.
+// server fails, or if two lists disagree about it. It returns the other volumes with the first error.
 func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.VolumeUse, error) {
-	// Only a complete list proves that no server has a volume.
-	listed, err := listServersAfresh(ctx, nova)
+	listed, disputed, err := listServersTwice(ctx, nova)
 	if err != nil {
 		return nil, fmt.Errorf("list servers: %w", err)
 	}
@@ -28,7 +28,7 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 		state:   state,
 		known:   map[string]bool{},
 		servers: map[string][]fsm.ServerUse{},
-		unclear: map[string]bool{},
+		unclear: disputed,
 	}
 	var toAsk []Server
 	for _, s := range listed {
@@ -63,6 +63,55 @@ func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.Volume
 	return uses, found.err
 }
 
+// SoftDeletedLister is a [Compute] that can list the servers which their owners can still restore.
+type SoftDeletedLister interface {
+	// SoftDeletedServers lists those of all projects. [Compute.Servers] has them only among the changes.
+	SoftDeletedServers(ctx context.Context) ([]Server, error)
+}
+
+// listServersTwice returns the servers that either of two lists has, and the volumes whose servers differ between
+// them. Nova omits the servers or the volumes of a cell whose query fails, so one list proves no volume to be free.
+func listServersTwice(ctx context.Context, nova Compute) (all []Server, disputed map[string]bool, err error) {
+	first, err := listWithSoftDeleted(ctx, nova)
+	if err != nil {
+		return nil, nil, err
+	}
+	second, err := listWithSoftDeleted(ctx, nova)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	merged := maps.Clone(first)
+	maps.Copy(merged, second)
+	disputed = map[string]bool{}
+	for _, id := range slices.Sorted(maps.Keys(merged)) {
+		all = append(all, merged[id])
+		before := first[id].Volumes
+		after := second[id].Volumes
+		for _, volume := range slices.Concat(before, after) {
+			if !slices.Contains(before, volume) || !slices.Contains(after, volume) {
+				disputed[volume] = true
+			}
+		}
+	}
+	return all, disputed, nil
+}
+
+// listWithSoftDeleted returns all servers that may have a volume, by id.
+func listWithSoftDeleted(ctx context.Context, nova Compute) (map[string]Server, error) {
+	listed, err := listServersAfresh(ctx, nova)
+	if lister, ok := nova.(SoftDeletedLister); ok && err == nil {
+		var restorable []Server
+		restorable, err = lister.SoftDeletedServers(ctx)
+		listed = slices.Concat(listed, restorable)
+	}
+	byID := make(map[string]Server, len(listed))
+	for _, s := range listed {
+		byID[s.ID] = s
+	}
+	return byID, err
+}
+
 // usesFound collects Nova's answers for [FindUses].
 type usesFound struct {
 	state *fsm.State
@@ -70,8 +119,8 @@ type usesFound struct {
 
 	mu      sync.Mutex
 	servers map[string][]fsm.ServerUse // by volume
-	unclear map[string]bool            // the volumes for which a request has failed
-	err     error                      // the first such failure
+	unclear map[string]bool            // the volumes without a clear answer
+	err     error                      // of the first request that has failed
 }
 
 // takesAttachment reports whether the log must get the attachment that Nova has for a server and a volume.

@@ -9,6 +9,8 @@ const (
 	warnEmptyAggregate = "compute_hosts"
 	warnShares         = "shares"
 	warnHostsOff       = "hosts_off"
+	warnIncomplete     = "list_incomplete"
+	warnPriority       = "priority_projects"
 	warnNeverIsolated  = "never_isolated"
 	warnNoSites        = "no_sites"
 	warnNoVolumes      = "no_volumes"
@@ -39,6 +41,8 @@ func (n Note) Remedy() string {
 		warnEmptyAggregate: "take the name from `openstack aggregate list`",
 		warnShares:         "ask again, because an instance with a share cannot be recovered",
 		warnHostsOff:       "name them with --lost-host, and set compute_hosts of the backend",
+		warnIncomplete:     "if this lasts, look for errors of GET /servers/detail in the log of nova-api",
+		warnPriority:       "take the ID, not the name, from `openstack project list`",
 		warnNeverIsolated:  "add it to the aggregate of its site",
 		warnNoSites:        "set compute_hosts or target_zones of the backend, or use --lost-host",
 		warnNoVolumes:      "see `openstack server list --all-projects --long`",
@@ -63,10 +67,12 @@ func (n Note) Remedy() string {
 func (n Note) GenericMessage() string {
 	problems := map[string]string{
 		warnAlwaysIsolated: "a compute host is in the aggregates of both sites, so Nova never uses it",
-		warnCellDown:       "a cell of Nova is down, so only the instances with volumes were read",
+		warnCellDown:       "a cell of Nova is down, so instances without volumes may be missing",
 		warnEmptyAggregate: "compute_hosts names a zone or an aggregate without a compute host",
 		warnShares:         "Nova has not listed the Manila shares of every instance",
 		warnHostsOff:       "--hosts-off names no host, because the site has no hosts of its own",
+		warnIncomplete:     "Nova's list is incomplete, so instances without volumes may be missing",
+		warnPriority:       "openstack.priority_projects names a project without instances",
 		warnNeverIsolated:  "a compute host is in neither site's aggregate, so Nova may use it at any time",
 		warnNoSites:        "the sites have no compute hosts of their own, so the plan assumes that none is lost",
 		warnNoVolumes:      "instances would stay on the hosts of the site, with no volume that fails over",

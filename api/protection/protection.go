@@ -36,5 +36,5 @@ func Report(ctx context.Context, in Input) client.Protection {
 	for cl := range in.State.Clusters() {
 		census.Covers[cl.Name] = preflight.NewCover(in.State, in.State, &cl, in.Evidence[cl.Name])
 	}
-	return census.Take(ctx, in.Nova)
+	return census.Take(ctx, cover.Cloud{Nova: in.Nova})
 }

@@ -31,13 +31,13 @@ func (n *Nova) lastHeartbeat(h *host) time.Time {
 	diedInStall := h.died.After(n.stalledAt) && h.died.Before(n.resumesAt)
 	switch {
 	case n.stalled() && (h.died.IsZero() || diedInStall):
-		return n.stalledAt.Truncate(heartbeat)
+		return n.stalledAt.Truncate(n.ReportInterval)
 	case diedInStall:
 		return n.resumesAt
 	case h.died.IsZero():
-		return time.Now().Truncate(heartbeat)
+		return time.Now().Truncate(n.ReportInterval)
 	}
-	return h.died.Truncate(heartbeat)
+	return h.died.Truncate(n.ReportInterval)
 }
 
 // disturb applies the fault of an evacuation that is due, and reports whether it had one.

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Nova's defaults for the time between heartbeats, and until a silent host is down.
-const heartbeat, downAfter = 10 * time.Second, time.Minute
+// missedUntilDown is the ratio of service_down_time to report_interval in Nova's defaults.
+const missedUntilDown = 6
 
 // VolumeDevice is where volumes are attached. A server with that root device boots from one.
 const VolumeDevice = "/dev/vdb"
@@ -37,7 +37,10 @@ type Nova struct {
 	Diagnostics func() error
 	// DisksInFiles says that a server's directory has its local disks.
 	DisksInFiles bool
+	// ReportInterval is the time between two heartbeats of a host. A host is down after six.
+	ReportInterval time.Duration
 
+	lists  lists
 	commit func(fsm.Command) error
 	lock   chan struct{} // not a mutex, because simulated time must pass during commit
 	hosts  []*host
@@ -49,7 +52,9 @@ type Nova struct {
 
 type host struct {
 	name         string
+	nova         *Nova
 	died, forced time.Time
+	returnsAt    time.Time // see [Nova.Restart]
 }
 
 // Guest is a server, with facts that Nova does not show.
@@ -59,6 +64,7 @@ type Guest struct {
 	Uses       map[string]string // attachments by volume
 	LockReason string
 	Pin        string // the zone in which it was created; only [Sites] respects it
+	Unmapped   bool   // Nova lists it, but does not find it by its id
 	Accepted   []instances.Action
 	Harm       []string // evacuations that overlapped, left a live host, or erased a disk
 
@@ -84,15 +90,20 @@ type Guest struct {
 
 // New returns a Nova with live hosts, which changes attachments through commit.
 func New(commit func(fsm.Command) error, hosts ...string) *Nova {
-	n := &Nova{Takes: time.Second, commit: commit, lock: make(chan struct{}, 1)}
+	n := &Nova{Takes: time.Second, ReportInterval: 10 * time.Second, commit: commit, lock: make(chan struct{}, 1)}
 	for _, name := range hosts {
-		n.hosts = append(n.hosts, &host{name: name})
+		n.hosts = append(n.hosts, &host{name: name, nova: n})
 	}
 	return n
 }
 
 func (n *Nova) enter() (leave func()) {
 	n.lock <- struct{}{}
+	for _, h := range n.hosts {
+		if !h.returnsAt.IsZero() && !time.Now().Before(h.returnsAt) {
+			*h = host{name: h.name, nova: n}
+		}
+	}
 	for _, g := range n.guests {
 		n.advanceRequest(g)
 		if g.action != "" && !time.Now().Before(g.due) && g.worker.died.IsZero() && !n.stalled() {
@@ -130,7 +141,15 @@ func (n *Nova) Kill(name string) {
 // Revive powers a host on, and tells Nova that it is up.
 func (n *Nova) Revive(name string) {
 	defer n.enter()()
-	*n.host(name) = host{name: name}
+	*n.host(name) = host{name: name, nova: n}
+}
+
+// Restart is like [Nova.Revive], but the first heartbeat comes only after a delay, as it does from a real host.
+func (n *Nova) Restart(name string, delay time.Duration) {
+	defer n.enter()()
+	h := n.host(name)
+	h.forced = time.Time{}
+	h.returnsAt = time.Now().Add(delay)
 }
 
 func (n *Nova) host(name string) *host {
@@ -141,7 +160,7 @@ func (n *Nova) host(name string) *host {
 }
 
 func (h *host) up() bool {
-	return h.forced.IsZero() && (h.died.IsZero() || time.Since(h.died) < downAfter)
+	return h.forced.IsZero() && (h.died.IsZero() || time.Since(h.died) < missedUntilDown*h.nova.ReportInterval)
 }
 
 func (n *Nova) guest(id string) *Guest {
@@ -156,21 +175,6 @@ func (g *Guest) shown() instances.Server {
 	s.PoweredOn = g.PoweredOn || g.SeemsPoweredOn
 	s.Status = strings.NewReplacer("STOPPED", "SHUTOFF", "RESIZED", "VERIFY_RESIZE").Replace(strings.ToUpper(s.State))
 	return s
-}
-
-// Servers implements [instances.Compute]. It always lists all.
-func (n *Nova) Servers(ctx context.Context, _ time.Time) (all []instances.Server, at time.Time, err error) {
-	defer n.enter()()
-	for _, g := range n.guests {
-		all = append(all, g.shown())
-	}
-	return all, time.Now(), ctx.Err()
-}
-
-// Server implements [instances.Compute].
-func (n *Nova) Server(ctx context.Context, id string) (instances.Server, error) {
-	defer n.enter()()
-	return n.guest(id).shown(), ctx.Err()
 }
 
 // Attachments implements [instances.Compute].
@@ -194,8 +198,12 @@ func (n *Nova) Evacuation(ctx context.Context, id string) (instances.Evacuation,
 func (n *Nova) Hosts(ctx context.Context) (all []instances.Host, err error) {
 	defer n.enter()()
 	for _, h := range n.hosts {
+		if n.lists.downCell[h.name] {
+			all = append(all, instances.Host{Name: h.name, CellDown: true})
+			continue
+		}
 		last := n.lastHeartbeat(h)
-		up := h.up() && time.Since(last) < downAfter+heartbeat
+		up := h.up() && time.Since(last) < (missedUntilDown+1)*n.ReportInterval
 		if h.forced.After(last) {
 			last = h.forced
 		}

@@ -34,10 +34,10 @@ type Census struct {
 	around []string                // unless it is nil, only the sets with these volumes matter
 }
 
-// Take judges all volumes and servers. Nova may be nil, and has until ctx ends to answer.
-func (c *Census) Take(ctx context.Context, nova instances.Compute) client.Protection {
+// Take judges all volumes and servers. Nova has until ctx ends to answer.
+func (c *Census) Take(ctx context.Context, cloud Cloud) client.Protection {
 	t := tally{}
-	p := c.judgeServers(ctx, nova, t)
+	p := c.judgeServers(ctx, cloud, t)
 	p.Warnings = append(p.Warnings, c.storageWarnings()...)
 	p.Warnings = append(p.Warnings, c.backupHealthWarnings()...)
 	c.addVerifications(&p)

@@ -47,7 +47,7 @@ func TestPagesAreBoundedAndOutlastTheirLastVolume(t *testing.T) {
 	t.Parallel()
 	c := halfProtected(t, 4000)
 	c.Query.Limit = 1 << 30
-	p := c.Take(t.Context(), nil)
+	p := c.Take(t.Context(), cover.Cloud{})
 	if p.VolumeCounts != (client.ProtectionCount{Protected: 2000, Unprotected: 2000}) || len(p.Volumes) != 1000 || len(p.Causes) != 1 {
 		t.Fatalf("got %+v, %d rows and %d causes", p.VolumeCounts, len(p.Volumes), len(p.Causes))
 	}
@@ -70,7 +70,7 @@ func TestSharedCauseNamesTheLongestLag(t *testing.T) {
 	cl, _ := c.State.Cluster(host)
 	c.Covers[host] = preflight.NewCover(c.State, c.State, &cl, e)
 
-	causes := c.Take(t.Context(), nil).Causes
+	causes := c.Take(t.Context(), cover.Cloud{}).Causes
 	if !slices.ContainsFunc(causes, func(s client.SharedCause) bool { return s.Volumes == 2 && strings.Contains(s.Detail, "50m") }) {
 		t.Errorf("got %+v, want two volumes that lose up to 50m", causes)
 	}
@@ -80,6 +80,6 @@ func BenchmarkProtectionOf100000Volumes(b *testing.B) {
 	c := halfProtected(b, 100_000)
 	b.ReportAllocs()
 	for b.Loop() {
-		c.Take(b.Context(), nil)
+		c.Take(b.Context(), cover.Cloud{})
 	}
 }

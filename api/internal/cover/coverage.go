@@ -15,14 +15,14 @@ import (
 // unselected has the ids of the servers that had no volume and no recorded disk at that time.
 func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) instances.Plan, unselected []string) map[string]*client.Coverage {
 	all := map[string]*client.Coverage{}
-	f := forecast{verdicts: map[serverMove]*instances.Verdict{}}
+	f := newForecast()
 	for name := range c.Covers {
 		cl, _ := c.State.Cluster(name)
 		all[name] = &client.Coverage{Drills: c.drillCoverage(&cl), Changes: c.changesCoverage(name), Points: c.pointCoverage(name)}
 		var age time.Duration
 		for _, target := range c.targets(name) {
 			plan := lastPlan(&cl, target)
-			f.add(name, target, plan)
+			f.add(name, target, plan.Updated(c.State))
 			age = max(age, plan.NotableAge())
 		}
 		if age > 0 {

@@ -23,9 +23,15 @@ type forecast struct {
 	novaDisks  instances.NovaDisks
 	images     images
 	missing    client.Cause // why there is no forecast
+	incomplete error        // why it may lack servers
 
-	isPeriodic bool          // the verdicts are those of the node's periodic check
-	age        time.Duration // of that check; 0 before the first one
+	isPeriodic bool            // the verdicts are those of the node's periodic check
+	age        time.Duration   // of that check; 0 before the first one
+	isDenied   map[string]bool // by server: Nova has said that it does not know it
+}
+
+func newForecast() forecast {
+	return forecast{verdicts: map[serverMove]*instances.Verdict{}, isDenied: map[string]bool{}}
 }
 
 // serverMove identifies the move of one server in the failover of a cluster to a target.
@@ -74,7 +80,7 @@ func unknownCause(code, message string) client.Cause {
 
 // ask reads Nova once, and plans the forced failover of each cluster to each of its targets.
 func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, error) {
-	f := forecast{verdicts: map[serverMove]*instances.Verdict{}}
+	f := newForecast()
 	survey, err := instances.Ask(ctx, nova)
 	if err != nil {
 		return f, err
@@ -95,6 +101,7 @@ func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, err
 		f.novaDisks = locator.NovaDisks()
 	}
 	f.servers = survey.Servers()
+	f.incomplete = survey.Incomplete()
 	f.isHostDown = survey.IsHostDown
 	if down := survey.DownHosts(); len(down) > 0 {
 		f.warnings = append(f.warnings, advice.DownComputeHosts(down))
@@ -104,6 +111,9 @@ func (c *Census) ask(ctx context.Context, nova instances.Compute) (forecast, err
 
 // add records the verdicts of a plan.
 func (f *forecast) add(cluster, target string, plan instances.Plan) {
+	for _, id := range plan.Others {
+		f.isDenied[id] = true
+	}
 	for i, v := range plan.Servers {
 		f.verdicts[serverMove{v.ID, cluster, target}] = &plan.Servers[i]
 	}
@@ -152,7 +162,7 @@ func (f *forecast) causes(t serverMove, ofVolumes []client.Cause) (all []client.
 		return []client.Cause{f.missing}
 	case v == nil && lacksReplicas: // a plan ignores disks whose replication has not begun
 		return nil
-	case v == nil && f.isPeriodic && f.servers[t.server] != nil:
+	case v == nil && f.isPeriodic && !f.isDenied[t.server]:
 		return []client.Cause{unknownCause(client.CauseNotChecked, "this node's periodic check has not found out whether Nova can recover it")}
 	case v == nil:
 		return []client.Cause{unknownCause(client.CauseNotInNova, "attached to a volume, but unknown to Nova")}
@@ -160,7 +170,7 @@ func (f *forecast) causes(t serverMove, ofVolumes []client.Cause) (all []client.
 
 	add := func(n instances.Note, verdict string) {
 		switch {
-		case lacksReplicas && n.AboutNovaDisk():
+		case lacksReplicas && n.AboutNovaDisk(), n.AboutShelvedImage() && f.servers[t.server] != nil: // those have their own causes
 		case n.Code == "local_disk" && f.novaDisks == instances.DisksInSitePool && !f.isHostDown(v.Host):
 			all = append(all, unselectedDisks())
 		default:

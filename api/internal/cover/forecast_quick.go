@@ -2,6 +2,7 @@ package cover
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,11 +14,11 @@ import (
 // maxPlannedInRequest is the most volumes and disks for which a quick forecast plans the failover itself.
 const maxPlannedInRequest = 1000
 
-// Cloud is where a quick forecast learns about instances.
+// Cloud is where a forecast learns about instances.
 type Cloud struct {
 	Nova instances.Compute // may be nil
 
-	// LastPlan is as in [Census.Coverage].
+	// LastPlan is as in [Census.Coverage]. It may be nil if Nova has no inventory.
 	LastPlan func(cl *fsm.Cluster, target string) instances.Plan
 }
 
@@ -32,17 +33,46 @@ func (c *Census) quickForecast(ctx context.Context, cloud Cloud, only string) fo
 	} else {
 		f = c.periodicForecast(ctx, cloud, only)
 	}
-	if f.missing.Code == "" {
+	if f = c.orKnown(ctx, cloud, only, f); f.missing.Code == "" {
 		return f
 	}
 
 	f.isHostDown = func(string) bool { return false }
-	if only == "" {
-		f.setServers(instances.RememberedServers(cloud.Nova))
-	} else if s, known := instances.RememberedServer(cloud.Nova, only); known {
-		f.setServers([]instances.Server{s})
-	}
+	f.setServers(rememberedServers(cloud.Nova, only))
 	return f
+}
+
+// orKnown returns a forecast for which Nova has had enough time. Otherwise it returns what the node knows without
+// Nova, if that is anything. A Nova that answers with an error is not slow, and could recover no server.
+func (c *Census) orKnown(ctx context.Context, cloud Cloud, only string, asked forecast) forecast {
+	if ctx.Err() == nil || !c.KnowsServers(cloud) {
+		return asked
+	}
+	return c.joinPlans(ctx, cloud, instances.RememberedHosts(cloud.Nova), rememberedServers(cloud.Nova, only))
+}
+
+// KnowsServers reports whether a report could do without Nova.
+func (c *Census) KnowsServers(cloud Cloud) bool {
+	if inventoryView(cloud.Nova) == nil {
+		return false
+	}
+	for name := range c.Covers {
+		cl, _ := c.State.Cluster(name)
+		if slices.ContainsFunc(c.targets(name), func(target string) bool { return !cloud.LastPlan(&cl, target).AsOf.IsZero() }) {
+			return true
+		}
+	}
+	return false
+}
+
+func rememberedServers(nova instances.Compute, only string) []instances.Server {
+	if only == "" {
+		return instances.RememberedServers(nova)
+	}
+	if s, known := instances.RememberedServer(nova, only); known {
+		return []instances.Server{s}
+	}
+	return nil
 }
 
 // periodicForecast joins the servers and the hosts, as they are now, with the plans of the periodic check.
@@ -56,11 +86,23 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 		return forecast{missing: novaSilent(ctx, err)}
 	}
 
-	f := forecast{verdicts: map[serverMove]*instances.Verdict{}, isPeriodic: true}
+	f := c.joinPlans(ctx, cloud, hosts, listed)
+	if only != "" && len(listed) == 0 {
+		maps.DeleteFunc(f.verdicts, func(move serverMove, _ *instances.Verdict) bool { return move.server == only })
+		f.isDenied[only] = true
+	}
+	return f
+}
+
+// joinPlans makes a forecast from servers, hosts and the plans of the periodic check.
+func (c *Census) joinPlans(ctx context.Context, cloud Cloud, hosts []instances.Host, listed []instances.Server) forecast {
+	f := newForecast()
+	f.isPeriodic = true
+	f.incomplete = instances.CheckCells(hosts)
 	f.setServers(listed)
 	isDown := map[string]bool{}
 	for _, host := range hosts {
-		isDown[host.Name] = !host.Up
+		isDown[host.Name] = !host.Up && !host.CellDown
 	}
 	f.isHostDown = func(name string) bool { return isDown[name] }
 	if locator, ok := cloud.Nova.(instances.DiskLocator); ok {
@@ -74,11 +116,7 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 		cl, _ := c.State.Cluster(name)
 		for _, target := range c.targets(name) {
 			plan := cloud.LastPlan(&cl, target)
-			for i := range plan.Servers {
-				if v := &plan.Servers[i]; f.servers[v.ID] != nil {
-					f.verdicts[serverMove{v.ID, name, target}] = v
-				}
-			}
+			f.add(name, target, plan.Updated(c.State))
 			if !plan.AsOf.IsZero() {
 				f.age = max(f.age, time.Since(plan.AsOf).Round(time.Second), time.Second)
 			}
@@ -111,6 +149,9 @@ func (f *forecast) setServers(listed []instances.Server) {
 
 // unread returns why Nova's part of a report is missing, or nil.
 func (f *forecast) unread() []client.UnreadPart {
+	if f.missing.Code == "" && f.incomplete != nil {
+		return []client.UnreadPart{{Part: client.PartNova, Why: f.incomplete.Error()}}
+	}
 	if f.missing.Code == "" {
 		return nil
 	}

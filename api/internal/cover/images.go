@@ -22,8 +22,12 @@ type images struct {
 	byServer map[string][]instances.StoredImage // those of shelved servers
 }
 
+// listImages settles for the last answer of Glance once the time is up.
 func listImages(ctx context.Context, nova instances.Compute) (found images) {
 	found.ImageInventory, found.err = instances.ListImages(ctx, nova)
+	if remembered, isKnown := instances.RememberedImages(nova); isKnown && found.err != nil && ctx.Err() != nil {
+		found = images{ImageInventory: remembered}
+	}
 	found.byServer = map[string][]instances.StoredImage{}
 	for _, image := range found.Images {
 		found.byServer[image.ShelvedServer] = append(found.byServer[image.ShelvedServer], image)
@@ -41,7 +45,7 @@ func (all *images) shelvedCauses(s *instances.Server, hasVolumes bool) []client.
 		unchecked.Detail = fmt.Sprintf("%.400v", all.err)
 		return []client.Cause{unchecked}
 	case len(all.Stores) == 0:
-		unchecked.Detail = "the stores of the sites are unknown"
+		unchecked.Detail = "openstack.image_stores does not name the stores of the sites"
 		return []client.Cause{unchecked}
 	case len(own) == 0 && hasVolumes: // it boots from one of them, although Nova shows an image
 		return nil
@@ -51,23 +55,11 @@ func (all *images) shelvedCauses(s *instances.Server, hasVolumes bool) []client.
 	}
 
 	for _, image := range own {
-		if missing := all.missingStores(&image); len(missing) > 0 {
+		if missing := all.Lacking(&image); len(missing) > 0 {
 			return []client.Cause{notCopied(&image, missing[0])}
 		}
 	}
-	if all.Guessed {
-		unchecked.Detail = "it is in the stores " + strings.Join(all.Stores, " and ") + ", which may be at one site"
-		return []client.Cause{unchecked}
-	}
 	return nil
-}
-
-// missingStores returns the stores that lack an image. A Glance with a single store does not name it.
-func (all *images) missingStores(image *instances.StoredImage) []string {
-	if len(all.Stores) == 1 && len(image.Stores) == 0 {
-		return nil
-	}
-	return image.MissingFrom(all.Stores)
 }
 
 func notCopied(image *instances.StoredImage, store string) client.Cause {
@@ -99,7 +91,7 @@ func (c *Census) imageWarnings(f *forecast) (warnings []string) {
 	for _, store := range all.Stores {
 		var names []string
 		for _, image := range all.Images {
-			missing := all.missingStores(&image)
+			missing := all.Lacking(&image)
 			isAtOtherSite := len(missing) < len(all.Stores) && slices.Contains(missing, store)
 			owner := f.servers[image.ShelvedServer]
 			hasOwnCause := owner != nil && owner.IsShelvedToImage()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/instances/novatest"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
 )
 
 // novaWithGlance has one shelved server, which boots from an image.
@@ -40,8 +41,6 @@ func TestAShelvedInstanceIsProtectedOnceEachSiteHasItsImage(t *testing.T) {
 		}
 		return found
 	}
-	guessed := inventory(both, both)
-	guessed.Guessed = true
 
 	for name, c := range map[string]struct {
 		glance novaWithGlance
@@ -53,13 +52,12 @@ func TestAShelvedInstanceIsProtectedOnceEachSiteHasItsImage(t *testing.T) {
 		"a copied decoy":   {novaWithGlance{inventory: inventory(both, both, both[:1])}, "unprotected image_not_copied"},
 		"no image":         {novaWithGlance{inventory: inventory(both)}, "unknown image_unchecked"},
 		"no stores":        {novaWithGlance{}, "unknown image_unchecked"},
-		"guessed stores":   {novaWithGlance{inventory: guessed}, "unknown image_unchecked"},
 		"Glance is silent": {novaWithGlance{err: errors.New("timeout")}, "unknown image_unchecked"},
 	} {
 		census := halfProtected(t, 0)
 		census.Query.All = true
 		c.glance.Nova = novatest.New(nil, "host")
-		s := census.Take(t.Context(), c.glance).Servers[0]
+		s := census.Take(t.Context(), cover.Cloud{Nova: c.glance}).Servers[0]
 		got := s.Verdict
 		for _, cause := range s.Causes {
 			got += " " + cause.Code
@@ -81,7 +79,7 @@ func TestProtectionNamesTheOtherImagesThatASiteLacks(t *testing.T) {
 			{ID: "4", Name: "s-shelved", Stores: []string{"a"}, ShelvedServer: "s"},
 		},
 	}}
-	got := fmt.Sprint(halfProtected(t, 0).Take(t.Context(), glance).Warnings)
+	got := fmt.Sprint(halfProtected(t, 0).Take(t.Context(), cover.Cloud{Nova: glance}).Warnings)
 	if !strings.Contains(got, `store b lacks 1 image`) || !strings.Contains(got, `: 1 ("golden");`) || strings.Contains(got, "store a") {
 		t.Errorf("the warnings are %s", got)
 	}

@@ -3,6 +3,7 @@ package cover
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -25,14 +27,25 @@ type disk struct {
 }
 
 // judgeServers returns the part of the answer that is about servers.
-func (c *Census) judgeServers(ctx context.Context, nova instances.Compute, t tally) client.Protection {
-	f := c.forecast(ctx, nova)
+func (c *Census) judgeServers(ctx context.Context, cloud Cloud, t tally) client.Protection {
+	nova := cloud.Nova
+	f := c.orKnown(ctx, cloud, "", c.forecast(ctx, nova))
 	p := client.Protection{NovaAnswered: f.missing.Code == "", Warnings: f.warnings, Servers: []client.ServerProtection{}}
 	if !p.NovaAnswered {
 		usesNova := nova != nil || slices.ContainsFunc(slices.Collect(maps.Keys(c.Covers)), c.State.HasNova)
 		if usesNova {
 			t.of(f.missing) // Nova may have servers that no attachment names
 		}
+	}
+
+	if f.incomplete != nil {
+		cause := unknownCause(client.CauseNovaSilent, "Nova did not list all instances")
+		cause.Detail = fmt.Sprintf("%.400v", f.incomplete)
+		t.of(cause)
+	}
+	if f.isPeriodic {
+		p.Warnings = append(p.Warnings, "Nova is slow, so the instances are shown as this node's periodic check found them "+
+			explain.Span(f.age)+" ago; to wait for Nova, add --nova-wait "+explain.Span(client.ServerListTime))
 	}
 
 	p.Inventory = inventoryView(nova)
@@ -86,7 +99,7 @@ func inventoryView(nova instances.Compute) *client.Inventory {
 		return nil
 	}
 	status := inventory.Status()
-	if status.PassedAt.IsZero() || status.Distrusted {
+	if status.Partial || status.Distrusted {
 		return nil
 	}
 	age := func(at time.Time) string { return time.Since(at).Round(time.Second).String() }

@@ -30,9 +30,12 @@ func (h *Handlers) showProtection(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if wait <= novaPatience && c.KnowsServers(h.cloud()) {
+		wait = min(wait, h.patienceBeforeKnown())
+	}
 	ctx, cancel := context.WithTimeout(x.Context(), wait)
 	defer cancel()
-	return c.Take(ctx, h.Compute), nil
+	return c.Take(ctx, h.cloud()), nil
 }
 
 // listProtection answers GET /v1/protection/volumes.

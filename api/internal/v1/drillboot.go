@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -46,12 +45,10 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 	if !ok {
 		return nil, noNova()
 	}
-	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)
+	ctx, cancel := context.WithTimeout(x.Context(), client.DrillBootTime)
 	defer cancel()
 
-	c := twinChoice{nova: nova, state: x.State, cmd: cmd, list: sync.OnceValues(func() ([]instances.Server, error) {
-		return instances.ListServers(ctx, nova)
-	})}
+	c := twinChoice{nova: nova, state: x.State, cmd: cmd}
 	c.replicated, _ = x.State.DrillScope(cmd.Cluster, target, fsm.DrillOptions{})
 	for _, name := range asked.Servers {
 		if err := c.add(ctx, name); err != nil {
@@ -87,7 +84,6 @@ func bootTerms(asked *client.DrillBoot) (*fsm.Boot, error) {
 type twinChoice struct {
 	nova       originals
 	state      *fsm.State
-	list       func() ([]instances.Server, error)
 	cmd        fsm.RequestDrill
 	replicated []string // the volumes that the drill could copy
 }
@@ -162,11 +158,11 @@ func (c twinChoice) find(ctx context.Context, name string) (string, error) {
 			return s.ID, nil
 		}
 	}
-	all, err := c.list()
+
+	named, err := instances.ServersNamed(ctx, c.nova, name)
 	if err != nil {
 		return "", undescribed(name, err)
 	}
-	named := slices.DeleteFunc(slices.Clone(all), func(s instances.Server) bool { return s.Name != name })
 	if len(named) != 1 {
 		return "", web.BadRequest("--boot %q matches %d instances: take the id from: lockstep instances list %s", web.Cut(name), len(named), c.cmd.Cluster)
 	}

@@ -1,6 +1,7 @@
 package v1
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"time"
@@ -63,12 +64,20 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 	if err := checkScope(x.State, cmd); err != nil {
 		return err
 	}
-	if asked.Boot != nil {
+	if asked.Boot == nil {
+		return commitRun(x, id, cmd)
+	}
+
+	// A slow Nova may need longer than other requests have.
+	return x.Outlast(client.DrillBootTime+h.Timeout, func(hasClientLeft func() bool) error {
 		if cmd.Boot, err = h.bootOf(x, cmd, asked.Boot); err != nil {
 			return err
 		}
-	}
-	return commitRun(x, id, cmd)
+		if hasClientLeft() {
+			return context.Canceled
+		}
+		return commitRun(x, id, cmd)
+	})
 }
 
 // checkScope refuses a drill of no volumes, or of too many. The log does not count them, because

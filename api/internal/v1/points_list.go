@@ -158,11 +158,9 @@ func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, client.PointsTime)
 	defer cancel()
-	all, err := instances.ListServers(ctx, h.Compute)
-	for _, s := range all {
-		if s.Name == name {
-			ids = append(ids, strings.ToLower(s.ID))
-		}
+	named, err := instances.ServersNamed(ctx, h.Compute, name)
+	for _, s := range named {
+		ids = append(ids, strings.ToLower(s.ID))
 	}
 	return ids, err
 }

@@ -74,11 +74,43 @@ func (h *Handlers) planServers(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	p, err := h.look(x, q, client.ServerListTime)
+
+	known, isKnown := h.knownPlan(x.State, q)
+	limit := client.ServerListTime
+	if isKnown {
+		limit = h.patienceBeforeKnown()
+	}
+	began := time.Now()
+	p, err := h.look(x, q, limit)
+	if isKnown && time.Since(began) >= limit {
+		shown := serverPlan(x.State, q, known.Completed(x.State, h.Compute, q.Cluster))
+		shown.Age = max(time.Since(known.AsOf).Round(time.Second), time.Second).String()
+		return x.JSON(http.StatusOK, shown)
+	}
 	if err != nil {
 		return err
 	}
 	return x.JSON(http.StatusOK, serverPlan(x.State, q, p))
+}
+
+// knownPlan returns the plan of the periodic check, if that has asked the same question.
+func (h *Handlers) knownPlan(state *fsm.State, q instances.Question) (instances.Plan, bool) {
+	hasOptions := len(q.LostHosts)+len(q.Leave) > 0 || q.HostsOff || q.OldDisksRemoved
+	if !q.Forced || !q.SiteLost || hasOptions || h.Compute == nil {
+		return instances.Plan{}, false
+	}
+	cl, _ := state.Cluster(q.Cluster)
+	plan := h.LastServerPlan(&cl, q.Target)
+	return plan, !plan.AsOf.IsZero()
+}
+
+// patienceBeforeKnown is how long a report waits for Nova if it could show the periodic check. It needs several
+// answers in a row, which a Nova that takes seconds for each would not give in time.
+func (h *Handlers) patienceBeforeKnown() time.Duration {
+	if instances.IsSlow(h.Compute) {
+		return 0
+	}
+	return novaPatience
 }
 
 // question reads the query of planServers. The failover need not be possible now.

@@ -87,7 +87,7 @@ openstack:
   neutron: ""               # a URL as in https://neutron.example.org:9696; default: from the catalog
   nova_disks: unknown       # where Nova keeps its own disks: files, rbd (a pool at each site), shared (by all sites) or unknown
   # Glance's store at each site, as in [ceph-a, ceph-b]. Each gets the images of shelved
-  # instances. []: both stores, if Glance has two.
+  # instances. []: no image is copied.
   image_stores: []
   # IDs of the projects whose instances recover before all others, in this order. The other
   # projects take turns.

@@ -18,8 +18,8 @@ import (
 const (
 	// computeVersion is pinned: from 2.69 lists have partial rows, and later evacuations stop the server.
 	computeVersion = "2.59"
-	// serversPerPage takes a busy Nova 5 s. A larger page could outlast a load balancer, or seem to wait for a cell.
-	serversPerPage = "250"
+	// withDownCells is the first microversion in which the list of services has the hosts of a cell that is down.
+	withDownCells = "2.69"
 	// maxListAnswer bounds a page, in bytes. Each server may have 64 KiB of user data, and as much metadata.
 	maxListAnswer = 64 << 20
 	// maxPages bounds a list of servers.
@@ -69,6 +69,9 @@ func (s *novaServer) server() instances.Server {
 		LocalDisk: s.Image != "" || s.Flavor.Ephemeral > 0, TPM: s.Flavor.Specs["hw:tpm_version"] != "", RootDevice: s.RootDevice,
 		Flavor: room.Flavor{CPUs: f.VCPUs, MemoryMB: f.RAM, RootGB: f.Disk, EphemeralGB: f.Ephemeral, SwapMB: f.Swap, Specs: f.Specs},
 	}
+	if s.Status == "DELETED" { // Nova deletes a server without a host, and leaves its vm_state
+		out.State = instances.Deleted
+	}
 	if image, ok := s.Image.(map[string]any); ok {
 		out.Image, _ = image["id"].(string)
 	}
@@ -80,13 +83,13 @@ func (s *novaServer) server() instances.Server {
 
 // read asks in the node's own name, and returns Nova's time.
 func (n *Nova) read(ctx context.Context, path string, into any) (time.Time, error) {
-	return n.readWithin(ctx, askTimeout, path, into)
+	return n.readWith(ctx, request{path: path, microversion: computeVersion}, into)
 }
 
 // readAllCells is read for a list that Nova gathers from all its cells.
-func (n *Nova) readAllCells(ctx context.Context, path string, into any) (time.Time, error) {
+func (n *Nova) readAllCells(ctx context.Context, microversion, path string, into any) (time.Time, error) {
 	askedAt := time.Now()
-	at, err := n.readWithin(ctx, allCellsTimeout, path, into)
+	at, err := n.readWith(ctx, request{path: path, microversion: microversion, timeout: allCellsTimeout}, into)
 	if Status(err) == http.StatusGatewayTimeout && time.Since(askedAt) >= instances.CellWait {
 		return at, fmt.Errorf("%w: if a cell is down, Nova needs over 60 s: raise the timeout of its load balancer to 2 minutes, "+
 			"or put the address of a nova-api into %s", err, n.service.key())
@@ -94,9 +97,13 @@ func (n *Nova) readAllCells(ctx context.Context, path string, into any) (time.Ti
 	return at, err
 }
 
-func (n *Nova) readWithin(ctx context.Context, timeout time.Duration, path string, into any) (time.Time, error) {
+// readWith is read for a request that has its path, its microversion and its timeout.
+func (n *Nova) readWith(ctx context.Context, r request, into any) (time.Time, error) {
 	at := time.Now()
-	err := n.service.ask(ctx, request{method: http.MethodGet, path: path, microversion: computeVersion, timeout: timeout, date: &at, limit: maxListAnswer}, into)
+	r.method = http.MethodGet
+	r.date = &at
+	r.limit = maxListAnswer
+	err := n.service.ask(ctx, r, into)
 	if n.service.Settings != "" {
 		return at, err // the advice of classify is for a node
 	}
@@ -117,58 +124,6 @@ func classify(err error) error {
 		return fmt.Errorf("%w: %w", instances.ErrRefused, err)
 	}
 	return err
-}
-
-// Servers implements [instances.Compute].
-func (n *Nova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
-	query := url.Values{}
-	if !since.IsZero() {
-		query.Set("changes-since", since.UTC().Format(time.RFC3339))
-	}
-	return n.listServers(ctx, query)
-}
-
-var _ instances.HostLister = (*Nova)(nil)
-
-// ServersOn implements [instances.HostLister].
-func (n *Nova) ServersOn(ctx context.Context, host string) ([]instances.Server, error) {
-	all, _, err := n.listServers(ctx, url.Values{"host": {host}})
-	return all, err
-}
-
-// listServers reads all pages of a list, and returns Nova's time before the first.
-func (n *Nova) listServers(ctx context.Context, query url.Values) (all []instances.Server, began time.Time, err error) {
-	query.Set("all_tenants", "1")
-	query.Set("limit", serversPerPage)
-
-	for range maxPages {
-		var page struct {
-			Servers []novaServer
-			Next    []struct{} `json:"servers_links"`
-		}
-		askedAt := time.Now()
-		at, err := n.readAllCells(ctx, "/servers/detail?"+query.Encode(), &page)
-		if err != nil {
-			return nil, began, err
-		}
-		if began.IsZero() {
-			began = at.Add(-time.Since(askedAt)) // Nova has read its database before it has answered
-		}
-
-		for _, s := range page.Servers {
-			all = append(all, s.server())
-			query.Set("marker", s.ID)
-		}
-
-		// So slow an answer means that Nova has waited for a cell that is down, and lacks its servers.
-		if time.Since(askedAt) >= instances.CellWait {
-			return all, began, instances.ErrCellDown
-		}
-		if len(page.Next) == 0 {
-			return all, began, nil
-		}
-	}
-	return nil, began, errEndless
 }
 
 // Server implements [instances.Compute].
@@ -210,11 +165,15 @@ func (n *Nova) Hosts(ctx context.Context) ([]instances.Host, error) {
 			Updated                       string `json:"updated_at"`
 		}
 	}
-	now, err := n.readAllCells(ctx, "/os-services?binary=nova-compute", &found)
+	now, err := n.readAllCells(ctx, withDownCells, "/os-services?binary=nova-compute", &found)
 	var all []instances.Host
-	allCellsDown := len(found.Services) > 0
+	allCellsDown := found.Services != nil
 	for _, s := range found.Services {
-		allCellsDown = allCellsDown && s.Status == "UNKNOWN"
+		if s.Status == "UNKNOWN" {
+			all = append(all, instances.Host{Name: s.Host, CellDown: true})
+			continue
+		}
+		allCellsDown = false
 		updated, _ := time.Parse(novaTime, s.Updated) // null before the first heartbeat
 		all = append(all, instances.Host{
 			ID: s.ID, Name: s.Host, Zone: s.Zone, Up: s.State == "up", Disabled: s.Status != "enabled", ForcedDown: s.ForcedDown,
@@ -223,7 +182,8 @@ func (n *Nova) Hosts(ctx context.Context) ([]instances.Host, error) {
 	}
 
 	if allCellsDown {
-		return nil, fmt.Errorf("%w: the state of all compute hosts is unknown: check Nova's cell database", instances.ErrUnavailable)
+		return nil, fmt.Errorf("%w: Nova knows the state of no compute host: check its cell database, "+
+			"and `openstack compute service list`", instances.ErrUnavailable)
 	}
 	return all, err
 }

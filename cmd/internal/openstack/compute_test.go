@@ -20,6 +20,7 @@ func TestServersAreReadFromAllPagesWithTheirLocalDisks(t *testing.T) {
 		"": `{"servers": [{"id": "1", "image": "", "OS-EXT-STS:task_state": null, "os-extended-volumes:volumes_attached": [{"id": "v"}]}],
 			"servers_links": [{"rel": "next"}]}`,
 		"1": `{"servers": [{"id": "2", "image": {"id": "i"}}, {"id": "3", "image": "", "flavor": {"ephemeral": 1}}]}`,
+		"3": `{"servers": []}`,
 	}
 	nova := openstack.NewNova(cloudOf(answers(func(r *http.Request, _ string) (int, string) {
 		return http.StatusOK, pages[r.URL.Query().Get("marker")]

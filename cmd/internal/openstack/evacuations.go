@@ -20,7 +20,7 @@ type evacuation struct {
 // evacuations returns the records of a server, the newest first.
 func (n *Nova) evacuations(ctx context.Context, server string) ([]evacuation, error) {
 	var found struct{ Migrations []evacuation }
-	_, err := n.readAllCells(ctx, "/os-migrations?migration_type=evacuation&instance_uuid="+url.QueryEscape(server), &found)
+	_, err := n.readAllCells(ctx, computeVersion, "/os-migrations?migration_type=evacuation&instance_uuid="+url.QueryEscape(server), &found)
 	return found.Migrations, err
 }
 

@@ -95,7 +95,7 @@ func TestImagesOfShelvedInstancesAreCopiedAFewAtATime(t *testing.T) {
 		c := &storesCloud{refuses: "refused"}
 		c.addShelved("refused", "running", "backup", "1", "2", "3")
 		c.images[c.find("backup")]["name"] = "nightly"
-		copier := &openstack.ShelvedImageCopier{Nova: c.nova(), Logger: hclog.NewNullLogger()}
+		copier := &openstack.ShelvedImageCopier{Nova: c.nova("a", "b"), Logger: hclog.NewNullLogger()}
 		wantImports := func(when, want string) {
 			t.Helper()
 			c.imports = nil
@@ -146,7 +146,7 @@ func TestNoImageIsCopiedWhileASiteIsLost(t *testing.T) {
 			c.addShelved("1")
 			state := stateAfterFailover(t, left)
 			copier := &openstack.ShelvedImageCopier{
-				Nova: c.nova(), Leads: func() bool { return true }, State: func() *fsm.State { return state }, Logger: hclog.NewNullLogger(),
+				Nova: c.nova("a", "b"), Leads: func() bool { return true }, State: func() *fsm.State { return state }, Logger: hclog.NewNullLogger(),
 			}
 
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -163,5 +163,15 @@ func TestAStoreThatGlanceLacksIsNamed(t *testing.T) {
 	_, err := (&storesCloud{}).nova("a", "typo").ImageInventory(t.Context())
 	if err == nil || !strings.Contains(err.Error(), `"typo", only a, b: check openstack.image_stores`) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestNoImageIsCopiedIntoAStoreThatNobodyHasNamed(t *testing.T) {
+	t.Parallel()
+	c := &storesCloud{}
+	c.addShelved("1")
+	copier := &openstack.ShelvedImageCopier{Nova: c.nova(), Logger: hclog.NewNullLogger()}
+	if err := copier.CopyImages(t.Context()); err != nil || len(c.imports) > 0 {
+		t.Errorf("got %s, %v", c.imports, err)
 	}
 }

@@ -80,10 +80,11 @@ func (n *Nova) listImages(ctx context.Context, filter url.Values) (instances.Ima
 	return instances.ImageInventory{}, fmt.Errorf("the list of images has more than %d pages: check %s", maxPages, n.glance.key())
 }
 
-// siteStores returns an inventory without images.
+// siteStores returns an inventory without images. Only the operator knows the sites of the stores: Glance often has
+// a second one at the same site, such as cinder.
 func (n *Nova) siteStores(ctx context.Context) (instances.ImageInventory, error) {
 	configured := n.glance.ImageStores
-	if len(configured) == 0 && !n.glance.isKnown(ctx) {
+	if len(configured) == 0 {
 		return instances.ImageInventory{}, nil
 	}
 	writable, err := (&Glance{n.glance}).writableStores(ctx)
@@ -94,10 +95,6 @@ func (n *Nova) siteStores(ctx context.Context) (instances.ImageInventory, error)
 		return instances.ImageInventory{}, fmt.Errorf("list Glance's stores: %w", err)
 	}
 
-	const sites = 2
-	if len(configured) == 0 && len(writable) == sites {
-		return instances.ImageInventory{Stores: writable, Guessed: true}, nil
-	}
 	for _, store := range configured {
 		if len(writable) > 0 && !slices.Contains(writable, store) {
 			return instances.ImageInventory{}, fmt.Errorf("%w: check openstack.image_stores", &UnusableStoreError{Store: store, Writable: writable})

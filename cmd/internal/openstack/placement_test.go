@@ -56,7 +56,7 @@ func TestGroupsAreReadFromPagesOfAnyLength(t *testing.T) {
 func TestHostsAreNotDownOnlyBecauseNovaLacksItsDatabase(t *testing.T) {
 	t.Parallel()
 	const unknown, up = `{"host": "c1", "status": "UNKNOWN"}`, `{"host": "c2", "status": "enabled", "state": "up"}`
-	for services, wantError := range map[string]bool{unknown: true, unknown + "," + up: false, "": false} {
+	for services, wantError := range map[string]bool{unknown: true, unknown + "," + up: false, "": true} {
 		nova := novaWith(map[string]string{"binary=nova-compute": `{"services": [` + services + `]}`})
 		if _, err := nova.Hosts(t.Context()); (err != nil) != wantError {
 			t.Errorf("[%s]: got the error %v", services, err)

@@ -102,6 +102,9 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 	}
 
 	limit := term.CallTimeout
+	if asked.Boot != nil {
+		limit += client.DrillBootTime
+	}
 	if f.wait {
 		limit = drillTimeout
 	}

@@ -50,7 +50,7 @@ the RPO target, with each cause and its remedy. Those that could not be checked 
 	cmd.Flags().StringVar(&q.Search, "search", "", "list only those with this text in their name, or whose id begins with it (6 characters or more)")
 	cmd.Flags().BoolVar(&q.All, "all", false, "list the protected ones, too")
 	cmd.Flags().IntVar(&q.Limit, "limit", 20, "rows of each list, up to 1000; 0 lists all, as JSON and YAML do")
-	cmd.Flags().DurationVar(&wait, "nova-wait", 20*time.Second, "how long to wait for Nova before the instances count as unknown")
+	cmd.Flags().DurationVar(&wait, "nova-wait", 20*time.Second, "how long to wait for Nova before the last periodic check is shown")
 	return a.MayBeStale(cmd)
 }
 

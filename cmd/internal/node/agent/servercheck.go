@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,12 +20,18 @@ import (
 )
 
 const (
-	checkServersTick  = time.Minute      // also the wait after the start, so that the node has caught up
-	checkServersEvery = 15 * time.Minute // a check asks Neutron about every server
-	checkServersLimit = 10 * time.Minute
+	checkServersTick  = time.Second
+	firstServerCheck  = 5 * time.Second  // after the start, so that the node has caught up
+	checkServersEvery = 15 * time.Minute // such a check asks Neutron about every server
+	checkServersLimit = 30 * time.Minute
 
-	// earlyCheckPause is the least pause before an early check, as a multiple of the last check's duration.
-	earlyCheckPause = 20
+	// The pause before an early check is a multiple of the last check's duration, so that Nova is idle most of the
+	// time. It is shorter after a change that an operator may be waiting to see.
+	urgentCheckPause, earlyCheckPause = 2, 20
+	// minEarlyPause is the least pause after a check that has failed, or if only attachments have changed.
+	minEarlyPause = 20 * time.Second
+	// inputsPause times the duration of [serverCheckInputsOf] is the pause after it, in a large deployment.
+	inputsPause = 100
 )
 
 // serverCheck regularly finds out which instances could not be recovered after a forced failover. It keeps the
@@ -44,8 +51,8 @@ type serverFindings struct {
 
 	unselected []string // see [unselectedServers]
 
-	isAnswered bool   // Nova has listed its servers
-	distrusts  uint64 // see [instances.Distrusts]; as of the start of the check
+	hasFailed bool   // the plans may be those of an earlier check
+	distrusts uint64 // see [instances.Distrusts]; as of the start of the check
 }
 
 type plannedFailover struct {
@@ -53,10 +60,13 @@ type plannedFailover struct {
 	epoch           uint64
 }
 
-// current returns the last result, or nil if it rests on an inventory that the node has distrusted since.
+// current returns the last result, without what rests on an inventory that the node has distrusted since. It may be nil.
 func (c *serverCheck) current() *serverFindings {
 	found := c.found.Load()
-	if found != nil && found.isAnswered && found.distrusts != instances.Distrusts(c.nova) {
+	if found != nil && found.distrusts != instances.Distrusts(c.nova) {
+		if found.hasFailed { // the alert must last
+			return &serverFindings{metrics: found.metrics}
+		}
 		return nil
 	}
 	return found
@@ -92,83 +102,114 @@ func (c *serverCheck) Collect(out chan<- prometheus.Metric) {
 
 // Run checks at intervals until ctx ends. It checks early once the last result is outdated.
 func (c *serverCheck) Run(ctx context.Context) error {
-	var began, ended time.Time
-	var checkedInputs string
-	var checkedDistrusts uint64
-	for ticks.Sleep(ctx, checkServersTick) == nil {
+	var checked serverCheckInputs
+	var renewedAt, endedAt time.Time
+	var took time.Duration
+	for wait := firstServerCheck; ticks.Sleep(ctx, wait) == nil; {
 		if c.nova == nil {
+			wait = checkServersEvery
 			continue
 		}
 
-		// Changed inputs shorten the pause, but a slow check still leaves Nova idle most of the time.
-		inputs := serverCheckInputs(c.state())
-		distrusts := instances.Distrusts(c.nova)
+		began := time.Now()
+		state := c.state()
+		inputs := serverCheckInputsOf(state, c.nova)
+		last := c.found.Load()
+		isUrgent := last != nil && !last.hasFailed && (inputs.urgent != checked.urgent || last.isOutdated(state))
+		wait = max(checkServersTick, inputsPause*time.Since(began))
+
+		// Decide whether a check is due.
 		pause := checkServersEvery
-		if inputs != checkedInputs || distrusts != checkedDistrusts {
-			pause = min(pause, earlyCheckPause*ended.Sub(began))
+		switch {
+		case isUrgent:
+			pause = urgentCheckPause * took
+		case last != nil && last.hasFailed:
+			pause = max(minEarlyPause, urgentCheckPause*took)
+		case inputs != checked:
+			pause = max(minEarlyPause, earlyCheckPause*took)
 		}
-		if time.Since(ended) < pause {
+		renews := time.Since(renewedAt) >= checkServersEvery
+		if !renews && time.Since(endedAt) < pause {
 			continue
 		}
 
-		began = time.Now()
-		c.found.Store(c.check(ctx))
-		ended = time.Now()
-		checkedInputs = inputs
-		checkedDistrusts = distrusts
+		ask := instances.AskPatiently
+		if renews {
+			ask = instances.AskAndRenew
+		}
+		c.found.Store(c.check(ctx, state, ask))
+		checked = inputs
+		endedAt = time.Now()
+		took = endedAt.Sub(began)
+		if renews {
+			renewedAt = endedAt
+		}
 	}
 	return nil
 }
 
-// serverCheckInputs returns a digest that changes with a failover, a run, the protection of Nova's disks,
-// or the number of complete attachments.
-func serverCheckInputs(state *fsm.State) string {
+func (f *serverFindings) isOutdated(state *fsm.State) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(f.plans)), func(p instances.Plan) bool { return p.IsOutdated(state) })
+}
+
+// serverCheckInputs sums up what can change the result of a check.
+type serverCheckInputs struct {
+	urgent   string // a digest of the failovers, the runs, the protection of Nova's disks, and the trust in the inventory
+	attached int    // the number of complete attachments
+}
+
+func serverCheckInputsOf(state *fsm.State, nova instances.Compute) (inputs serverCheckInputs) {
 	digest := sha256.New()
+	_, _ = fmt.Fprintln(digest, instances.Distrusts(nova))
 	for cl := range state.Clusters() {
 		run, _ := state.OpenRun(cl.Name)
-		_, _ = fmt.Fprintln(digest, cl.Name, cl.Epoch, run.ID, run.State, state.IsReprotected(cl.Name))
+		_, _ = fmt.Fprintln(digest, cl.Name, cl.Epoch, run.ID, run.State, state.IsReprotected(cl.Name), state.BackendIDs(cl.Name))
+		for member := range state.Members(cl.Name) {
+			_, _ = fmt.Fprintln(digest, member.Node)
+		}
 	}
 	for v := range state.Disks() {
 		_, _ = fmt.Fprintln(digest, v.ID, v.Disk.Owner.Stage, v.Disk.Owner.Generation)
 	}
-	attached := 0
+	inputs.urgent = string(digest.Sum(nil))
+
 	for a := range state.EveryAttachment(0) {
 		if a.Status == fsm.AttachAttached {
-			attached++
+			inputs.attached++
 		}
 	}
-	_, _ = fmt.Fprintln(digest, attached)
-	return string(digest.Sum(nil))
+	return inputs
 }
 
 // check makes a dry run of instance recovery for each target of this node's clusters. It skips a cluster whose run
-// is in progress, so as not to compete with the run for Nova.
-func (c *serverCheck) check(ctx context.Context) *serverFindings {
-	found := &serverFindings{plans: map[plannedFailover]instances.Plan{}, distrusts: instances.Distrusts(c.nova)}
+// is in progress, so as not to compete with the run for Nova. Without a new plan, it keeps the last one.
+func (c *serverCheck) check(ctx context.Context, state *fsm.State, askNova func(context.Context, instances.Compute) (*instances.Survey, error)) *serverFindings {
+	found := &serverFindings{plans: map[plannedFailover]instances.Plan{}, distrusts: instances.Distrusts(c.nova), unselected: c.lastUnselected()}
 	ctx, cancel := context.WithTimeout(ctx, checkServersLimit)
 	defer cancel()
 
 	// All clusters and targets share one survey of Nova, which is made when the first of them needs it.
-	state := c.state()
 	ask := sync.OnceValues(func() (*instances.Survey, error) {
-		survey, err := instances.AskAndRenew(ctx, c.nova)
+		survey, err := askNova(ctx, c.nova)
 		if err == nil {
-			found.isAnswered = true
 			found.unselected = unselectedServers(survey, state)
 		}
 		return survey, err
 	})
 
 	for cl := range state.Clusters() {
-		member := slices.ContainsFunc(slices.Collect(state.Members(cl.Name)), func(s fsm.Service) bool { return s.Node == c.node })
-		if run, _ := state.OpenRun(cl.Name); !member || run.State == fsm.RunRunning {
+		if !slices.ContainsFunc(slices.Collect(state.Members(cl.Name)), func(s fsm.Service) bool { return s.Node == c.node }) {
 			continue
 		}
+		run, _ := state.OpenRun(cl.Name)
 		for _, target := range state.BackendIDs(cl.Name) {
-			if target != cl.ActiveBackendID {
-				plan, metrics := c.judge(ctx, ask, state, instances.Question{Cluster: cl.Name, Target: target, Forced: true, SiteLost: true})
-				found.plans[plannedFailover{cl.Name, target, cl.Epoch}] = plan
-				found.metrics = append(found.metrics, metrics...)
+			if target == cl.ActiveBackendID {
+				continue
+			}
+			key := plannedFailover{cl.Name, target, cl.Epoch}
+			found.plans[key] = c.lastPlan(&cl, target)
+			if run.State != fsm.RunRunning {
+				c.judge(ctx, ask, state, key, found)
 			}
 		}
 	}
@@ -185,8 +226,9 @@ func unselectedServers(survey *instances.Survey, state *fsm.State) (ids []string
 	return ids
 }
 
-func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, error), state *fsm.State, q instances.Question) (instances.Plan, []prometheus.Metric) {
-	labels := []string{"cluster", q.Cluster, "backend_id", q.Target}
+// judge adds one plan and its metrics to the findings.
+func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, error), state *fsm.State, key plannedFailover, found *serverFindings) {
+	labels := []string{"cluster", key.cluster, "backend_id", key.target}
 	checkFailed := func(value float64) prometheus.Metric {
 		return metric.Sample("lockstep_servers_check_failed", "1 if the last check got no answer from Nova.", value, labels...)
 	}
@@ -194,14 +236,17 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, 
 	var plan instances.Plan
 	survey, err := ask()
 	if err == nil {
-		plan, err = survey.Look(ctx, state, q)
+		plan, err = survey.Look(ctx, state, instances.Question{Cluster: key.cluster, Target: key.target, Forced: true, SiteLost: true})
 	}
 	if err != nil {
-		c.logger.Warn("servers not checked", "cluster", q.Cluster, "error", err)
-		return instances.Plan{}, []prometheus.Metric{checkFailed(1)}
+		c.logger.Warn("servers not checked", "cluster", key.cluster, "error", err)
+		found.hasFailed = true
+		found.metrics = append(found.metrics, checkFailed(1))
+		return
 	}
 
-	return plan, []prometheus.Metric{
+	found.plans[key] = plan
+	found.metrics = append(found.metrics,
 		checkFailed(0),
 		metric.Sample("lockstep_servers_checked", "Instances that use volumes of the cluster.",
 			float64(len(plan.Servers)), labels...),
@@ -209,5 +254,5 @@ func (c *serverCheck) judge(ctx context.Context, ask func() (*instances.Survey, 
 			float64(plan.Count(instances.Blocked)), labels...),
 		metric.Sample("lockstep_servers_unknown", "Instances for which it is unknown whether they could be recovered.",
 			float64(plan.Count(instances.Unknown)), labels...),
-	}
+	)
 }

@@ -55,9 +55,9 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 		for _, id := range []string{"web", "db", "cache"} {
 			must(commit(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: host, ProjectID: "p", Size: 1, Replicated: id != "cache"}}))
 			must(commit(fsm.EndOperation{Operation: state.Owed(host, 1)[0].ID, Host: host, Epoch: 1}))
-			inputs := serverCheckInputs(state)
+			inputs := serverCheckInputsOf(state, nova)
 			must(nova.Add(instances.Server{ID: id, Host: "c1", State: instances.Active, LocalDisk: id == "cache", Volumes: []string{id}}))
-			if serverCheckInputs(state) == inputs {
+			if serverCheckInputsOf(state, nova) == inputs {
 				t.Error("a new attachment does not bring the check forward")
 			}
 		}
@@ -86,13 +86,16 @@ func TestServersAreCheckedOnOrdinaryDays(t *testing.T) {
 				t.Errorf("got %q, want %q", got.String(), want)
 			}
 			cl, _ := state.Cluster("prod@files")
-			if plan := check.lastPlan(&cl, "b"); (len(plan.Servers) == 3) != strings.Contains(want, "checked") {
+			if plan := check.lastPlan(&cl, "b"); (len(plan.Servers) == 3) != (want != "") {
 				t.Errorf("with %q, the last plan has %d instances", want, len(plan.Servers))
 			}
-			if got := strings.Join(check.lastUnselected(), " "); (got == "batch") != strings.Contains(want, "checked") {
+			if got := strings.Join(check.lastUnselected(), " "); (got == "batch") != (want != "") {
 				t.Errorf("with %q, the unselected instances are %q", want, got)
 			}
-			time.Sleep(checkServersEvery)
+			time.Sleep(checkServersEvery - time.Minute)
+			if want != "" {
+				time.Sleep(checkServersLimit + checkServersEvery)
+			}
 		}
 	})
 }
@@ -107,13 +110,16 @@ type slowNova struct {
 
 func (n *slowNova) Servers(ctx context.Context, since time.Time) ([]instances.Server, time.Time, error) {
 	n.lists.Add(1)
-	time.Sleep(n.takes)
+	select {
+	case <-ctx.Done():
+	case <-time.After(n.takes):
+	}
 	return n.Nova.Servers(ctx, since)
 }
 
-func TestServersAreCheckedEarlyAfterAChangeIfNovaIsQuick(t *testing.T) {
+func TestServersAreCheckedAtOnceAfterAChangeUnlessNovaNeedsARest(t *testing.T) {
 	t.Parallel()
-	for takes, want := range map[time.Duration]int64{time.Second: 2, 30 * time.Second: 1} {
+	for takes, want := range map[time.Duration]int64{time.Second: 2, 30 * time.Second: 2, 3 * time.Minute: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			const host = "n1@ceph"
 			var current atomic.Pointer[fsm.State]
@@ -143,7 +149,7 @@ func TestServersAreCheckedEarlyAfterAChangeIfNovaIsQuick(t *testing.T) {
 				Host: host, Epoch: 1, Owner: fsm.DiskOwner{ID: "web", Host: "c1", Stage: fsm.DisksReplicated},
 				Disks: []fsm.FoundDisk{{ID: "root", Name: "web_disk", Size: 1, Replicated: true}},
 			})
-			time.Sleep(4 * time.Minute)
+			time.Sleep(2 * time.Second)
 			if got := nova.lists.Load(); got != want {
 				t.Errorf("a Nova that needs %v has listed its servers %d times, want %d", takes, got, want)
 			}
@@ -175,7 +181,11 @@ func TestACheckKeepsNoResultFromADistrustedInventory(t *testing.T) {
 			}
 		}
 		nova := inventoriedNova{Nova: novatest.New(nil, "c1")}
+		if err := nova.Add(instances.Server{ID: "older", Host: "c1", State: instances.Active, UpdatedAt: "1998"}); err != nil {
+			t.Fatal(err)
+		}
 		empty := nova.CopyDatabase()
+		nova.Edit("older", func(g *novatest.Guest) { g.UpdatedAt = "1999" })
 		if err := nova.Add(instances.Server{ID: "batch", Host: "c1", State: instances.Active, LocalDisk: true}); err != nil {
 			t.Fatal(err)
 		}
@@ -183,17 +193,19 @@ func TestACheckKeepsNoResultFromADistrustedInventory(t *testing.T) {
 		go nova.inventory.Run(t.Context())
 		check := &serverCheck{node: "n1", nova: nova, state: func() *fsm.State { return state }, logger: hclog.NewNullLogger()}
 		go func() { _ = check.Run(t.Context()) }()
-		time.Sleep(checkServersTick + time.Second)
+		time.Sleep(firstServerCheck + checkServersTick/2)
 		if got := check.lastUnselected(); len(got) != 1 {
 			t.Fatalf("the first check has found %q", got)
 		}
 
 		nova.RestoreDatabase(empty)
-		time.Sleep(checkServersTick / 2)
+		if _, err := instances.ListServers(t.Context(), nova); err != nil {
+			t.Fatal(err)
+		}
 		if found := check.current(); found != nil {
 			t.Errorf("the check has kept %+v", found)
 		}
-		time.Sleep(checkServersTick)
+		time.Sleep(time.Minute)
 		if found := check.current(); found == nil || len(found.unselected) > 0 {
 			t.Errorf("the next check has found %+v", found)
 		}

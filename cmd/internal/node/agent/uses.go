@@ -17,24 +17,36 @@ import (
 
 const (
 	confirmUsesTick  = time.Second
-	confirmUsesPause = 30 * time.Second // after each round, because a list of all servers is much work for Nova
-	confirmUsesLimit = 30 * time.Minute
+	confirmUsesLimit = time.Hour
+
+	// The pause after a round doubles between these limits while Nova answers, because its lists are much work.
+	firstConfirmUsesPause, maxConfirmUsesPause = 30 * time.Second, 15 * time.Minute
 )
 
 // confirmUses returns the part with which the leader asks Nova about unconfirmed volumes.
 func confirmUses(process *raftnode.Process, nova instances.Compute, logger hclog.Logger) func(context.Context) error {
 	return func(ctx context.Context) error {
+		rounds := 0
 		for ticks.Sleep(ctx, confirmUsesTick) == nil {
 			state := process.Applied()
 			if !process.Leads() || !isAnyUseInDoubt(state) {
+				rounds = 0
 				continue
 			}
-			if err := reportUses(ctx, process, nova, state); err != nil {
+
+			began := time.Now()
+			err := reportUses(ctx, process, nova, state)
+			if err != nil {
 				logger.Warn("unconfirmed volumes stay closed", "error", err)
 			} else {
 				logger.Info("attachments compared with Nova")
 			}
-			_ = ticks.Sleep(ctx, confirmUsesPause) // the loop notices the end of ctx
+
+			pause := ticks.Backoff(firstConfirmUsesPause, maxConfirmUsesPause, rounds)
+			if err == nil || errors.Is(err, instances.ErrIncomplete) {
+				rounds++
+			}
+			_ = ticks.Sleep(ctx, max(pause, time.Since(began))) // the loop notices the end of ctx
 		}
 		return nil
 	}

@@ -138,7 +138,7 @@ func (r *round) read(ctx context.Context) error {
 // listInstances updates r.instances.
 func (r *round) listInstances(ctx context.Context) error {
 	listed, err := instances.ListServers(ctx, r.Nova, instances.SelectingProperties(r.state)...)
-	if err != nil && !errors.Is(err, instances.ErrCellDown) {
+	if err != nil && !errors.Is(err, instances.ErrIncomplete) {
 		return err
 	}
 	r.instances = make(map[string]instances.Server, len(listed))
