@@ -24,6 +24,8 @@ type program struct {
 	name    string
 	path    string                  // from the folder of the programs
 	options func(dir string) []byte // for the clusters in a folder
+
+	nodeConfig string // more keys for the nodes that run it
 }
 
 const secretUUID = "4f0f0c5e-6c9f-4c3b-8a53-0a5d4e0d7c11"

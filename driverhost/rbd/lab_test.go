@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 	case os.Getenv(executorEnv) != "":
 		err = execute(context.Background())
 	case os.Getenv(serverEnv) != "":
-		err = keepWriting(os.Getenv(serverEnv), os.Args[1])
+		err = keepWriting(os.Getenv(serverEnv), os.Args[1], os.Args[2])
 	case os.Getenv(sequenceWriterEnv) != "":
 		err = writeSequence(os.Getenv(sequenceWriterEnv), os.Args[1], os.Args[2], os.Args[3])
 	case asked:

@@ -88,7 +88,8 @@ backends:
     driver: %[6]s
     targets: [site-b]
     options: %[7]s
-`, name, data, host, network, clusterName, l.path(driver.path), driver.options(l.dir), size)
+%[9]s
+`, name, data, host, network, clusterName, l.path(driver.path), driver.options(l.dir), size, driver.nodeConfig)
 		if err := os.WriteFile(filepath.Join(data, name+".yaml"), []byte(config), 0o600); err != nil {
 			l.Fatal(err)
 		}

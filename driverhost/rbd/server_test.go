@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	ceph "github.com/ceph/go-ceph/rbd"
@@ -20,7 +21,7 @@ import (
 )
 
 // serverEnv makes the test binary a server that writes to an image. It holds the directory
-// of the site, and the first argument is POOL/IMAGE.
+// of the site, and the arguments are POOL/IMAGE and the pause between writes.
 const serverEnv = "LOCKSTEP_TEST_SERVER"
 
 // server is a client that has an image open all the time, and keeps writing to it. It is a
@@ -36,8 +37,14 @@ type server struct {
 // server starts one, and waits for its first write.
 func (l *lab) server(site string, v driverhost.Volume) *server {
 	l.Helper()
-	cmd := exec.CommandContext(l.Context(), os.Args[0], poolOf(v)+"/"+imageName(v))
+	return l.serverWithPace(site, v, 10*time.Millisecond) // a faster one would keep a small machine from the failover
+}
+
+func (l *lab) serverWithPace(site string, v driverhost.Volume, pace time.Duration) *server {
+	l.Helper()
+	cmd := exec.CommandContext(l.Context(), os.Args[0], poolOf(v)+"/"+imageName(v), pace.String())
 	cmd.Env, cmd.Stderr = append(os.Environ(), serverEnv+"="+filepath.Join(l.dir, site)), os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
@@ -69,7 +76,11 @@ func (l *lab) server(site string, v driverhost.Volume) *server {
 
 // keepWriting writes behind what the tests write and compare, until a write fails. It prints
 // when each acknowledged write began.
-func keepWriting(site, path string) error {
+func keepWriting(site, path, paceText string) error {
+	pace, err := time.ParseDuration(paceText)
+	if err != nil {
+		return err
+	}
 	conn, _, err := connect(site)
 	if err != nil {
 		return err
@@ -84,7 +95,7 @@ func keepWriting(site, path string) error {
 		return err
 	}
 	for {
-		time.Sleep(10 * time.Millisecond) // or it would keep a small machine from the failover
+		time.Sleep(pace)
 		begin := time.Now()
 		if _, err := image.WriteAt([]byte(begin.String()), 2*written); err != nil {
 			return err

@@ -70,6 +70,12 @@ ceph-busy-small: ceph-programs ## The same with 12 images and one seed; with SUI
 	for mode in $(MODES); do for suite in $(or $(SUITES),''); do \
 		$${suite:+scripts/testenv/debian-run $$suite-ceph} $(SMALLBUSY) -busy.mode=$$mode $(BUSY); done; done
 
+#step 625 ceph-harmless; all: ceph-harmless SUITES=forky; limit: 1h
+.PHONY: ceph-harmless
+ceph-harmless: ceph-programs ## All background work beside writing guests, through stalls and kills; in each of MODES, and with SUITES=forky on Ceph 20
+	for mode in $(MODES); do for suite in $(or $(SUITES),''); do \
+		$${suite:+scripts/testenv/debian-run $$suite-ceph} $(TESTBUSY) -test.run=BackgroundWorkIsHarmless -harmless -busy.mode=$$mode $(BUSY); done; done
+
 .PHONY: ceph-points
 ceph-points: ceph-programs ## What recovery points cost a writer and a forced failover, at Ceph's default timings; in each of MODES
 	set -e; for mode in $(MODES); do for bench in 'Point(Stall|Throughput)' PointFailover; do \
