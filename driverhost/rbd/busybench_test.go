@@ -178,24 +178,35 @@ func (b *busyLab) requestRate(what string) float64 {
 }
 
 // requestCounters returns librados's count of OSD requests for each admin socket of the drivers.
-func (b *busyLab) requestCounters() map[string]int {
-	sockets, err := filepath.Glob(filepath.Join(b.dir, "?", "run", "client.lockstep.*.asok"))
-	b.check(err)
+func (l *lab) requestCounters() map[string]int {
+	sockets, err := filepath.Glob(filepath.Join(l.dir, "?", "run", "client.lockstep.*.asok"))
+	l.check(err)
 	counters := map[string]int{}
 	for _, socket := range sockets {
-		conn, err := (&net.Dialer{}).DialContext(b.Context(), "unix", socket)
+		conn, err := (&net.Dialer{}).DialContext(l.Context(), "unix", socket)
 		if errors.Is(err, syscall.ECONNREFUSED) { // left by a driver that has ended
 			continue
 		}
-		b.check(err)
+		l.check(err)
 		_, err = conn.Write([]byte(`{"prefix": "perf dump", "logger": "objecter"}` + "\x00"))
-		b.check(err)
+		l.check(err)
 		var length uint32
-		b.check(binary.Read(conn, binary.BigEndian, &length))
+		l.check(binary.Read(conn, binary.BigEndian, &length))
 		var dump struct{ Objecter struct{ Op int } }
-		b.check(json.NewDecoder(conn).Decode(&dump))
-		b.check(conn.Close())
+		l.check(json.NewDecoder(conn).Decode(&dump))
+		l.check(conn.Close())
 		counters[socket] = dump.Objecter.Op
 	}
 	return counters
+}
+
+// separateAdminSockets gives each later connection of a driver its own socket, so that requestCounters misses none.
+func (l *lab) separateAdminSockets() {
+	for _, site := range poolsOf {
+		path := filepath.Join(l.dir, site, "ceph.conf")
+		conf, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
+		l.check(err)
+		_, err = conf.WriteString("[client.lockstep]\nadmin_socket = $run_dir/$name.$pid.$cctid.asok\n")
+		l.check(errors.Join(err, conf.Close()))
+	}
 }

@@ -103,14 +103,7 @@ func startDefaultPair(tb testing.TB) *lab {
 		return err
 	})
 
-	// Each connection of a driver gets an admin socket of its own, so that requestCounters misses none.
-	for _, site := range poolsOf {
-		path := filepath.Join(dir, site, "ceph.conf")
-		conf, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
-		l.check(err)
-		_, err = conf.WriteString("[client.lockstep]\nadmin_socket = $run_dir/$name.$pid.$cctid.asok\n")
-		l.check(errors.Join(err, conf.Close()))
-	}
+	l.separateAdminSockets()
 	return l
 }
 

@@ -8,10 +8,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
-
-	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/internal/cephcost"
@@ -76,20 +75,29 @@ type comparison struct {
 // errNoReplica means that the two images are not a source and its replica.
 var errNoReplica = errors.New("the image at the target is not its replica")
 
+var errInFirstCopy = fmt.Errorf("its first %w: it lacks the metadata %s", replica.ErrIncomplete, completeKey)
+
 // compareImage calls do with the comparison of an image at one site with its replica at another.
+func compareImage[T any](ctx context.Context, from, to *site, name string, do func(*comparison) (T, error)) (T, error) {
+	return compareSites(ctx, from, to, func(source, target *pool, writing sync.Locker) (result T, err error) {
+		c, err := newComparison(source, target, name)
+		if err != nil {
+			return result, err
+		}
+		c.writing = writing
+		return do(c)
+	})
+}
+
+// compareSites calls do with the pools of two sites, and with the lock for [comparison].writing.
 //
 // It returns as soon as ctx ends, because a request to a lost source cannot be cancelled, and must
 // not delay a failover. It waits only for a write to the replica, and no further write begins.
-func compareImage[T any](ctx context.Context, from, to *site, name string, do func(*comparison) (T, error)) (T, error) {
+func compareSites[T any](ctx context.Context, from, to *site, do func(source, target *pool, writing sync.Locker) (T, error)) (T, error) {
 	var writing sync.Mutex
 	result, err := runCancellable(ctx, func() (result T, err error) {
 		err = withBothPools(ctx, from, to, func(source, target *pool) error {
-			c, err := newComparison(source, target, name)
-			if err != nil {
-				return err
-			}
-			c.writing = &writing
-			result, err = do(c)
+			result, err = do(source, target, &writing)
 			return err
 		})
 		return result, err
@@ -100,55 +108,61 @@ func compareImage[T any](ctx context.Context, from, to *site, name string, do fu
 }
 
 func newComparison(from, to *pool, name string) (*comparison, error) {
-	if from.identity == to.identity { // an image would always equal itself
+	replicated, err := to.copyNamed(name)
+	if err != nil {
+		return nil, err
+	}
+	return newComparisonWith(from, replicated, name)
+}
+
+// newComparisonWith is [newComparison] for a caller that has read the replica's header.
+func newComparisonWith(from *pool, replicated imageCopy, name string) (*comparison, error) {
+	if from.identity == replicated.p.identity { // an image would always equal itself
 		return nil, errNoReplica
 	}
-	c := &comparison{name: name, maxWork: math.MaxInt64}
-
-	// Describe the source.
-	var globalID string
-	err := from.viewImage(name, func(image *rbd.Image) error {
-		info, err := image.GetMirrorImageInfo()
-		if err != nil {
-			return err
-		}
-		globalID = info.GlobalID
-		if c.mode, err = modeOf(image); err != nil {
-			return err
-		}
-		snapshots, err := image.GetSnapshotNames()
-		if err != nil {
-			return err
-		}
-		c.hasDeferred = slices.ContainsFunc(snapshots, isDeferred)
-		c.source, err = from.copyOf(image)
-		return err
-	})
+	source, err := from.copyNamed(name)
 	if err != nil {
 		return nil, err
 	}
+	c := &comparison{name: name, source: source, replica: replicated, maxWork: math.MaxInt64}
+	c.hasDeferred = slices.ContainsFunc(source.header.Snapshots, func(s cls.Snapshot) bool { return strings.HasPrefix(s.Name, deferredPrefix) })
 
-	// Describe the replica, which must be a complete copy of that very image.
-	err = to.viewImage(name, func(image *rbd.Image) error {
-		info, err := image.GetMirrorImageInfo()
-		if err != nil {
-			return err
-		}
-		if c.mode == "" || info.Primary || info.State != rbd.MirrorImageEnabled || info.GlobalID != globalID {
-			return errNoReplica
-		}
-		if err := checkComplete(image, true); err != nil {
-			return err
-		}
-		c.replica, err = to.copyOf(image)
-		return err
-	})
-	if err != nil {
+	// The replica must be a complete copy of that very image.
+	if c.mode, err = replicated.modeAsReplicaOf(source); err != nil {
 		return nil, err
+	}
+	if _, isComplete := replicated.header.Metadata[completeKey]; !isComplete {
+		return nil, errInFirstCopy
 	}
 
 	c.record, err = loadComparisonRecord(c.source, c.replica)
 	return c, err
+}
+
+// modeAsReplicaOf returns how the image mirrors a source, or [errNoReplica].
+func (c imageCopy) modeAsReplicaOf(source imageCopy) (Mirroring, error) {
+	original, err := source.p.classes().Mirroring(source.id)
+	if err != nil {
+		return "", err
+	}
+	own, err := c.p.classes().Mirroring(c.id)
+	if err != nil {
+		return "", err
+	}
+	if !original.Enabled || own != original {
+		return "", errNoReplica
+	}
+
+	isPrimary, err := c.p.classes().IsPrimary(c.header, own)
+	switch {
+	case err != nil:
+		return "", err
+	case isPrimary:
+		return "", errNoReplica
+	case own.Journal:
+		return Journal, nil
+	}
+	return Snapshot, nil
 }
 
 // selection returns the next objects to compare from first on, and where the next selection begins.

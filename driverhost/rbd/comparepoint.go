@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/ceph/go-ceph/rbd"
 
@@ -22,8 +21,8 @@ var errCopying = errors.New("rbd-mirror is changing the replica: try again")
 type imageCopy struct {
 	p       *pool
 	id      string
-	created time.Time
 	objects native.Objects // of the image itself
+	header  cls.Image      // as it was first read; may be empty
 	demoted bool           // only for a source: no client writes to it, and its replica has all its writes
 }
 
@@ -32,24 +31,50 @@ func (p *pool) copyOf(image *rbd.Image) (imageCopy, error) {
 	if err != nil {
 		return imageCopy{}, err
 	}
-	created, err := image.GetCreateTimestamp()
+	return p.copyWithID(id)
+}
+
+// copyNamed reads an image's header in three requests. librbd needs 15 to open the image.
+func (p *pool) copyNamed(name string) (imageCopy, error) {
+	id, err := p.classes().ImageID(name)
+	if err != nil {
+		return imageCopy{}, fmt.Errorf("open %s: %w", name, err)
+	}
+	return p.copyWithID(id)
+}
+
+func (p *pool) copyWithID(id string) (imageCopy, error) {
+	header, err := p.classes().Image(id)
 	if err != nil {
 		return imageCopy{}, err
 	}
-	objects := native.Objects{IO: p.io, Snapshot: cls.Head}
-	if objects.Prefix, err = p.classes().ObjectPrefix(id); err != nil {
-		return imageCopy{}, err
-	}
-	if objects.Pool, err = p.classes().DataPool(id); err != nil {
-		return imageCopy{}, err
-	}
+	objects := native.Objects{IO: p.io, Pool: header.DataPool, Prefix: header.Prefix, Snapshot: cls.Head}
 	if objects.Pool < 0 {
 		objects.Pool = p.io.GetPoolID()
 	}
-	return imageCopy{p: p, id: id, created: time.Unix(created.Sec, created.Nsec), objects: objects}, nil
+	return imageCopy{p: p, id: id, objects: objects, header: header}, nil
 }
 
-func (c imageCopy) snapshots() ([]cls.Snapshot, error) { return c.p.classes().Snapshots(c.id) }
+// snapshots returns the image's present snapshots.
+func (c imageCopy) snapshots() ([]cls.Snapshot, error) {
+	return c.p.classes().Snapshots(c.id, c.header.Snapshots...)
+}
+
+// layoutAt returns the layout of a snapshot, or the present one of [cls.Head].
+func (c imageCopy) layoutAt(snapshot uint64) (cls.Layout, error) {
+	if c.header.HasSnapshot(snapshot) {
+		return c.header.Layout(snapshot), nil
+	}
+	return c.p.classes().Layout(c.id, snapshot)
+}
+
+// objectMapAt returns the object map of a snapshot, or of [cls.Head].
+func (c imageCopy) objectMapAt(snapshot uint64) (cls.ObjectMap, error) {
+	if c.header.HasSnapshot(snapshot) {
+		return c.p.classes().ObjectMapOf(c.header, snapshot)
+	}
+	return c.p.classes().ObjectMap(c.id, snapshot)
+}
 
 // objectsAt returns the objects of a snapshot, or of [cls.Head].
 func (c imageCopy) objectsAt(snapshot uint64) native.Objects {
@@ -67,11 +92,11 @@ type content struct {
 }
 
 func (c imageCopy) contentAt(snapshot uint64) (content, error) {
-	layout, err := c.p.classes().Layout(c.id, snapshot)
+	layout, err := c.layoutAt(snapshot)
 	if err != nil {
 		return content{}, err
 	}
-	objectMap, err := c.p.classes().ObjectMap(c.id, snapshot)
+	objectMap, err := c.objectMapAt(snapshot)
 	return content{Objects: c.objectsAt(snapshot), Layout: layout, objectMap: objectMap}, err
 }
 

@@ -72,12 +72,12 @@ func loadComparisonRecord(source, replica imageCopy) (*comparisonRecord, error) 
 // loadDemotion also notices a failover by hand, or by a release that compared nothing, and recorded nothing. It may
 // have promoted a damaged replica. The original image is then the replica, and is the older of the two.
 func (r *comparisonRecord) loadDemotion() error {
-	stored, err := r.replica.readKey(demotionKey)
-	if err != nil {
-		return err
-	}
-	if stored == nil && r.replica.created.Before(r.source.created) {
-		if err := r.replica.noteUnverifiedDemotion(); err != nil {
+	if r.replica.header.Created.Before(r.source.header.Created) {
+		stored, err := r.replica.readKey(demotionKey)
+		if err == nil && stored == nil {
+			err = r.replica.noteUnverifiedDemotion()
+		}
+		if err != nil {
 			return err
 		}
 	}

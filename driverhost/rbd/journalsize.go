@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ceph/go-ceph/rados"
+
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
@@ -84,32 +86,16 @@ func (j *journalSizes) total() *uint64 {
 }
 
 // journalBytes estimates the size of an image's journal.
-func (p *pool) journalBytes(imageID string) (uint64, error) {
-	header, err := p.omapValues(cls.JournalHeader(imageID), cls.JournalLayoutKeys())
-	if err != nil {
-		return 0, err
-	}
-	layout, err := cls.DecodeJournalLayout(header)
-	if err != nil {
-		return 0, err
-	}
-
-	io := p.io
-	if layout.PoolID >= 0 && layout.PoolID != p.io.GetPoolID() {
-		name, err := p.conn.GetPoolByID(layout.PoolID)
-		if err != nil {
-			return 0, err
+func (p *pool) journalBytes(imageID string) (bytes uint64, err error) {
+	err = p.withJournalObjects(imageID, func(io *rados.IOContext, layout cls.JournalLayout) error {
+		newest, err := io.Stat(layout.NewestObject(p.io.GetPoolID(), imageID))
+		if err != nil && cephCode(err) != codeNotFound {
+			return err
 		}
-		if io, err = p.conn.OpenIOContext(name); err != nil {
-			return 0, err
-		}
-		defer io.Destroy()
-	}
-	newest, err := io.Stat(layout.NewestObject(p.io.GetPoolID(), imageID))
-	if err != nil && cephCode(err) != codeNotFound {
-		return 0, err
-	}
-	return layout.Bytes(newest.Size), nil
+		bytes = layout.Bytes(newest.Size)
+		return nil
+	})
+	return bytes, err
 }
 
 // journalStats returns one entry for the journals of a site. It returns none if the site has no

@@ -24,6 +24,7 @@ type connectionKind int
 const (
 	standardConnection connectionKind = iota
 	breakingConnection                // the only one that may break the lock of a client, or blocklist it
+	snapshotConnection                // gives up on the monitors soon, see [limitMonitorWait]
 	connectionKinds
 )
 

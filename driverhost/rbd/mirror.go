@@ -109,8 +109,16 @@ func (p *pool) readMirrorInfo(name string) (state rbd.MirrorImageInfo, err error
 // modeOf returns how an image is mirrored, or "" if it is not.
 func modeOf(image *rbd.Image) (Mirroring, error) {
 	info, err := image.GetMirrorImageInfo()
-	if err != nil || info.State != rbd.MirrorImageEnabled {
+	if err != nil {
 		return "", err
+	}
+	return modeWith(image, info)
+}
+
+// modeWith is [modeOf] for a caller that has read the image's mirroring.
+func modeWith(image *rbd.Image, info *rbd.MirrorImageInfo) (Mirroring, error) {
+	if info.State != rbd.MirrorImageEnabled {
+		return "", nil
 	}
 	mode, err := image.GetImageMirrorMode()
 	if mode == rbd.ImageMirrorModeSnapshot {

@@ -29,21 +29,22 @@ type imageHistory struct {
 	orphan uint64
 }
 
-func (p *pool) readHistory(image *rbd.Image) (h imageHistory, err error) {
-	if h.imageCopy, err = p.copyOf(image); err != nil {
-		return h, err
+func (p *pool) readHistory(image *rbd.Image) (imageHistory, error) {
+	c, err := p.copyOf(image)
+	if err != nil {
+		return imageHistory{}, err
 	}
-	if h.all, err = h.settledSnapshots(); err != nil {
-		return h, err
-	}
-	orphan, err := p.headerAttribute(image, orphanAttribute)
-	h.orphan, _ = strconv.ParseUint(orphan, 10, 64) // most images lack the attribute
-	if err != nil || !p.isNovaPool {
-		return h, err
-	}
-	rollback, err := metadataOrEmpty(image, rollbackKey)
+	return c.history()
+}
+
+// history completes what the image's header has told.
+func (c imageCopy) history() (imageHistory, error) {
+	h := imageHistory{imageCopy: c, all: c.header.Snapshots}
 	_, resizing := userSnapshot(h.all, resizeSnapshot)
-	h.rolledBack = rollback != "" || resizing
+	h.rolledBack = c.p.isNovaPool && (resizing || c.header.Metadata[rollbackKey] != "")
+
+	attributes, err := c.p.io.ListXattrs(cls.Header(c.id))
+	h.orphan, _ = strconv.ParseUint(string(attributes[orphanAttribute]), 10, 64) // most images lack the attribute
 	return h, err
 }
 
@@ -104,7 +105,7 @@ func (h imageHistory) readMaps(ctx context.Context, snapshots []cls.Snapshot, fi
 	}
 
 	for _, id := range append(ids, last) {
-		m, err := h.p.classes().ObjectMap(h.id, id)
+		m, err := h.objectMapAt(id)
 		switch {
 		case err == nil:
 			maps = append(maps, m)

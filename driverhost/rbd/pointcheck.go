@@ -9,8 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-
-	"github.com/ceph/go-ceph/rbd"
+	"sync"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
@@ -58,11 +57,25 @@ func (d *Driver) checkPointOf(ctx context.Context, req driverhost.PointRequest, 
 	}
 
 	name := owner.imageOf(v)
-	check, err := compareImage(ctx, home, target, name, func(c *comparison) (driverhost.PointCheck, error) {
-		if err := c.checkToken(req.Token); err != nil {
-			return driverhost.PointCheck{}, err
+	snapshot := pointSnapshot(req.ID)
+	check, err := compareSites(ctx, home, target, func(from, to *pool, writing sync.Locker) (check driverhost.PointCheck, err error) {
+		replicated, err := to.copyNamed(name)
+		if err != nil {
+			return check, err
 		}
-		return c.checkRecoveryPoint(ctx, pointSnapshot(req.ID))
+		if _, found := userSnapshot(replicated.header.Snapshots, snapshot); !found {
+			return from.checkAwaitedPoint(name, snapshot)
+		}
+
+		c, err := newComparisonWith(from, replicated, name)
+		if err != nil {
+			return check, err
+		}
+		c.writing = writing
+		if err := c.checkToken(req.Token); err != nil {
+			return check, err
+		}
+		return c.checkRecoveryPoint(ctx, snapshot)
 	})
 	switch {
 	case errors.Is(err, errCopying), errors.Is(err, errAwaitsRepair), errors.Is(err, replica.ErrIncomplete):
@@ -71,6 +84,19 @@ func (d *Driver) checkPointOf(ctx context.Context, req driverhost.PointRequest, 
 		return driverhost.PointCheck{}, fmt.Errorf("%s: %w", name, err)
 	}
 	return check, nil
+}
+
+// checkAwaitedPoint is the check of a point whose snapshot the replica lacks.
+func (p *pool) checkAwaitedPoint(name, snapshot string) (driverhost.PointCheck, error) {
+	source, err := p.copyNamed(name)
+	if _, found := userSnapshot(source.header.Snapshots, snapshot); err != nil || found {
+		return driverhost.PointCheck{}, err
+	}
+	return lacksSnapshot(name, snapshot), nil
+}
+
+func lacksSnapshot(name, snapshot string) driverhost.PointCheck {
+	return driverhost.PointCheck{Problem: fmt.Sprintf("%s has no snapshot %s", name, snapshot)}
 }
 
 // pointComparison compares the snapshot of a recovery point at both sites.
@@ -84,17 +110,17 @@ type pointComparison struct {
 }
 
 func (c *comparison) checkRecoveryPoint(ctx context.Context, snapshot string) (check driverhost.PointCheck, err error) {
-	pc := &pointComparison{comparison: c}
-	if err := pc.load(); err != nil {
-		return check, err
-	}
-	original, found := userSnapshot(pc.history.all, snapshot)
+	pc := &pointComparison{comparison: c, arrived: c.copiedSnapshots(c.replica.header.Snapshots)}
+	original, found := userSnapshot(c.source.header.Snapshots, snapshot)
 	if !found {
-		return driverhost.PointCheck{Problem: fmt.Sprintf("%s has no snapshot %s", c.name, snapshot)}, nil
+		return lacksSnapshot(c.name, snapshot), nil
 	}
 	copied, found := userSnapshot(pc.arrived, snapshot)
 	if !found {
 		return check, nil
+	}
+	if err := pc.load(); err != nil {
+		return check, err
 	}
 
 	key := c.record.pairKey(original.ID, copied.ID)
@@ -117,19 +143,10 @@ func (c *comparison) checkRecoveryPoint(ctx context.Context, snapshot string) (c
 	return driverhost.PointCheck{Usable: state.Next == volumeDone}, nil
 }
 
-func (pc *pointComparison) load() error {
-	err := pc.source.p.viewImage(pc.name, func(image *rbd.Image) (err error) {
-		pc.history, err = pc.source.p.readHistory(image)
-		return err
-	})
-	if err != nil {
+func (pc *pointComparison) load() (err error) {
+	if pc.history, err = pc.source.history(); err != nil {
 		return err
 	}
-	atReplica, err := pc.replica.settledSnapshots()
-	if err != nil {
-		return err
-	}
-	pc.arrived = pc.copiedSnapshots(atReplica)
 	pc.progress = map[string]snapshotProgress{}
 	return pc.replica.readJSON(pointsKey, &pc.progress)
 }

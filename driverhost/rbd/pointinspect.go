@@ -33,17 +33,6 @@ func (i pointImage) indexIn(req driverhost.PointRequest) int {
 	return slices.IndexFunc(req.Volumes, func(v driverhost.Volume) bool { return v.ID == i.volume.ID })
 }
 
-// inspect compares an image with a snapshot.
-func (i pointImage) inspect(ctx context.Context, snapshot string) (driverhost.PointVolume, error) {
-	result := driverhost.PointVolume{Missing: true, Changed: true}
-	err := i.viewPoint(snapshot, func(image *rbd.Image, history imageHistory, point cls.Snapshot) (err error) {
-		result.Missing = false
-		result.Changed, err = history.hasChangedSince(ctx, image, point)
-		return err
-	})
-	return result, err
-}
-
 // viewPoint opens the image read-only, and calls do if the image exists and has the snapshot.
 func (i pointImage) viewPoint(snapshot string, do func(*rbd.Image, imageHistory, cls.Snapshot) error) error {
 	id, err := i.p.imageID(i.name)
@@ -60,22 +49,4 @@ func (i pointImage) viewPoint(snapshot string, do func(*rbd.Image, imageHistory,
 		}
 		return nil
 	})
-}
-
-func (h imageHistory) hasChangedSince(ctx context.Context, image *rbd.Image, point cls.Snapshot) (changed bool, err error) {
-	// The journal of a dead client may have writes that the objects lack.
-	_, silent, err := lockOwnersNow(image)
-	if err != nil || len(silent) > 0 {
-		return true, err
-	}
-
-	since, err := h.changesSince(ctx, point.ID)
-	if err != nil {
-		return true, err
-	}
-	err = since.forEach(ctx, func([]changedObject) (bool, error) {
-		changed = true
-		return false, nil
-	})
-	return changed, err
 }

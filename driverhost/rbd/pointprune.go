@@ -7,13 +7,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
-	"github.com/ceph/go-ceph/rbd"
+	"github.com/ceph/go-ceph/rados"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 )
+
+// removalWithin is how long a guest may take to remove a snapshot. It needs a commit of the monitors.
+const removalWithin = 10 * time.Second
 
 // PrunePoints implements [driverhost.PointKeeper].
 func (d *Driver) PrunePoints(ctx context.Context, req driverhost.PruneRequest) error {
@@ -38,17 +43,25 @@ func (d *Driver) PrunePoints(ctx context.Context, req driverhost.PruneRequest) e
 }
 
 func (i pointImage) prune(ctx context.Context, rule driverhost.PrunedVolume) error {
-	unwanted, err := i.unwantedSnapshots(rule)
-	if err != nil || len(unwanted) == 0 {
+	image, err := i.p.copyNamed(i.name)
+	if err != nil {
 		return err
+	}
+	unwanted := unwantedSnapshots(image.header.Snapshots, rule)
+	if len(unwanted) == 0 {
+		return nil
 	}
 
 	// A replica follows its source. It is here only if a failover has left it behind.
-	info, err := i.p.readMirrorInfo(i.name)
-	if err != nil || (info.State == rbd.MirrorImageEnabled && !info.Primary) {
+	if isReplica, err := image.isReplica(); err != nil || isReplica {
 		return err
 	}
-	remove := withProgress(ctx, func(snapshot string) error { return i.p.deleteSnapshot(ctx, i.volume, snapshot) })
+	remove := withProgress(ctx, func(snapshot string) error {
+		if removed, err := image.removeThroughOwner(snapshot); err != nil || removed {
+			return err
+		}
+		return i.p.deleteSnapshot(ctx, i.volume, snapshot)
+	})
 
 	// A snapshot that Ceph refuses to remove must not keep the later ones.
 	var firstFailure error
@@ -65,18 +78,40 @@ func (i pointImage) prune(ctx context.Context, rule driverhost.PrunedVolume) err
 	return firstFailure
 }
 
-// unwantedSnapshots returns the names of the snapshots to remove. It does not open the image, which costs more.
-func (i pointImage) unwantedSnapshots(rule driverhost.PrunedVolume) (names []string, err error) {
-	id, err := i.p.imageID(i.name)
-	if err != nil || id == "" {
-		return nil, err
-	}
-	snapshots, err := i.p.classes().Snapshots(id)
-	for _, s := range snapshots {
+// unwantedSnapshots returns the names of the snapshots to remove.
+func unwantedSnapshots(all []cls.Snapshot, rule driverhost.PrunedVolume) (names []string) {
+	for _, s := range all {
 		point, found := strings.CutPrefix(s.Name, pointPrefix)
 		if found && s.Namespace == cls.NamespaceUser && rule.Removes(point) {
 			names = append(names, s.Name)
 		}
 	}
-	return names, err
+	return names
+}
+
+func (c imageCopy) isReplica() (bool, error) {
+	mirroring, err := c.p.classes().Mirroring(c.id)
+	if err != nil || !mirroring.Enabled {
+		return false, err
+	}
+	isPrimary, err := c.p.classes().IsPrimary(c.header, mirroring)
+	return !isPrimary, err
+}
+
+// removeThroughOwner asks the guest that holds the image's lock to remove a snapshot. librbd would do the
+// same, but only after it has opened the image. It leaves every unusual case to [pool.deleteSnapshot].
+func (c imageCopy) removeThroughOwner(snapshot string) (removed bool, err error) {
+	isInFirstCopy := slices.ContainsFunc(c.header.Snapshots, func(s cls.Snapshot) bool { return strings.HasPrefix(s.Name, syncPointPrefix) })
+	if c.header.LockOwner == 0 || isInFirstCopy || c.p.refuseIfFull(siteSpace.blocksData) != nil {
+		return false, nil
+	}
+
+	answers, late, err := c.p.io.NotifyWithTimeout(cls.Header(c.id), cls.RemovalRequest(snapshot), removalWithin)
+	switch {
+	case slices.ContainsFunc(answers, func(a rados.NotifyAck) bool { return cls.IsSuccess(a.Response) }):
+		return true, nil
+	case len(late) > 0:
+		return false, fmt.Errorf("delete %s: %w", snapshot, errSilentOwner)
+	}
+	return false, err
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
 
@@ -24,6 +25,8 @@ const (
 	gatherPoll   = time.Millisecond
 	// pointRetry is the pause after a point that has met another snapshot, or has not got all locks.
 	pointRetry = 3 * time.Second
+	// snapshotsPerMirroredPoint counts the point's snapshot, and the mirror snapshots before and after it.
+	snapshotsPerMirroredPoint = 3
 )
 
 var errNotGathered = errors.New("the servers have not released all disks in time: see ceph health detail")
@@ -33,6 +36,7 @@ var errNotGathered = errors.New("the servers have not released all disks in time
 // The driver starts the snapshot of each image as the owner of its lock, and holds it at a [native.SnapshotGate].
 // Once all wait there, no server can write to any image until that has its snapshot.
 func (d *Driver) TakePoint(ctx context.Context, req driverhost.PointRequest) error {
+	ctx = limitMonitorWait(ctx)
 	err := d.withPointImages(ctx, req.Token, req.Site, req.Volumes, func(images []pointImage) error {
 		all := make(gatedImages, len(images))
 		for i, image := range images {
@@ -45,7 +49,7 @@ func (d *Driver) TakePoint(ctx context.Context, req driverhost.PointRequest) err
 		return nil
 	}
 	err = fmt.Errorf("take recovery point %s: %w", req.ID, err)
-	temporary := []error{errNotGathered, native.ErrDisturbed, native.ErrGuarded, native.ErrSilent}
+	temporary := []error{errNotGathered, errNoMonitors, native.ErrDisturbed, native.ErrGuarded, native.ErrSilent}
 	if slices.ContainsFunc(temporary, func(cause error) bool { return errors.Is(err, cause) }) {
 		return driverhost.RetryAfter(pointRetry, err)
 	}
@@ -56,6 +60,7 @@ func (d *Driver) TakePoint(ctx context.Context, req driverhost.PointRequest) err
 type gatedImage struct {
 	pointImage
 
+	id         string
 	image      *rbd.Image
 	closeImage func()
 	mode       Mirroring
@@ -80,18 +85,41 @@ func (all gatedImages) takePoint(ctx context.Context, snapshot string) error {
 	}
 
 	// With snapshot mirroring, the point gets a copy of its own. See [pool.takeBetweenMirrorSnapshots].
-	endCopy := func(g *gatedImage) error { return g.endCopy(ctx) }
-	if err := all.each(endCopy); err != nil {
+	if err := all.endCopies(ctx); err != nil {
 		return err
 	}
-	if err := driverhost.Allowed(ctx); err != nil {
+	if err := all.checkReady(ctx); err != nil {
 		return err
 	}
 	passed, err := all.snapshotTogether(ctx, snapshot)
 	if !passed {
 		return err
 	}
-	return cmp.Or(err, all.each(endCopy))
+	return cmp.Or(err, all.endCopies(ctx))
+}
+
+// checkReady precedes each step that takes the locks. Without monitors, the step would only delay the guest.
+func (all gatedImages) checkReady(ctx context.Context) error {
+	if len(all) == 0 {
+		return nil
+	}
+	if err := all[0].p.checkMonitors(); err != nil {
+		return err
+	}
+	return driverhost.Allowed(ctx)
+}
+
+// endCopies takes a mirror snapshot of each image that has snapshot mirroring.
+func (all gatedImages) endCopies(ctx context.Context) error {
+	mirrored := slices.DeleteFunc(slices.Clone(all), func(g *gatedImage) bool { return g.mode != Snapshot })
+	if err := mirrored.checkReady(ctx); err != nil {
+		return err
+	}
+	gathering, stop := context.WithTimeoutCause(ctx, gatherWithin, errNotGathered)
+	defer stop()
+	return mirrored.each(func(g *gatedImage) error {
+		return g.asOwner(gathering, func() error { return g.gate.CreateMirrorSnapshot(g.image) })
+	})
 }
 
 // snapshotTogether takes the snapshots of one moment. Unless they have passed the gates, no image has one.
@@ -108,7 +136,7 @@ func (all gatedImages) snapshotTogether(ctx context.Context, snapshot string) (p
 	var snapshotErr error
 	snapshots.Go(func() {
 		snapshotErr = all.each(func(g *gatedImage) error {
-			err := g.createSnapshot(gathering, snapshot)
+			err := g.asOwner(gathering, func() error { return g.gate.CreateSnapshot(g.image, snapshot) })
 			stop(fmt.Errorf("%s: %w", g.name, cmp.Or(err, errNotGathered)))
 			return err
 		})
@@ -162,7 +190,13 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	if err := g.p.refuseIfFull(siteSpace.blocksData); err != nil {
 		return err
 	}
-	if g.image, g.closeImage, err = g.p.openImage(g.name); err != nil {
+	if g.id, err = g.p.classes().ImageID(g.name); err != nil {
+		return err
+	}
+	if g.gate, err = native.NewSnapshotGate(g.p.io, g.id); err != nil {
+		return err
+	}
+	if g.image, g.closeImage, err = g.p.openImageByID(g.id); err != nil {
 		return err
 	}
 	if g.mode, err = primaryModeOf(g.image); err != nil || g.mode == "" {
@@ -180,9 +214,6 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	if err := g.p.refuseSilentOwner(g.image); err != nil {
 		return err
 	}
-	if g.gate, err = native.NewSnapshotGate(g.p.io, g.image); err != nil {
-		return err
-	}
 
 	if g.mode == Snapshot {
 		if err := g.p.awaitOtherSnapshots(ctx, g.image); err != nil {
@@ -195,23 +226,26 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	return g.gate.Check()
 }
 
-// endCopy takes a mirror snapshot, if the image has snapshot mirroring.
-func (g *gatedImage) endCopy(ctx context.Context) error {
-	if g.mode != Snapshot {
-		return nil
-	}
-	if err := driverhost.Allowed(ctx); err != nil {
-		return err
-	}
-	return g.gate.CreateMirrorSnapshot()
-}
-
-// createSnapshot tries again for as long as a writer gets the lock back too early.
-func (g *gatedImage) createSnapshot(gathering context.Context, name string) error {
+// asOwner repeats the creation of a snapshot for as long as a writer gets the lock back too early.
+func (g *gatedImage) asOwner(gathering context.Context, create func() error) error {
 	for {
-		err := g.gate.CreateSnapshot(name)
-		if cephCode(err) != codeBusy || gathering.Err() != nil {
+		err := create()
+		switch {
+		case cephCode(err) == codeTimedOut:
+			return g.afterTimeout(err)
+		case cephCode(err) != codeBusy:
 			return err
+		case gathering.Err() != nil:
+			return context.Cause(gathering)
 		}
 	}
+}
+
+// afterTimeout keeps a snapshot that has got no id from stopping the image's replication.
+func (g *gatedImage) afterTimeout(timeout error) error {
+	err := fmt.Errorf("%w: %w", errNoMonitors, timeout)
+	if g.mode != Journal {
+		return err
+	}
+	return errors.Join(err, g.p.repairJournal(g.id, cls.JournalLayout.NewestObjects))
 }

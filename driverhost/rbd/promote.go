@@ -278,7 +278,7 @@ func checkComplete(image *rbd.Image, allowRewrite bool) error {
 	state, err := image.GetMetadata(completeKey)
 	switch {
 	case cephCode(err) == codeNotFound:
-		return fmt.Errorf("its first %w: it lacks the metadata %s", replica.ErrIncomplete, completeKey)
+		return errInFirstCopy
 	case err != nil:
 		return err
 	case state == rewriting && !allowRewrite:

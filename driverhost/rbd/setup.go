@@ -38,10 +38,12 @@ func (s *site) monitorViewWithSetup(ctx context.Context) siteView {
 	if v.err != nil {
 		return v
 	}
+	s.journalRepairs.observe(v.images)
 	err := s.withPool(ctx, func(p *pool) (err error) {
 		v.space, err = p.recentSpace()
 		if err == nil {
 			v.journals = s.journalStats(p, v.space)
+			v.trimming = s.trimBacklog.recent(p, v.space)
 		}
 		return err
 	})

@@ -34,6 +34,9 @@ type site struct {
 
 	onlyProbes bool // it belongs to a [prober], which needs one connection
 
+	trimBacklog    trimBacklog
+	journalRepairs journalRepairs
+
 	// Only for Nova's pool, see [site.quarantinedDisks].
 	listingQuarantined atomic.Bool
 	quarantined        atomic.Pointer[driverhost.Aside]
@@ -80,6 +83,7 @@ type pool struct {
 	ordinary  *pool
 
 	unreadable *unreadableImages
+	repairing  sync.Mutex // see [pool.repairJournal]; only that of the standard connection counts
 }
 
 // dialAttempt is an attempt to connect.
@@ -207,6 +211,14 @@ func openPool(cfg SiteConfig, names naming, commandTimeout time.Duration, kind c
 	if p.deletions, err = p.openForDeletions(cfg.Pool); err != nil {
 		p.close()
 		return nil, fmt.Errorf("open pool %s: %w", cfg.Pool, err)
+	}
+
+	// The short timeout comes last, so that slow monitors do not keep the site from connecting.
+	if kind == snapshotConnection {
+		if err := conn.SetConfigOption("rados_mon_op_timeout", seconds(monitorsWithin)); err != nil {
+			p.close()
+			return nil, fmt.Errorf("set rados_mon_op_timeout: %w", err)
+		}
 	}
 	return p, nil
 }

@@ -43,6 +43,10 @@ func (d *Driver) Stats(ctx context.Context) (driverhost.Stats, error) {
 	if full := here.space.blocksData(); full != nil {
 		stats.NoPoints = full.Error()
 	}
+	stats.TrimBacklog = max(here.trimming, there.trimming)
+	if d.usesSnapshotMirroring() {
+		stats.PointSnapshots = snapshotsPerMirroredPoint
+	}
 
 	// A role that a monitor remembers may be outdated, so a stray is confirmed by reading it again.
 	strays := d.straysOfBoth(here, there, completed)

@@ -28,6 +28,7 @@ type siteView struct {
 	setup    siteSetup                 // only from monitorViewWithSetup
 	space    siteSpace                 // likewise
 	journals []driverhost.JournalStats // likewise
+	trimming uint64                    // likewise; see [trimBacklog]
 	err      error                     // if not nil, only site is set
 }
 

@@ -64,7 +64,7 @@ func primaryModeOf(image *rbd.Image) (Mirroring, error) {
 	if err != nil || !info.Primary {
 		return "", err
 	}
-	return modeOf(image)
+	return modeWith(image, info)
 }
 
 func hasSnapshot(image *rbd.Image, name string) (bool, error) {

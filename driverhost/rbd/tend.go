@@ -33,6 +33,7 @@ func (d *Driver) Tend(ctx context.Context, req driverhost.TendRequest) error {
 	errs = append(errs, d.backfillRoster(ctx))
 	errs = append(errs, d.tendSchedules(ctx, req.RPOTarget))
 	errs = append(errs, d.expireBaselines(ctx))
+	errs = append(errs, d.repairJournals(ctx, req.Token))
 	return errors.Join(errs...)
 }
 

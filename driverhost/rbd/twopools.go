@@ -162,7 +162,7 @@ func (t *twoPools) FailoverCompleted(ctx context.Context, req driverhost.Failove
 // Tend implements [driverhost.Tender].
 func (t *twoPools) Tend(ctx context.Context, req driverhost.TendRequest) error {
 	disksErr := errors.Join(t.disks.backfillRoster(ctx), t.disks.tendSchedules(ctx, req.RPOTarget), t.disks.renewBlocklists(ctx), t.cleanUpDeletedDisks(ctx, req.Token))
-	disksErr = errors.Join(disksErr, t.disks.expireBaselines(ctx))
+	disksErr = errors.Join(disksErr, t.disks.expireBaselines(ctx), t.disks.repairJournals(ctx, req.Token))
 	if err := t.disks.resendDeletions(ctx, t.disks.activeSite(), req.Token); !errors.Is(err, errOtherMember) {
 		disksErr = errors.Join(disksErr, err)
 	}

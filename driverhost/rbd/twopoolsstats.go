@@ -48,6 +48,8 @@ func addDiskStats(stats *driverhost.Stats, disks driverhost.Stats) {
 		stats.SetupFaults = append(stats.SetupFaults, fault)
 	}
 	stats.NoPoints = cmp.Or(stats.NoPoints, disks.NoPoints)
+	stats.PointSnapshots = max(stats.PointSnapshots, disks.PointSnapshots)
+	stats.TrimBacklog = max(stats.TrimBacklog, disks.TrimBacklog)
 	stats.Replicas = append(stats.Replicas, disks.Replicas...)
 	stats.Strays = append(stats.Strays, disks.Strays...)
 	stats.Unreadable = append(stats.Unreadable, disks.Unreadable...)

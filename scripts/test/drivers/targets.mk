@@ -78,8 +78,11 @@ ceph-harmless: ceph-programs ## All background work beside writing guests, throu
 
 .PHONY: ceph-points
 ceph-points: ceph-programs ## What recovery points cost a writer and a forced failover, at Ceph's default timings; in each of MODES
+	$(MAKE) previous-ceph-programs PREVIOUS=84f3403d
 	set -e; for mode in $(MODES); do for bench in 'Point(Stall|Throughput)' PointFailover; do \
 		bin/ceph-lab -default-timings $(TESTBUSY) -test.run=none -test.bench=$$bench -test.benchtime=1x -busy.mode=$$mode $(BUSY); done; done
+	set -e; for mode in $(MODES); do \
+		bin/ceph-lab $(TESTBUSY) -test.run=none -test.bench=PointRequests -test.benchtime=1x -busy.mode=$$mode $(BUSY); done
 
 .PHONY: ceph-drills
 ceph-drills: ## Drills of faulty replicas and RUNS killed ones; then drills of 100 images beside Ceph's own part

@@ -14,19 +14,43 @@ type Call struct {
 	Input  []byte
 }
 
-// Reader sends a call that changes nothing to an object, and returns the output.
-type Reader func(object string, call Call) ([]byte, error)
+// Reader sends calls that change nothing to an object, in one request, and returns their outputs one after
+// the other. The first call that fails ends the request.
+type Reader func(object string, calls ...Call) ([]byte, error)
 
 // decode sends a call, and passes the output to parse.
 func (read Reader) decode(object string, call Call, parse func(*decoder)) error {
-	output, err := read(object, call)
+	var b batch
+	b.add(call, parse)
+	return read.send(object, b)
+}
+
+// batch is several calls for one request. As in librbd, each parser must read the whole output of its call.
+type batch struct {
+	calls   []Call
+	parsers []func(*decoder)
+}
+
+func (b *batch) add(call Call, parse func(*decoder)) {
+	b.calls = append(b.calls, call)
+	b.parsers = append(b.parsers, parse)
+}
+
+// send sends a batch unless it is empty, and runs its parsers.
+func (read Reader) send(object string, b batch) error {
+	if len(b.calls) == 0 {
+		return nil
+	}
+	output, err := read(object, b.calls...)
 	if err == nil {
 		d := &decoder{data: output}
-		parse(d)
+		for _, parse := range b.parsers {
+			parse(d)
+		}
 		err = d.err
 	}
 	if err != nil {
-		return fmt.Errorf("call %s.%s on %s: %w", call.Class, call.Method, object, err)
+		return fmt.Errorf("call %s.%s on %s: %w", b.calls[0].Class, b.calls[0].Method, object, err)
 	}
 	return nil
 }

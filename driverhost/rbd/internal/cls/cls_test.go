@@ -12,7 +12,7 @@ import (
 // The driver's tests decode the answers of real OSDs. These cover what no present Ceph sends.
 
 func answering(output []byte) cls.Reader {
-	return func(string, cls.Call) ([]byte, error) { return output, nil }
+	return func(string, ...cls.Call) ([]byte, error) { return output, nil }
 }
 
 func sized(content []byte) []byte {

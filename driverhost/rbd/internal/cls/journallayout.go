@@ -44,7 +44,31 @@ func DecodeJournalLayout(values map[string][]byte) (JournalLayout, error) {
 
 // NewestObject returns the name of the first object of the active set.
 func (l JournalLayout) NewestObject(imagePoolID int64, imageID string) string {
-	return fmt.Sprintf("journal_data.%d.%s.%d", imagePoolID, imageID, l.activeSet*uint64(l.objectsPerSet))
+	return l.object(imagePoolID, imageID, l.activeSet*uint64(l.objectsPerSet))
+}
+
+func (JournalLayout) object(imagePoolID int64, imageID string, number uint64) string {
+	return fmt.Sprintf("journal_data.%d.%s.%d", imagePoolID, imageID, number)
+}
+
+// NewestObjects returns the names of the objects of the last two sets. They end with the newest entries.
+func (l JournalLayout) NewestObjects(imagePoolID int64, imageID string) []string {
+	return l.twoSets(imagePoolID, imageID, max(l.minimumSet+1, l.activeSet)-1)
+}
+
+// OldestObjects returns the names of the objects of the first two sets. They have the next entries
+// for the slowest client.
+func (l JournalLayout) OldestObjects(imagePoolID int64, imageID string) []string {
+	return l.twoSets(imagePoolID, imageID, l.minimumSet)
+}
+
+func (l JournalLayout) twoSets(imagePoolID int64, imageID string, firstSet uint64) (names []string) {
+	width := uint64(l.objectsPerSet)
+	endSet := min(firstSet+1, l.activeSet) + 1
+	for number := firstSet * width; number < endSet*width; number++ {
+		names = append(names, l.object(imagePoolID, imageID, number))
+	}
+	return names
 }
 
 // Bytes estimates the size of the journal from that of [JournalLayout.NewestObject]. It assumes that

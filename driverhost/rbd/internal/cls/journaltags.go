@@ -8,6 +8,7 @@ func (read Reader) TagCount(imageID string) (count uint64, err error) {
 
 // Tag names the site that has written the entries of a journal from some position on.
 type Tag struct {
+	Local     bool // this site writes, so the image is primary
 	Demoted   bool // no site writes: the tag is that of a demotion
 	AfterPeer bool // the entries before the tag came from the other site
 }
@@ -31,7 +32,9 @@ func (read Reader) NewestTag(imageID string) (tag Tag, err error) {
 			d.uint64() // number
 			d.uint64() // class
 			d.nested(func(d *decoder) {
-				tag.Demoted = d.string() == noSite
+				writer := d.string()
+				tag.Local = writer == thisSite
+				tag.Demoted = writer == noSite
 				tag.AfterPeer = d.string() != thisSite
 			})
 		})

@@ -44,6 +44,11 @@ func (s Status) NeedsResync() bool {
 	return disconnected || s.SplitBrain()
 }
 
+// FailsAtJournalEvent reports whether the daemon has stopped at an entry of the source's journal.
+func (s Status) FailsAtJournalEvent() bool {
+	return strings.Contains(s.Description, "failed to commit journal event")
+}
+
 // LastSnapshot returns when the source took the newest mirror snapshot that has arrived
 // completely. It returns zero during the first copy, and with journal mirroring.
 func (s Status) LastSnapshot() time.Time {
@@ -75,20 +80,44 @@ type MirroredImage struct {
 	Remote  Status // from the daemon of the peer; the newest one, if former peers have left theirs
 }
 
+// Mirroring says how an image is mirrored.
+type Mirroring struct {
+	GlobalID string // the same at both sites
+	Enabled  bool   // not while it is being enabled or disabled
+	Journal  bool   // it has journal mirroring, not snapshot mirroring
+}
+
+// Mirroring returns the zero value for an image without mirroring.
+func (read Reader) Mirroring(imageID string) (m Mirroring, err error) {
+	call := Call{"rbd", "mirror_image_get", encoder{}.string(imageID)}
+	err = read.decode(MirroringObject, call, func(d *decoder) { d.structure(2, m.decode) })
+	if isNotFound(err) {
+		return Mirroring{}, nil
+	}
+	return m, err
+}
+
+func (m *Mirroring) decode(d *decoder) {
+	const (
+		stateEnabled = 1
+		modeJournal  = 0
+	)
+	m.GlobalID = d.string()
+	m.Enabled = d.uint8() == stateEnabled
+	m.Journal = d.uint8() == modeJournal
+}
+
 // MirroredImages returns up to limit images whose ids follow after, in order.
 func (read Reader) MirroredImages(after string, limit int) ([]MirroredImage, error) {
-	const modeJournal = 0
 	var images []MirroredImage
 	call := Call{"rbd", "mirror_image_status_list", encoder{}.string(after).uint64(uint64(limit))}
 	err := read.decode(MirroringObject, call, func(d *decoder) {
 		indexes := map[string]int{}
 		for i := range d.length() {
 			image := MirroredImage{ID: d.string()}
-			d.structure(2, func(d *decoder) {
-				d.string() // global id
-				d.uint8()  // enabled, or in transition
-				image.Journal = d.uint8() == modeJournal
-			})
+			var mirroring Mirroring
+			d.structure(2, mirroring.decode)
+			image.Journal = mirroring.Journal
 			indexes[image.ID] = i
 			images = append(images, image)
 		}

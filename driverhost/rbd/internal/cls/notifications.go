@@ -16,6 +16,18 @@ func HeaderUpdate() []byte { return encoder{}.structure(encoder{}.uint32(notifyH
 
 // RefreshRequest returns a notification that librbd answers only after it has read a changed header. It asks
 // the owner of the image's lock to remove a snapshot that does not exist.
-func RefreshRequest() []byte {
-	return encoder{}.structure(encoder{}.uint32(notifySnapshotRemove).string("lockstep: no such snapshot"))
+func RefreshRequest() []byte { return RemovalRequest("lockstep: no such snapshot") }
+
+// RemovalRequest returns the notification that asks the owner of an image's lock to remove a user snapshot.
+// In this oldest encoding, the owner answers only when it is done.
+func RemovalRequest(snapshot string) []byte {
+	return encoder{}.structure(encoder{}.uint32(notifySnapshotRemove).string(snapshot))
+}
+
+// IsSuccess reports whether the answer to a request comes from a client that has carried it out.
+func IsSuccess(answer []byte) bool {
+	var result uint32
+	d := &decoder{data: answer}
+	d.structure(1, func(d *decoder) { result = d.uint32() })
+	return d.err == nil && result == 0
 }

@@ -65,6 +65,16 @@ func (m ObjectMap) State(object uint64) ObjectState {
 // MayExist reports whether librbd would read an object.
 func (m ObjectMap) MayExist(object uint64) bool { return m.State(object) != ObjectAbsent }
 
+// HasMarks reports whether a valid map calls any object changed.
+func (m ObjectMap) HasMarks() bool {
+	for object := range m.count {
+		if m.State(object) == ObjectChanged {
+			return true
+		}
+	}
+	return false
+}
+
 // ObjectMapName returns the name of the object that holds the map of a snapshot, or of [Head].
 func ObjectMapName(imageID string, snapshot uint64) string {
 	name := "rbd_object_map." + imageID
@@ -77,15 +87,19 @@ func ObjectMapName(imageID string, snapshot uint64) string {
 // ObjectMap returns the map of a snapshot, or of [Head]. It returns the zero value if the image
 // lacks the feature, or Ceph has flagged the map as invalid.
 func (read Reader) ObjectMap(imageID string, snapshot uint64) (ObjectMap, error) {
-	features, err := read.features(imageID)
-	if err != nil || features&featureObjectMap == 0 {
+	var b batch
+	var features, flags uint64
+	b.addFeatures(&features)
+	b.addFlags(snapshot, &flags)
+	if err := read.send(Header(imageID), b); err != nil {
 		return ObjectMap{}, err
 	}
-	var flags uint64
-	getFlags := Call{"rbd", "get_flags", encoder{}.uint64(snapshot)}
-	err = read.decode(Header(imageID), getFlags, func(d *decoder) { flags = d.uint64() })
-	if err != nil || flags&flagsInvalid != 0 {
-		return ObjectMap{}, err
+	return read.loadObjectMap(imageID, snapshot, features, flags)
+}
+
+func (read Reader) loadObjectMap(imageID string, snapshot, features, flags uint64) (ObjectMap, error) {
+	if features&featureObjectMap == 0 || flags&flagsInvalid != 0 {
+		return ObjectMap{}, nil
 	}
 	var m ObjectMap
 	if err := read.decode(ObjectMapName(imageID, snapshot), Call{"rbd", "object_map_load", nil}, m.decode); err != nil {
@@ -106,11 +120,16 @@ func (m *ObjectMap) decode(d *decoder) {
 	m.valid = true
 }
 
-func (read Reader) features(imageID string) (features uint64, err error) {
+func (b *batch) addFeatures(features *uint64) {
 	const readOnly = 1 // then no feature counts as incompatible
-	call := Call{"rbd", "get_features", encoder{}.uint64(Head).uint8(readOnly)}
-	err = read.decode(Header(imageID), call, func(d *decoder) { features = d.uint64() })
-	return features, err
+	b.add(Call{"rbd", "get_features", encoder{}.uint64(Head).uint8(readOnly)}, func(d *decoder) {
+		*features = d.uint64()
+		d.uint64() // those that a client must know
+	})
+}
+
+func (b *batch) addFlags(snapshot uint64, flags *uint64) {
+	b.add(Call{"rbd", "get_flags", encoder{}.uint64(snapshot)}, func(d *decoder) { *flags = d.uint64() })
 }
 
 // SetObjectStates returns the call that changes a range of an object map. The range excludes end.

@@ -11,11 +11,16 @@ import (
 // imageWithMap answers for an image with the given features and flags, and a map of five objects.
 func imageWithMap(features, flags uint64) cls.Reader {
 	answers := map[string][]byte{
-		"get_features":    binary.LittleEndian.AppendUint64(nil, features),
+		"get_features":    append(binary.LittleEndian.AppendUint64(nil, features), make([]byte, 8)...),
 		"get_flags":       binary.LittleEndian.AppendUint64(nil, flags),
 		"object_map_load": {14, 0, 0, 0, 1, 1, 8, 0, 0, 0, 5, 0, 0, 0, 0, 0, 0, 0, 0b01_00_11_10, 0b11_00_00_00, 0, 0, 0, 0},
 	}
-	return func(_ string, call cls.Call) ([]byte, error) { return answers[call.Method], nil }
+	return func(_ string, calls ...cls.Call) (output []byte, _ error) {
+		for _, call := range calls {
+			output = append(output, answers[call.Method]...)
+		}
+		return output, nil
+	}
 }
 
 func TestObjectMapHasTheFirstObjectInTheHighestBits(t *testing.T) {

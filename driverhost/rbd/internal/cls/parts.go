@@ -2,19 +2,15 @@ package cls
 
 import "fmt"
 
-const featureJournaling = 1 << 6
-
 // ImageParts reads the objects that librbd needs to open and lock an image, apart from its data. It returns
 // the first error, with the object that has caused it. An object that only may exist is passed to touch.
 // neededMaps chooses the snapshots whose object maps count too.
 func (read Reader) ImageParts(
 	name string, poolID int64, neededMaps func([]Snapshot) []uint64, touch func(object string) error,
 ) (object string, err error) {
-	var id string
-	object = "rbd_id." + name
-	err = read.decode(object, Call{"rbd", "get_id", nil}, func(d *decoder) { id = d.string() })
+	id, err := read.ImageID(name)
 	if err != nil {
-		return object, err
+		return idObject(name), err
 	}
 
 	var features uint64

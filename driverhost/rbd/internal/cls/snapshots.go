@@ -63,16 +63,36 @@ func (s Snapshot) DriversOrphan() bool {
 // Header returns the name of the object that describes an image.
 func Header(imageID string) string { return "rbd_header." + imageID }
 
-// Snapshots returns all snapshots of an image, the oldest first.
-func (read Reader) Snapshots(imageID string) (snapshots []Snapshot, err error) {
-	// A snapshot may be removed between the list and its own request, as recovery points often are.
-	const tries = 3
-	for range tries {
-		if snapshots, err = read.snapshotsOnce(imageID); !isNotFound(err) {
-			break
-		}
+// listTries bounds the requests for a list of snapshots, which can change between any two of them.
+const listTries = 8
+
+var errSnapshotsChange = errors.New("the image's snapshots keep changing: try again")
+
+// Snapshots returns all snapshots of an image, the oldest first. That takes two requests, or one if the
+// image has exactly the expected snapshots.
+func (read Reader) Snapshots(imageID string, expected ...Snapshot) ([]Snapshot, error) {
+	var ids []uint64
+	for _, s := range expected {
+		ids = append(ids, s.ID)
 	}
-	return snapshots, err
+
+	for range listTries {
+		var listed []uint64
+		var b batch
+		b.addSnapshotIDs(&listed)
+		snapshots := b.addSnapshots(ids)
+		err := read.send(Header(imageID), b)
+
+		oneWasRemoved := isNotFound(err) && len(ids) > 0
+		if err != nil && !oneWasRemoved {
+			return nil, err
+		}
+		if err == nil && slices.Equal(listed, ids) {
+			return snapshots, nil
+		}
+		ids = listed
+	}
+	return nil, errSnapshotsChange
 }
 
 func isNotFound(err error) bool {
@@ -80,28 +100,24 @@ func isNotFound(err error) bool {
 	return errors.As(err, &coded) && coded.ErrorCode() == -int(syscall.ENOENT)
 }
 
-func (read Reader) snapshotsOnce(imageID string) ([]Snapshot, error) {
-	var ids []uint64
-	err := read.decode(Header(imageID), Call{"rbd", "get_snapcontext", nil}, func(d *decoder) {
+// addSnapshotIDs lists the ids in ascending order.
+func (b *batch) addSnapshotIDs(ids *[]uint64) {
+	b.add(Call{"rbd", "get_snapcontext", nil}, func(d *decoder) {
 		d.uint64() // greatest id so far
 		for range d.length() {
-			ids = append(ids, d.uint64())
+			*ids = append(*ids, d.uint64())
 		}
+		slices.Sort(*ids)
 	})
-	if err != nil {
-		return nil, err
-	}
+}
 
-	slices.Sort(ids)
+// addSnapshots returns a slice that the batch fills.
+func (b *batch) addSnapshots(ids []uint64) []Snapshot {
 	snapshots := make([]Snapshot, len(ids))
 	for i, id := range ids {
-		call := Call{"rbd", "snapshot_get", encoder{}.uint64(id)}
-		err := read.decode(Header(imageID), call, func(d *decoder) { d.structure(1, snapshots[i].decode) })
-		if err != nil {
-			return nil, err
-		}
+		b.add(Call{"rbd", "snapshot_get", encoder{}.uint64(id)}, func(d *decoder) { d.structure(1, snapshots[i].decode) })
 	}
-	return snapshots, nil
+	return snapshots
 }
 
 func (s *Snapshot) decode(d *decoder) {

@@ -7,16 +7,6 @@ package native
 #cgo LDFLAGS: -lrados -lrbd
 #include <stdlib.h>
 #include <rados/librados.h>
-
-// librados keeps the pointers to the output between two calls, which cgo forbids for Go's memory.
-static int read_exec(rados_ioctx_t io, const char *object, const char *class, const char *method,
-		const char *input, size_t input_size, char **output, size_t *output_size) {
-	rados_read_op_t op = rados_create_read_op();
-	rados_read_op_exec(op, class, method, input, input_size, output, output_size, NULL);
-	int result = rados_read_op_operate(op, io, object, 0);
-	rados_release_read_op(op);
-	return result;
-}
 */
 import "C"
 
@@ -63,15 +53,33 @@ func handle(io *rados.IOContext) C.rados_ioctx_t { return C.rados_ioctx_t(io.Poi
 
 // Reader returns a reader for the objects of a pool.
 func Reader(io *rados.IOContext) cls.Reader {
-	return func(object string, call cls.Call) ([]byte, error) {
+	return func(object string, calls ...cls.Call) ([]byte, error) {
 		var s cStrings
 		defer s.free()
-		var output *C.char
-		var size C.size_t
-		result := C.read_exec(handle(io), s.add(object), s.add(call.Class), s.add(call.Method),
-			s.add(string(call.Input)), C.size_t(len(call.Input)), &output, &size)
-		defer C.rados_buffer_free(output)
-		return C.GoBytes(unsafe.Pointer(output), C.int(size)), errorOf(result)
+		op := C.rados_create_read_op()
+		defer C.rados_release_read_op(op)
+
+		// librados keeps the pointers to the outputs between two calls, which cgo forbids for Go's memory.
+		type output struct {
+			data *C.char
+			size C.size_t
+		}
+		memory := C.calloc(C.size_t(len(calls)), C.size_t(unsafe.Sizeof(output{})))
+		defer C.free(memory)
+		outputs := unsafe.Slice((*output)(memory), len(calls))
+		for i, call := range calls {
+			data := &outputs[i].data
+			size := &outputs[i].size
+			C.rados_read_op_exec(op, s.add(call.Class), s.add(call.Method), s.add(string(call.Input)), C.size_t(len(call.Input)), data, size, nil)
+		}
+		result := C.rados_read_op_operate(op, handle(io), s.add(object), 0)
+
+		var all []byte
+		for _, o := range outputs {
+			all = append(all, unsafe.Slice((*byte)(unsafe.Pointer(o.data)), o.size)...)
+			C.rados_buffer_free(o.data)
+		}
+		return all, errorOf(result)
 	}
 }
 

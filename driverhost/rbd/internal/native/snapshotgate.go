@@ -46,10 +46,10 @@ static void reply(snapshot_gate *gate, uint64_t id, int refuse) {
 
 static enum announcement announcement_of(const char *data, size_t size, int own) {
 	static const char mirror[] = ".mirror.";
-	if (has_bytes(data, size, gate_name_at, mirror, strlen(mirror))) {
-		return own ? announced_nothing : announced_mirror_snapshot;
+	if (own) {
+		return announced_own_snapshot;
 	}
-	return own ? announced_own_snapshot : announced_nothing;
+	return has_bytes(data, size, gate_name_at, mirror, strlen(mirror)) ? announced_mirror_snapshot : announced_nothing;
 }
 
 static void answer_quiesce(snapshot_gate *gate, uint64_t id, int own) {
@@ -62,7 +62,7 @@ static void answer_quiesce(snapshot_gate *gate, uint64_t id, int own) {
 		gate->state = gate_holding;
 		gate->held = id;
 	} else {
-		gate->disturbed = 1;
+		gate->disturbed |= !own;
 		reply(gate, id, 0);
 	}
 }
@@ -144,18 +144,12 @@ var (
 //
 // The gate also excludes any [SnapshotGuard]. Unlike a guard, it refuses only what another client has announced
 // as a mirror snapshot, because Nova's snapshots must not fail. After any other, it is disturbed.
-type SnapshotGate struct {
-	state *C.snapshot_gate
-	image *rbd.Image
-}
+type SnapshotGate struct{ state *C.snapshot_gate }
 
 // NewSnapshotGate starts a gate, which the caller must stop. It may return [ErrGuarded] or [ErrSilent].
-func NewSnapshotGate(io *rados.IOContext, image *rbd.Image) (*SnapshotGate, error) {
-	imageID, err := image.GetId()
-	if err != nil {
-		return nil, err
-	}
-	gate := &SnapshotGate{state: (*C.snapshot_gate)(C.calloc(1, C.sizeof_snapshot_gate)), image: image}
+// The caller should open the image afterwards, because the start makes each client read the header again.
+func NewSnapshotGate(io *rados.IOContext, imageID string) (*SnapshotGate, error) {
+	gate := &SnapshotGate{state: (*C.snapshot_gate)(C.calloc(1, C.sizeof_snapshot_gate))}
 	gate.state.io = handle(io)
 	gate.state.header = C.CString(cls.Header(imageID))
 	if err := errorOf(C.start_gate(gate.state)); err != nil {
@@ -163,7 +157,7 @@ func NewSnapshotGate(io *rados.IOContext, image *rbd.Image) (*SnapshotGate, erro
 		return nil, err
 	}
 
-	guards, silent, err := probe(io, image)
+	guards, silent, err := probeHeader(io, imageID)
 	switch {
 	case err != nil:
 	case guards > 1:
@@ -200,7 +194,7 @@ func (g *SnapshotGate) Pass() { C.set_gate(g.state, C.gate_passed) }
 // Refuse makes the waiting snapshot, or one that is still to come, fail with EBUSY.
 func (g *SnapshotGate) Refuse() { C.set_gate(g.state, C.gate_refused) }
 
-// Check returns [ErrDisturbed] if the gate has let a snapshot pass without holding it.
+// Check returns [ErrDisturbed] if the gate has let another client's snapshot pass.
 func (g *SnapshotGate) Check() error {
 	if C.is_disturbed(g.state) != 0 {
 		return ErrDisturbed
@@ -210,18 +204,23 @@ func (g *SnapshotGate) Check() error {
 
 // CreateSnapshot requests the image's lock as [CreateSnapshotAsOwner] does, and takes a user snapshot through
 // the gate. If a writer gets the lock back before the snapshot has started, the result is EBUSY, and no snapshot.
-func (g *SnapshotGate) CreateSnapshot(name string) error {
-	keptLock, err := createBehindFlush(g.image, name, 0)
+func (*SnapshotGate) CreateSnapshot(image *rbd.Image, name string) error {
+	return asOwner(image, func() error { return createSnapshot(image, name, 0) })
+}
+
+// CreateMirrorSnapshot is [SnapshotGate.CreateSnapshot] for a mirror snapshot, unless the gate is disturbed.
+// A guest that took it would block its own writes for as long as the monitors are away.
+func (g *SnapshotGate) CreateMirrorSnapshot(image *rbd.Image) error {
+	if err := g.Check(); err != nil {
+		return err
+	}
+	return asOwner(image, func() error { return createMirrorSnapshot(image, 0) })
+}
+
+func asOwner(image *rbd.Image, create func() error) error {
+	keptLock, err := behindFlush(image, create)
 	if keptLock {
 		return ErrLockKept
 	}
 	return err
-}
-
-// CreateMirrorSnapshot takes a mirror snapshot, unless the gate is disturbed.
-func (g *SnapshotGate) CreateMirrorSnapshot() error {
-	if err := g.Check(); err != nil {
-		return err
-	}
-	return createMirrorSnapshot(g.image)
 }

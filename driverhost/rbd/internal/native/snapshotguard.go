@@ -132,6 +132,10 @@ func probe(io *rados.IOContext, image *rbd.Image) (guards, silent int, err error
 	if err != nil {
 		return 0, 0, err
 	}
+	return probeHeader(io, imageID)
+}
+
+func probeHeader(io *rados.IOContext, imageID string) (guards, silent int, err error) {
 	replies, timeouts, err := io.NotifyWithTimeout(cls.Header(imageID), nil, probeTimeout)
 	if err != nil && len(timeouts) == 0 {
 		return 0, 0, err

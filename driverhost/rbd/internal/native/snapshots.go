@@ -15,22 +15,6 @@ static int ignore_snapshot_progress(uint64_t done, uint64_t total, void *unused)
 static int create_snapshot(rbd_image_t image, const char *name, uint32_t flags) {
 	return rbd_snap_create2(image, name, flags, ignore_snapshot_progress, NULL);
 }
-
-static int create_snapshot_behind_flush(rbd_image_t image, const char *name, uint32_t flags, int *flush_result) {
-	rbd_completion_t flush;
-	int result = rbd_aio_create_completion(NULL, NULL, &flush);
-	if (result < 0) {
-		return result;
-	}
-	result = rbd_aio_flush(image, flush);
-	if (result >= 0) {
-		result = create_snapshot(image, name, flags);
-		rbd_aio_wait_for_complete(flush);
-		*flush_result = rbd_aio_get_return_value(flush);
-	}
-	rbd_aio_release(flush);
-	return result;
-}
 */
 import "C"
 
@@ -43,19 +27,23 @@ import (
 
 // CreateSnapshot takes a user snapshot without a quiesce request, so no [SnapshotGuard] refuses it.
 func CreateSnapshot(image *rbd.Image, name string) error {
+	return createSnapshot(image, name, C.RBD_SNAP_CREATE_SKIP_QUIESCE)
+}
+
+func createSnapshot(image *rbd.Image, name string, flags C.uint32_t) error {
 	var s cStrings
 	defer s.free()
-	return errorOf(C.create_snapshot(imageHandle(image), s.add(name), C.RBD_SNAP_CREATE_SKIP_QUIESCE))
+	return errorOf(C.create_snapshot(imageHandle(image), s.add(name), flags))
 }
 
 // CreateMirrorSnapshot takes a mirror snapshot of the image that the guard protects.
 func (*SnapshotGuard) CreateMirrorSnapshot(image *rbd.Image) error {
-	return createMirrorSnapshot(image)
+	return createMirrorSnapshot(image, C.RBD_SNAP_CREATE_SKIP_QUIESCE)
 }
 
-func createMirrorSnapshot(image *rbd.Image) error {
+func createMirrorSnapshot(image *rbd.Image, flags C.uint32_t) error {
 	var snapshotID C.uint64_t
-	return errorOf(C.rbd_mirror_image_create_snapshot2(imageHandle(image), C.RBD_SNAP_CREATE_SKIP_QUIESCE, &snapshotID))
+	return errorOf(C.rbd_mirror_image_create_snapshot2(imageHandle(image), flags, &snapshotID))
 }
 
 // PauseWriters takes the exclusive lock of an image until the handle is closed. The writes of other
@@ -76,19 +64,27 @@ func PauseWriters(image *rbd.Image) error {
 func CreateSnapshotAsOwner(io *rados.IOContext, image *rbd.Image, name string) (overtaken bool, err error) {
 	var keptLock bool
 	forwarded, err := detectForwarding(io, image, func() (err error) {
-		keptLock, err = createBehindFlush(image, name, C.RBD_SNAP_CREATE_SKIP_QUIESCE)
+		keptLock, err = behindFlush(image, func() error { return CreateSnapshot(image, name) })
 		return err
 	})
 	return forwarded && !keptLock, err
 }
 
-// createBehindFlush takes a snapshot, and reports whether another client has refused to give up the lock.
-func createBehindFlush(image *rbd.Image, name string, flags C.uint32_t) (keptLock bool, err error) {
-	var s cStrings
-	defer s.free()
-	var flushResult C.int
-	err = errorOf(C.create_snapshot_behind_flush(imageHandle(image), s.add(name), flags, &flushResult))
-	return flushResult == -C.EROFS, err
+// behindFlush calls create while a flush requests the image's lock. It also reports whether another client has
+// refused to give up that lock.
+func behindFlush(image *rbd.Image, create func() error) (keptLock bool, err error) {
+	var flush C.rbd_completion_t
+	if err := errorOf(C.rbd_aio_create_completion(nil, nil, &flush)); err != nil { //nolint:gocritic // cgo's pointer check repeats an operand
+		return false, err
+	}
+	defer C.rbd_aio_release(flush)
+	if err := errorOf(C.rbd_aio_flush(imageHandle(image), flush)); err != nil {
+		return false, err
+	}
+
+	err = create()
+	C.rbd_aio_wait_for_complete(flush)
+	return C.rbd_aio_get_return_value(flush) == -C.EROFS, err
 }
 
 // imageHandle reads a private field, because go-ceph has no accessor. A second handle would
