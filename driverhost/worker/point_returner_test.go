@@ -26,6 +26,7 @@ type fleet struct {
 	began    []string          // instances, in the order of their tries
 	byHost   map[string]int    // finished rollbacks
 	problems map[string]error  // by instance
+	pending  string            // a volume that the next failover cannot promote
 }
 
 // fleetDriver is the driver process of one member.
@@ -39,6 +40,19 @@ type fleetDriver struct {
 }
 
 func (d *fleetDriver) Lost() <-chan struct{} { return d.lost }
+
+func (d *fleetDriver) Failover(ctx context.Context, req driverhost.FailoverRequest) (driverhost.FailoverResult, error) {
+	result, err := d.pointStorage.Failover(ctx, req)
+	d.fleet.locked(func() {
+		for i := range result.Volumes {
+			r := &result.Volumes[i]
+			r.Pending = r.VolumeID == d.fleet.pending
+			r.Failed = r.Pending
+		}
+		d.fleet.pending = ""
+	})
+	return result, err
+}
 
 func (d *fleetDriver) ReturnToPoint(ctx context.Context, req driverhost.PointRequest) error {
 	instance, _, _ := strings.Cut(req.Volumes[0].ID, "-")
@@ -159,6 +173,9 @@ func TestG27_TheSwitchWaitsForNoRollback(t *testing.T) {
 			}
 
 			f.coordinates(func() bool { return len(f.blocked()) == 0 })
+			if took := time.Since(f.failover(id).SwitchedAt.Time()); took > 8*time.Second {
+				t.Errorf("the last instance is usable %v after the switch", took)
+			}
 			if len(f.began) != 100 || !slices.Contains(f.began[:2*4], "i000") {
 				t.Errorf("the rollbacks began in the order %v", f.began)
 			}
@@ -290,4 +307,64 @@ func TestG27_AnOperationFromBeforeAFailoverWaitsForTheRollback(t *testing.T) {
 			t.Errorf("after it, the snapshot is %s", sn.Status)
 		}
 	})
+}
+
+func TestG27_ARollbackWhoseReportWasLostKeepsItsWrites(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.writes(time.Minute)
+		db.loseCommands(func(cmd fsm.Command) error {
+			if _, isReport := cmd.(fsm.ReportRollback); isReport && db.proposed("ReportRollback") == 1 {
+				return fsm.ErrNoLeader
+			}
+			return nil
+		})
+
+		// The second try finds the disks equal to their point.
+		counted := db.awaitsEnd(db.losesSite(fsm.RecoveryMoment{}))
+		hasKept := slices.ContainsFunc(db.history().Points, func(p fsm.Point) bool { return p.Kept && len(p.Disks) == 2 })
+		if counted != (fsm.FailoverPoints{Returned: 1}) || !hasKept {
+			t.Errorf("got %+v, and the points %+v", counted, db.history().Points)
+		}
+	})
+}
+
+func TestG27_APendingVolumeReturnsWithItsCompletion(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := runningFleet(t, fsm.Format, 40, otherHost)
+		f.locked(func() { f.pending = "i000-b" })
+		first := f.switches(fsm.RecoveryMoment{})
+		f.coordinates(func() bool { return f.volume("i000-a").Blocked == 0 })
+
+		// The completion interrupts the other rollbacks, which still count for the first failover.
+		f.must(fsm.RequestFailover{ID: "completion", Cluster: clusterName, Target: "site-b", Mode: fsm.Forced, OnlyCompletes: true})
+		if counted := f.awaitsEnd("completion"); counted != (fsm.FailoverPoints{Returned: 1}) {
+			t.Errorf("the completion has counted %+v", counted)
+		}
+		if counted := f.awaitsEnd(first); counted != (fsm.FailoverPoints{Returned: 40}) || len(f.blocked()) > 0 {
+			t.Errorf("the failover has counted %+v", counted)
+		}
+	})
+}
+
+func TestG27_ASecondSiteLossReleasesNoTornInstance(t *testing.T) {
+	t.Parallel()
+	for seconds := range 4 {
+		bubble(t, fmt.Sprint("after ", seconds, " s"), func(t *testing.T) {
+			f := runningFleet(t, fsm.Format, 60, otherHost)
+			f.switches(fsm.RecoveryMoment{})
+			time.Sleep(time.Duration(seconds)*time.Second + time.Second/2)
+			f.switches(fsm.RecoveryMoment{})
+
+			// An instance whose return had not been confirmed at the other site stays blocked.
+			f.coordinates(func() bool { return f.blocked() == nil || !f.Applied().HasOpenRollbacks(clusterName) })
+			for _, id := range f.blocked() {
+				if blocked := f.volume(id + "-a").Blocked; blocked != fsm.CauseRevert {
+					t.Errorf("%s is blocked by %v", id, blocked.Names())
+				}
+			}
+		})
+	}
 }

@@ -122,7 +122,7 @@
   guarantee: G27
   rule: a volume that a try has changed is never released as it is
   new: 'case len(left) > 0 && (mayLeave || true):'
-  tests: [./driverhost/worker TestG27_AnInterrupted]
+  tests: [./driverhost/worker TestG27_ARollbackWhoseReport]
 
 - name: two-members-return-one-set
   guarantee: G27
