@@ -39,6 +39,7 @@ type failoverOutcome struct {
 	pending     bool
 	blocked     fsm.DivergenceCauses // with leftBehind, because the volume is just as unusable
 
+	isReturning   bool // to a recovery point
 	hasKeptWrites bool // from after the recovery point to which it has returned
 
 	unverified *fsm.UnverifiedChanges // nil if replication cannot have damaged the volume
@@ -67,7 +68,10 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 	if point, known := recoveryPoint(o.failover, volume); known {
 		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
 	}
-	if o.hasKeptWrites {
+	switch {
+	case o.isReturning:
+		loss += " It is returning to a recovery point of its instance, and has the status error until then."
+	case o.hasKeptWrites:
 		loss += " It returned to a recovery point of its instance. An operator can rescue the later writes that had arrived."
 	}
 	if o.unverified != nil {
@@ -213,6 +217,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 	if leftBehind {
 		outcome.blocked = blocked
 	}
+	outcome.isReturning = h.state.IsReturning(v.ID) && h.lastSwitchOf(v, 0) == f
 	outcome.hasKeptWrites = h.keepsWrites(f, v.ID)
 
 	return message{
