@@ -12,7 +12,7 @@ type Consistency struct {
 	Servers uint64      // see [fsm.State.InconsistentServers]
 	Groups  []fsm.Group // see [fsm.State.InconsistentGroups]
 
-	// Tears says that this failover can leave the disks of an instance at different moments, although nobody chose that.
+	// Tears says that this failover can leave the disks of an instance at different moments, although no operator or owner chose that.
 	Tears bool
 
 	Skew     time.Duration // how far apart a forced failover can leave replicating volumes; negative if unknown
@@ -44,7 +44,7 @@ func (s subject) checkConsistency() Finding {
 	return found
 }
 
-// lacksPoint reports whether the failover moves a set that needs a recovery point of all its disks, and has none.
+// lacksPoint reports whether the failover moves a set without the recovery point that it needs.
 func (s subject) lacksPoint(set fsm.PointSet) bool {
 	moves := set.Site != s.To && slices.ContainsFunc(set.Volumes, s.moves)
 	return moves && s.state.PointCover(&set, s.To, s.Moment).Gap != ""
