@@ -52,7 +52,6 @@ type Nova struct {
 
 type host struct {
 	name         string
-	nova         *Nova
 	died, forced time.Time
 	returnsAt    time.Time // see [Nova.Restart]
 }
@@ -92,7 +91,7 @@ type Guest struct {
 func New(commit func(fsm.Command) error, hosts ...string) *Nova {
 	n := &Nova{Takes: time.Second, ReportInterval: 10 * time.Second, commit: commit, lock: make(chan struct{}, 1)}
 	for _, name := range hosts {
-		n.hosts = append(n.hosts, &host{name: name, nova: n})
+		n.hosts = append(n.hosts, &host{name: name})
 	}
 	return n
 }
@@ -101,7 +100,7 @@ func (n *Nova) enter() (leave func()) {
 	n.lock <- struct{}{}
 	for _, h := range n.hosts {
 		if !h.returnsAt.IsZero() && !time.Now().Before(h.returnsAt) {
-			*h = host{name: h.name, nova: n}
+			*h = host{name: h.name}
 		}
 	}
 	for _, g := range n.guests {
@@ -141,7 +140,7 @@ func (n *Nova) Kill(name string) {
 // Revive powers a host on, and tells Nova that it is up.
 func (n *Nova) Revive(name string) {
 	defer n.enter()()
-	*n.host(name) = host{name: name, nova: n}
+	*n.host(name) = host{name: name}
 }
 
 // Restart is like [Nova.Revive], but the first heartbeat comes only after a delay, as it does from a real host.
@@ -159,8 +158,8 @@ func (n *Nova) host(name string) *host {
 	return &host{}
 }
 
-func (h *host) up() bool {
-	return h.forced.IsZero() && (h.died.IsZero() || time.Since(h.died) < missedUntilDown*h.nova.ReportInterval)
+func (n *Nova) isUp(h *host) bool {
+	return h.forced.IsZero() && (h.died.IsZero() || time.Since(h.died) < missedUntilDown*n.ReportInterval)
 }
 
 func (n *Nova) guest(id string) *Guest {
@@ -197,13 +196,16 @@ func (n *Nova) Evacuation(ctx context.Context, id string) (instances.Evacuation,
 // Hosts implements [instances.Compute].
 func (n *Nova) Hosts(ctx context.Context) (all []instances.Host, err error) {
 	defer n.enter()()
+	if len(n.hosts) > 0 && len(n.lists.downCell) == len(n.hosts) {
+		return nil, instances.ErrUnavailable
+	}
 	for _, h := range n.hosts {
 		if n.lists.downCell[h.name] {
 			all = append(all, instances.Host{Name: h.name, CellDown: true})
 			continue
 		}
 		last := n.lastHeartbeat(h)
-		up := h.up() && time.Since(last) < (missedUntilDown+1)*n.ReportInterval
+		up := n.isUp(h) && time.Since(last) < (missedUntilDown+1)*n.ReportInterval
 		if h.forced.After(last) {
 			last = h.forced
 		}

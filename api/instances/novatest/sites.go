@@ -96,7 +96,7 @@ func (s *Sites) Place(ctx context.Context, id string, action instances.Action, t
 	defer s.enter()()
 	g := s.guest(id)
 	h := s.host(to.Host)
-	fits := to.Host != "" && h.up() && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
+	fits := to.Host != "" && s.isUp(h) && s.free(h) >= g.Flavor.MemoryMB && s.groupAllows(g, h)
 
 	// Microversion 2.95 leaves an evacuated server stopped, but cannot force it out of a pinned zone. Nova ignores
 	// that target for a server in error.

@@ -53,9 +53,9 @@ func (n *Nova) begin(ctx context.Context, g *Guest, action instances.Action) err
 		return nil
 	case !slices.Contains(allowedStates, g.State), g.Task != "" && action != instances.Evacuate:
 		return fmt.Errorf("%w: %s in state %s, task %q", instances.ErrNotNow, action, g.State, g.Task)
-	case action == instances.Confirm && g.source != nil && (g.action == action || !g.source.up()):
+	case action == instances.Confirm && g.source != nil && (g.action == action || !n.isUp(g.source)):
 		return fmt.Errorf("%w: Instance has not been resized", instances.ErrRefused)
-	case action == instances.Evacuate && source.up():
+	case action == instances.Evacuate && n.isUp(source):
 		return fmt.Errorf("%w: host %s is in use", instances.ErrRefused, g.Host)
 	case action == instances.Evacuate:
 		g.noteHarmfulEvacuation(source)
@@ -100,7 +100,7 @@ func (n *Nova) schedule(g *Guest, action instances.Action) *host {
 	}
 
 	for _, h := range n.hosts {
-		if h != home && h.up() {
+		if h != home && n.isUp(h) {
 			return h
 		}
 	}

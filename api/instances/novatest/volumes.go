@@ -18,7 +18,7 @@ func (n *Nova) ChangeVolume(ctx context.Context, id string, action instances.Act
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case g.Task != "" || len(g.steps) > 0 || !n.host(g.Host).up():
+	case g.Task != "" || len(g.steps) > 0 || !n.isUp(n.host(g.Host)):
 		return fmt.Errorf("%w: %s during task %q on host %s", instances.ErrNotNow, action, g.Task, g.Host)
 	case action == instances.Attach:
 		return n.beginAttach(g, volume)
