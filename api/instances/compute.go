@@ -23,7 +23,7 @@ type Compute interface {
 	Attachments(ctx context.Context, server string) (map[string]string, error)
 	// Evacuation returns the newest evacuation of a server, or the zero value.
 	Evacuation(ctx context.Context, server string) (Evacuation, error)
-	// Hosts lists the compute hosts.
+	// Hosts lists the compute hosts. It returns [ErrUnavailable] if all cells are down.
 	Hosts(ctx context.Context) ([]Host, error)
 	// ForceDown tells Nova that a host is down.
 	ForceDown(ctx context.Context, host Host) error

@@ -105,6 +105,27 @@ func TestACellThatStaysDownCausesNoFurtherPasses(t *testing.T) {
 	})
 }
 
+func TestEmptyListsOfChangesProveNothingWhileAllCellsAreDown(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addOld("old", "a1")
+		defer s.followNova()()
+		s.Edit("old", func(g *novatest.Guest) {
+			g.State = instances.Stopped
+			g.UpdatedAt = stamp(time.Now())
+		})
+		s.FailCell("a1", "a2", "b1", "b2")
+		time.Sleep(10*time.Minute + time.Second)
+		if _, err := instances.ListServers(t.Context(), s.compute); err == nil {
+			t.Error("the inventory counts as current")
+		}
+
+		s.FailCell()
+		if got, err := instances.ListServers(t.Context(), s.compute); err != nil || len(got) != 1 || got[0].State != instances.Stopped {
+			t.Errorf("got %+v, %v", got, err)
+		}
+	})
+}
+
 func TestAnUnmappedServerIsReportedAndLooksLikeNoRestore(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.add("leftover")

@@ -1,7 +1,9 @@
 package instances
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"time"
 )
 
@@ -11,11 +13,13 @@ const slowHostsTime = 5 * time.Second
 // hostReading is the last list of compute hosts that an inventory has read.
 type hostReading struct {
 	all      []Host
+	allDown  error // why Nova knows no host, or nil
 	took     time.Duration
 	askingAt time.Time // zero unless a request is under way
 }
 
-func (r *hostReading) cellErr() error { return CheckCells(r.all) }
+// cellErr returns why Nova's lists lack a cell, or nil.
+func (r *hostReading) cellErr() error { return cmp.Or(r.allDown, CheckCells(r.all)) }
 
 // readHosts keeps the earlier hosts after an error.
 func (inv *Inventory) readHosts(ctx context.Context) {
@@ -30,21 +34,29 @@ func (inv *Inventory) readHosts(ctx context.Context) {
 	defer inv.mu.Unlock()
 	inv.hosts.askingAt = time.Time{}
 	inv.hosts.took = time.Since(began)
+	if err == nil || errors.Is(err, ErrUnavailable) {
+		inv.hosts.allDown = err
+	}
 	if err == nil {
 		inv.hosts.all = all
 		inv.intervals.observe(all)
 	}
 }
 
-// listChanges returns [ErrCellDown] with the changes if a cell was down at the last reading of the hosts.
+// listChanges returns an error with the changes while a cell is down, because Nova's answer does not tell.
 func (inv *Inventory) listChanges(ctx context.Context, since time.Time) ([]Server, time.Time, error) {
-	changed, at, err := inv.nova.Servers(ctx, since)
-	if err != nil {
-		return changed, at, err
+	if inv.cellErr() != nil { // it may have returned
+		inv.readHosts(ctx)
 	}
+	before := inv.cellErr()
+	changed, at, err := inv.nova.Servers(ctx, since)
+	return changed, at, cmp.Or(err, before, inv.cellErr())
+}
+
+func (inv *Inventory) cellErr() error {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	return changed, at, inv.hosts.cellErr()
+	return inv.hosts.cellErr()
 }
 
 // RememberedHosts returns the compute hosts as the inventory has last read them. Nova may be nil.
