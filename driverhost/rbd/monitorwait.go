@@ -29,3 +29,11 @@ func (p *pool) checkMonitors() error {
 	}
 	return nil
 }
+
+// awaitMonitors repeats [pool.checkMonitors] for up to [operationTimeout].
+func (p *pool) awaitMonitors(ctx context.Context) error {
+	return retry(ctx, operationTimeout, func() (again bool, err error) {
+		err = p.checkMonitors()
+		return cephCode(err) == codeTimedOut, err
+	})
+}

@@ -4,12 +4,14 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
 
@@ -31,6 +33,10 @@ type snapshotRequest struct {
 func (p *pool) takeSnapshot(ctx context.Context, req snapshotRequest) error {
 	if req.finish == nil {
 		req.finish = func(*rbd.Image) error { return nil }
+	}
+
+	if !p.mayBreakLocks() {
+		p = p.forCall(limitMonitorWait(ctx))
 	}
 
 	// A tenant's snapshot pauses the guest just as background work does, so its image is listed too.
@@ -133,6 +139,10 @@ func (p *pool) takeJournaled(ctx context.Context, image *rbd.Image, req snapshot
 	if exists {
 		return req.finish(image)
 	}
+	imageID, err := image.GetId()
+	if err != nil {
+		return err
+	}
 
 	supported, err := p.pauseWriters(ctx, image)
 	if err != nil {
@@ -142,6 +152,9 @@ func (p *pool) takeJournaled(ctx context.Context, image *rbd.Image, req snapshot
 		err = native.CreateSnapshot(image, req.name)
 	} else {
 		err = p.raceForSnapshot(ctx, image, req.name)
+	}
+	if cephCode(err) == codeTimedOut {
+		return errors.Join(fmt.Errorf("%w: %w", errNoMonitors, err), p.repairJournal(imageID, cls.JournalLayout.NewestObjects))
 	}
 	if err != nil && cephCode(err) != codeExists {
 		return err
@@ -179,6 +192,11 @@ func (p *pool) pauseWriters(ctx context.Context, image *rbd.Image) (supported bo
 		return false, err
 	})
 	if err != nil {
+		return false, err
+	}
+
+	// Without the monitors, the snapshot would get no id while the guest waits.
+	if err := p.awaitMonitors(ctx); err != nil {
 		return false, err
 	}
 	err = native.PauseWriters(image)
