@@ -1,3 +1,5 @@
+//go:build !ceph
+
 package rbd_test
 
 import (
@@ -11,7 +13,7 @@ import (
 )
 
 // Background work never breaks the lock of a guest, nor blocklists it. This test reads the driver's source, so that
-// a new call cannot get around lockbreaking.go unnoticed. It needs no Ceph.
+// a new call cannot get around lockbreaking.go unnoticed. It needs no Ceph, and the folder of the package.
 func TestOnlyFailoversAndRequestsMayBreakLocks(t *testing.T) {
 	failovers := []string{
 		"CloseSite", "Demote", "Discard", "Failover", "LostWrites", "Prepare", "QuarantineDisks", "RescueVolume", "ResyncSite",
