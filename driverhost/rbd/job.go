@@ -4,6 +4,7 @@ package rbd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -31,7 +32,11 @@ func (d *Driver) OpenBlocks(ctx context.Context, req driverhost.BlocksJob) (driv
 	d.forgetJob(req.Job)
 	j := &blockJob{name: d.imageOf(req.Volume), writable: req.Write}
 	if err := d.openJob(ctx, j, req); err != nil {
-		return driverhost.OpenedBlocks{}, fmt.Errorf("open the blocks of %s: %w", j.name, err)
+		err = fmt.Errorf("open the blocks of %s: %w", j.name, err)
+		if errors.Is(err, errNoMonitors) { // the snapshot has given up early, for the guest's sake
+			err = driverhost.RetryAfter(monitorsWithin, err)
+		}
+		return driverhost.OpenedBlocks{}, err
 	}
 	d.jobs.Open(req, j.size, j)
 	return driverhost.OpenedBlocks{Size: j.size}, nil
