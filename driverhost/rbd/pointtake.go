@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/replica"
 )
 
 const (
@@ -49,7 +50,7 @@ func (d *Driver) TakePoint(ctx context.Context, req driverhost.PointRequest) err
 		return nil
 	}
 	err = fmt.Errorf("take recovery point %s: %w", req.ID, err)
-	temporary := []error{errNotGathered, errNoMonitors, native.ErrDisturbed, native.ErrGuarded, native.ErrSilent}
+	temporary := []error{errNotGathered, errNoMonitors, native.ErrDisturbed, native.ErrGuarded, native.ErrSilent, replica.ErrNeverQuiet}
 	if slices.ContainsFunc(temporary, func(cause error) bool { return errors.Is(err, cause) }) {
 		return driverhost.RetryAfter(pointRetry, err)
 	}
