@@ -138,6 +138,17 @@ func TestAHigherRateBringsMorePoints(t *testing.T) {
 	})
 }
 
+func TestAHighRateFitsIntoTheLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newBusyCloud(t, 520, fsm.PointPolicy{Rate: 700})
+		time.Sleep(10 * time.Second)
+		if taken := c.db.snapshots(); taken != 1040 {
+			t.Errorf("%d of 1040 disks have a point", taken)
+		}
+	})
+}
+
 func TestTheLogHasThePaceThatTheStorageAllows(t *testing.T) {
 	t.Parallel()
 	for limit, change := range map[fsm.PointLimit]func(*busyCloud){

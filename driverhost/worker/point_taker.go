@@ -17,6 +17,9 @@ import (
 )
 
 const (
+	// pointsPerEntry keeps [fsm.BeginPoints] within the bound of a list in the log.
+	pointsPerEntry = 128
+
 	// thinEvery is how often all histories are checked for points that have expired. Each report also thins its own.
 	thinEvery = time.Minute
 
@@ -258,10 +261,14 @@ func (t *pointTaker) nextTakes() (points []duePoint) {
 
 // startTakes records the next points in the log, and starts their calls.
 func (t *pointTaker) startTakes(ctx context.Context) error {
-	points := t.nextTakes()
-	if len(points) == 0 {
-		return nil
+	var errs []error
+	for points := range slices.Chunk(t.nextTakes(), pointsPerEntry) {
+		errs = append(errs, t.startBatch(ctx, points))
 	}
+	return cmp.Or(errs...)
+}
+
+func (t *pointTaker) startBatch(ctx context.Context, points []duePoint) error {
 	began := time.Now()
 	err := reportList(ctx, t.member, points, func(part []duePoint) fsm.Command {
 		begin := fsm.BeginPoints{Host: t.svc.Host, Epoch: t.epoch, At: fsm.TimeOf(began), ShortOfSpace: isShortOfSpace(&t.stats)}
