@@ -84,6 +84,10 @@ func (w *stepWorker) decideEvacuation(ctx context.Context, t *trackedServer) (Ac
 			"which Nova has failed to record: remove that guest with `virsh destroy` and `virsh undefine`, and retry")
 		return noAction, nil
 	}
+	if knownToHaveEnded && t.request.action == Evacuate && t.responseErr != nil { // only its answer was lost
+		t.responseErr = nil
+		t.triedHostWith = Evacuate
+	}
 	t.Mark = cmp.Or(last.ID, "none")
 	return Evacuate, nil
 }
