@@ -71,14 +71,14 @@ bench-move: build ## Time and memory for the import of a Cinder with 100,000 vol
 	scripts/test/cinder/move/run -bin bin/lockstep -bench
 
 .PHONY: bench-instances
-bench-instances: ## Fail if recovering 1,000 or INSTANCES instances in a simulated cloud takes over 1.2 times the floor, or half the time of 0.6.0
+bench-instances: ## Fail if recovering 1,000 or INSTANCES instances in a simulated cloud takes over 1.2 times the floor (1.3 and a timeout with faults from SEED), or half the time of 0.6.0
 	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
 		git archive '$(or $(PREVIOUS),2084af5c)' | tar -x -C "$$source"; mkdir "$$source/measure"; \
 		cp scripts/bench/instances/{nova,site,measure}_test.go "$$source/measure"; \
 		sed -i -e 's|"\(.*\)/api/instances"|instances "\1/api/servers"|' -e 's|/api/instances/|/api/servers/|' "$$source"/measure/*; \
 		go mod edit -C "$$source" -go="$$(go list -m -f '{{.GoVersion}}')"; \
 		go test -C "$$source" -vet=off -c -o $(CURDIR)/bin/instances-previous.test ./measure
-	go test -vet=off -count=1 -v -timeout=1h -run=Floor ./scripts/bench/instances -instances=$(INSTANCES) -previous=$(CURDIR)/bin/instances-previous.test
+	go test -vet=off -count=1 -v -timeout=1h -run=Floor ./scripts/bench/instances -instances=$(INSTANCES) -seed=$(or $(SEED),201) -previous=$(CURDIR)/bin/instances-previous.test
 
 .PHONY: bench-follow
 bench-follow: build ## Time until the last of 100 servers works after a failover, beside that of BASELINE

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-var seed = flag.Uint64("seed", 101, "of the faults; the mover was tuned with seeds below 100")
+var seed = flag.Uint64("seed", 201, "of the faults; the mover was tuned with seeds below 200")
 
 // scenario is a kind of sick cloud.
 type scenario struct {
