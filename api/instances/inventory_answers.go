@@ -189,7 +189,7 @@ func reuseForReport(nova Compute) reuse {
 	return reuse{answers: inv.currentAnswers(), maxAge: maxAnswerAge, maxShareAge: maxShareAge, isShared: true}
 }
 
-// reuseForCheck is for a survey that nobody waits for.
+// reuseForCheck is for a survey that no request waits for.
 func reuseForCheck(nova Compute) reuse {
 	r := reuseForReport(nova)
 	r.isPatient = true

@@ -32,7 +32,7 @@ func (v *Survey) readHosts(ctx context.Context, hosts []string) error {
 	return err
 }
 
-// listHosts adds the servers of some hosts, and returns the hosts that have none.
+// listHosts adds the servers of some hosts, and returns the hosts whose lists are empty.
 func (v *Survey) listHosts(ctx context.Context, lister HostLister, hosts []string) (empty []string, first error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -110,7 +110,7 @@ type network struct {
 	segments map[string]string // by subnet
 	physnets map[string]string // by network
 
-	extraTime time.Duration // for each request, if nobody waits for the survey
+	extraTime time.Duration // for each request, in a periodic check
 
 	routing routing // see [network.readGateways]
 }

@@ -50,7 +50,11 @@ func TestReportsAnswerFromThePeriodicCheckWhileNovaIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
 		n.Offer(t)
-		nova := &slowingNova{Nova: novatest.New(func(cmd fsm.Command) error { n.Do(t, cmd); return nil }, "c1", "c2")}
+		commit := func(cmd fsm.Command) error {
+			n.Do(t, cmd)
+			return nil
+		}
+		nova := &slowingNova{Nova: novatest.New(commit, "c1", "c2")}
 		n.Do(t, fsm.CreateVolume{Volume: fsm.Volume{ID: "web", ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: true}})
 		n.Locate(t)
 		if err := nova.Add(instances.Server{ID: "web-id", Name: "web", Host: "c1", State: instances.Active, Volumes: []string{"web"}}); err != nil {

@@ -140,7 +140,7 @@ type serverList struct {
 	used, refused map[string]bool
 }
 
-// add stores the servers of a page, and returns the marker of the next one, or "" if the page has none.
+// add stores the servers of a page, and returns the marker of the next one, or "" without a usable one.
 func (l *serverList) add(page []novaServer) (next string) {
 	for i := range page {
 		s := page[i].server()

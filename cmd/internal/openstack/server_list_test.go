@@ -31,7 +31,8 @@ func (n *listingNova) isCellDown() bool { return n.failsFrom > 0 && n.requests >
 func (n *listingNova) client() *openstack.Nova {
 	return openstack.NewNova(cloudOf(answers(func(r *http.Request, _ string) (int, string) {
 		n.requests++
-		status, answer := http.StatusOK, n.services(r)
+		status := http.StatusOK
+		answer := n.services(r)
 		if r.URL.Path == "/v2.1/servers/detail" {
 			status, answer = n.page(r)
 		}
