@@ -68,9 +68,9 @@ keep: build ## Random histories of writes, lost sites and restores, simulated an
 attack: build ## Play a stranger, a holder of the gossip key, a member and a flood against real nodes; ARGS='-short -run Attacks/raft'
 	go test -count=1 -tags=attack -timeout=12m ./scripts/test/core/attack -bin=$(CURDIR)/bin/lockstep $(ARGS)
 
-#step 220 compat; ci: compat
+#step 220 compat; ci: compat ARGS=-short; all: compat; limit: 45m
 .PHONY: compat
-compat: build ## Hold this tree to the releases in scripts/test/core/compat/releases.txt: what they stored, and what their docs show
+compat: build ## Hold this tree to the releases in scripts/test/core/compat/releases.txt: what they stored, and what their docs show; ARGS=-short builds only the last one
 	$(INSTALL) $(PYTHON_DRIVER)
 	go test -count=1 -tags=compat -parallel=4 -timeout=40m ./scripts/test/core/compat -bin=$(CURDIR)/bin/lockstep -dir=$(CURDIR)/bin/compat $(ARGS)
 

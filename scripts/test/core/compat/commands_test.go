@@ -57,7 +57,7 @@ func TestConfigurationsStayValid(t *testing.T) {
 		"log_store":        {"boltdb"},
 		"bootstrap_expect": {"0", "1", "5"},
 	}
-	eachRelease(t, isDocumented, func(t *testing.T, r version) {
+	eachBuiltRelease(t, isDocumented, func(t *testing.T, r version) {
 		example := run(t, "", r.program(t), "config", "example")
 		path := filepath.Join(t.TempDir(), "example.yaml")
 		validate := func(v version, text string) error {

@@ -16,7 +16,7 @@ import (
 // An agent of this tree fails over and back with the driver programs of a release.
 func TestReleasedDriversWork(t *testing.T) {
 	const python = "driverhost/python"
-	eachRelease(t, isDocumented, func(t *testing.T, r version) {
+	eachBuiltRelease(t, isDocumented, func(t *testing.T, r version) {
 		for name, program := range map[string]func(*deployment) string{
 			"file":    func(d *deployment) string { return d.fileDriver(r) },
 			"example": func(*deployment) string { return filepath.Join(r.source(t), python, "example.py") },
@@ -50,7 +50,7 @@ func TestReleasedDriversWork(t *testing.T) {
 
 // The agent cannot speak the protocol of such a release. It says so once, and leaves the sites alone.
 func TestDriversOfAnotherProtocolAreRefused(t *testing.T) {
-	eachRelease(t, isFirst, func(t *testing.T, r version) {
+	eachBuiltRelease(t, isFirst, func(t *testing.T, r version) {
 		const advice = "docs/upgrade.md"
 		d := plan(t, tree, 1)
 		n := d.nodes[0]

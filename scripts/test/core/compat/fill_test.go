@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,11 +36,8 @@ type filled struct {
 func fill(t *testing.T, r version) *filled {
 	t.Helper()
 	d := &filled{deployment: plan(t, r, 3), release: r}
-	if !isFirst(r) { // these have metrics
-		d.extra = object{
-			"site": "berlin", "webhooks": object{"pager": object{"exec": "/bin/true"}}, "snapshots": object{"directory": d.path("backups")},
-		}
-	}
+	d.allowsAttached = r.isSince("84f3403d")
+	d.configureExtras()
 	d.snapshotEvery = often
 	d.start(r, d.nodes...)
 	d.addRecords()
@@ -62,6 +58,16 @@ func fill(t *testing.T, r version) *filled {
 	d.create("snapshot", object{"volume_id": d.lateID, "name": "after"})
 	d.do(http.MethodPut, "/v3/os-services/disable-log-reason", object{"host": "node3@files", "binary": "cinder-volume", "disabled_reason": "new fan"})
 	return d
+}
+
+// configureExtras turns on the features that have metrics of their own, if the release has them.
+func (d *filled) configureExtras() {
+	if isFirst(d.release) {
+		return
+	}
+	d.extra = object{
+		"site": "berlin", "webhooks": object{"pager": object{"exec": "/bin/true"}}, "snapshots": object{"directory": d.path("backups")},
+	}
 }
 
 func replicated(name string) object {
@@ -116,7 +122,7 @@ func (d *filled) addRecords() {
 		"/v3/types", "/v3/group_types", "/v3/groups/" + group + "?list_volume=true", "/v3/volumes/detail", "/v3/snapshots/detail",
 		"/v3/attachments/" + attachment, "/v3/os-quota-sets/admin?usage=true", "/v3/os-quota-class-sets/default",
 	}
-	if !slices.Contains([]string{"df4a9ef", "94e01b46"}, d.release.name) {
+	if d.release.isSince("f03c42b8") {
 		d.addFormat3()
 	}
 }

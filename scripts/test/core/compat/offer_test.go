@@ -52,13 +52,13 @@ func (v version) checkKept(c check, shown, now offer) error {
 	return accepted.of(v.name, c).excuse(shown.lackedBy(now))
 }
 
-// compare holds what this tree offers to each documented release.
+// compare holds what this tree offers to each documented release that may be built.
 func compare(t *testing.T, c check, find func(*testing.T, version) offer) {
 	t.Helper()
 	t.Parallel()
 	now := find(t, tree)
 	for _, r := range releases {
-		if r.isDocumented {
+		if r.isDocumented && mayBuild(r) {
 			t.Run(r.name, func(t *testing.T) { must(t, r.checkKept(c, find(t, r), now)) })
 		}
 	}

@@ -2,6 +2,8 @@
 
 // Package compat_test holds this tree to the commits in releases.txt. What any release stored must open,
 // and what the user docs of a release since 0.6.0 show must work. Run it with make compat.
+//
+// With -short, only the last release is built. The others are represented by what they stored, in testdata.
 package compat_test
 
 import (
@@ -48,6 +50,14 @@ type version struct {
 
 	unpack func() (root string, err error)
 	build  func() (program string, err error)
+}
+
+// isSince reports whether a release is the named one, or a later one.
+func (v version) isSince(name string) bool {
+	position := func(name string) int {
+		return slices.IndexFunc(releases, func(r version) bool { return r.name == name })
+	}
+	return position(v.name) >= position(name)
 }
 
 // source returns the root directory of a version.
@@ -165,6 +175,15 @@ func isFirst(r version) bool      { return r.name == firstRelease }
 func isDocumented(r version) bool { return r.isDocumented }
 func isRolling(r version) bool    { return r.upgrade == rolling }
 func needsStop(r version) bool    { return r.upgrade == withStop }
+
+// mayBuild reports whether this run compiles the source of a release. With -short, it compiles only the last one.
+func mayBuild(r version) bool { return !testing.Short() || isRolling(r) }
+
+// eachBuiltRelease is like [eachRelease], for a test that runs the program of the release.
+func eachBuiltRelease(t *testing.T, isSelected func(version) bool, test func(*testing.T, version)) {
+	t.Helper()
+	eachRelease(t, func(r version) bool { return isSelected(r) && mayBuild(r) }, test)
+}
 
 // eachRelease runs a test side by side for the selected releases.
 func eachRelease(t *testing.T, isSelected func(version) bool, test func(*testing.T, version)) {

@@ -22,7 +22,7 @@ import (
 // All nodes of the release stop, and this tree continues with their data. On the way, an operator
 // makes both possible mistakes: to upgrade one node only, and to forget one.
 func TestUpgradeWithAStop(t *testing.T) {
-	eachRelease(t, needsStop, func(t *testing.T, r version) {
+	eachBuiltRelease(t, needsStop, func(t *testing.T, r version) {
 		d := fill(t, r)
 		var backedUp offer
 		if !isFirst(r) {
@@ -46,12 +46,14 @@ func TestUpgradeWithAStop(t *testing.T) {
 		if !isFirst(r) {
 			d.recognisesRepeatedRequest()
 		}
-		d.keepsWorking(before)
+		d.keepsWorking()
+		d.keepsMetrics(before)
 
 		d.stop(last)
 		d.succeed(tree, "node remove --yes "+last.name)
 		if !isFirst(r) {
-			d.readsBackupAndExport(backedUp)
+			d.restoresBackup()
+			d.keeps("records of the backup", backedUp, d.volumeRecords)
 		}
 	})
 }
@@ -92,6 +94,12 @@ func (d *filled) continuesWithout(outdated *node) {
 	})
 }
 
+// The files that [filled.saveBackupAndExport] writes.
+const (
+	backupFile = "east.snapshot"
+	reportFile = "postmortem.md"
+)
+
 // saveBackupAndExport lets the release save a state backup and a failover's report. It returns the
 // records in the backup.
 func (d *filled) saveBackupAndExport() offer {
@@ -102,23 +110,22 @@ func (d *filled) saveBackupAndExport() offer {
 		save = "snapshot save"
 		export = "failovers export"
 	}
-	d.succeed(d.release, save+" east.snapshot")
-	d.save("postmortem.md", d.succeed(d.release, export+" "+d.failover))
+	d.succeed(d.release, save+" "+backupFile)
+	d.save(reportFile, d.succeed(d.release, export+" "+d.failover))
 	return d.note("records", d.volumeRecords)
 }
 
-// readsBackupAndExport ends the deployment. This tree must verify the release's audit files and its
+// restoresBackup ends the deployment. This tree must verify the release's audit files and its
 // report, and restore its state backup.
-func (d *filled) readsBackupAndExport(backedUp offer) {
+func (d *filled) restoresBackup() {
 	d.Helper()
 	d.stop(d.nodes...)
 	for _, n := range d.nodes {
-		run(d.T, d.dir, tree.program(d.T), "security", "audit", "verify", d.path(n.name, "audit"), "--export", "postmortem.md")
+		run(d.T, d.dir, tree.program(d.T), "security", "audit", "verify", d.path(n.name, "audit"), "--export", reportFile)
 		must(d.T, os.RemoveAll(d.path(n.name)))
 	}
-	run(d.T, d.dir, tree.program(d.T), "state", "restore", "east.snapshot", d.configure(d.nodes[0]), "--yes")
+	run(d.T, d.dir, tree.program(d.T), "state", "restore", backupFile, d.configure(d.nodes[0]), "--yes")
 	d.launch(tree, d.nodes[0])
-	d.keeps("records of the backup", backedUp, d.volumeRecords)
 }
 
 // recognisesRepeatedRequest repeats the last request to the release, with its idempotency key.
@@ -133,7 +140,7 @@ func (d *filled) recognisesRepeatedRequest() {
 // version reads a snapshot of the other. make disaster tries the other orders, and fails over
 // between two of the restarts.
 func TestUpgradeNodeByNode(t *testing.T) {
-	eachRelease(t, isRolling, func(t *testing.T, r version) {
+	eachBuiltRelease(t, isRolling, func(t *testing.T, r version) {
 		d := fill(t, r)
 		backedUp := d.saveBackupAndExport()
 		before := d.look()
@@ -155,8 +162,10 @@ func TestUpgradeNodeByNode(t *testing.T) {
 		d.succeed(tree, "upgrade finalize --yes")
 		d.showsTheSame(before)
 		d.recognisesRepeatedRequest()
-		d.keepsWorking(before)
-		d.readsBackupAndExport(backedUp)
+		d.keepsWorking()
+		d.keepsMetrics(before)
+		d.restoresBackup()
+		d.keeps("records of the backup", backedUp, d.volumeRecords)
 	})
 }
 
@@ -201,13 +210,18 @@ func (d *filled) showsTheSame(before sight) {
 }
 
 // keepsWorking checks that the nodes of this tree fail over and back, and have every byte.
-func (d *filled) keepsWorking(before sight) {
+func (d *filled) keepsWorking() {
 	d.Helper()
 	d.allowsAttached = true
 	d.thereAndBack()
 	copied := d.create("volume", object{"size": 2, "snapshot_id": d.snapshot})
 	d.holds(d.active, copied, d.frozenBytes)
 	d.holds(primary, d.plain, d.plainBytes)
+}
+
+// keepsMetrics checks that the nodes of this tree have the metrics of a documented release.
+func (d *filled) keepsMetrics(before sight) {
+	d.Helper()
 	if d.release.isDocumented {
 		d.keeps("metrics", before.metrics, d.metrics)
 	}

@@ -18,13 +18,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// blockSize is the unit in which content keeps a volume.
-const blockSize = 64 << 10
+const (
+	// blockSize is the unit in which content keeps a volume.
+	blockSize = 64 << 10
+	// patternSize is the length of the random bytes that repeat in a written block, so that an archive stays small.
+	patternSize = 256
+)
 
 // content is every byte of a volume: its size, and the blocks that are not all zeros.
 type content struct {
-	size   int64
-	blocks map[int64][sha256.Size]byte // by offset
+	Size   int64
+	Blocks map[int64][sha256.Size]byte // by offset
 }
 
 // readContent reads a whole file but for its holes.
@@ -34,8 +38,8 @@ func readContent(path string) (content, error) {
 		return content{}, err
 	}
 	defer f.Close()
-	c := content{blocks: map[int64][sha256.Size]byte{}}
-	if c.size, err = f.Seek(0, io.SeekEnd); err != nil {
+	c := content{Blocks: map[int64][sha256.Size]byte{}}
+	if c.Size, err = f.Seek(0, io.SeekEnd); err != nil {
 		return c, err
 	}
 	block, zeros := make([]byte, blockSize), make([]byte, blockSize)
@@ -50,7 +54,7 @@ func readContent(path string) (content, error) {
 			return c, err
 		}
 		if !bytes.Equal(block, zeros) {
-			c.blocks[offset] = sha256.Sum256(block)
+			c.Blocks[offset] = sha256.Sum256(block)
 		}
 	}
 }
@@ -80,12 +84,13 @@ func (d *deployment) scribble(volume string) (content, error) {
 	if err != nil {
 		return c, err
 	}
-	random := rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, volume, c.blocks[0])))
-	for _, offset := range []int64{0, c.size - blockSize} {
-		block := make([]byte, blockSize)
-		_, _ = random.Read(block) // it never fails
+	random := rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, volume, c.Blocks[0])))
+	for _, offset := range []int64{0, c.Size - blockSize} {
+		pattern := make([]byte, patternSize)
+		_, _ = random.Read(pattern) // it never fails
+		block := bytes.Repeat(pattern, blockSize/patternSize)
 		_, failed := f.WriteAt(block, offset)
-		c.blocks[offset], err = sha256.Sum256(block), errors.Join(err, failed)
+		c.Blocks[offset], err = sha256.Sum256(block), errors.Join(err, failed)
 	}
 	return c, errors.Join(err, f.Close())
 }
@@ -106,7 +111,7 @@ func (d *deployment) holds(site, volume string, want content) {
 	must(d.T, err)
 	got, err := readContent(path)
 	must(d.T, err)
-	if got.size != want.size || !maps.Equal(got.blocks, want.blocks) {
+	if got.Size != want.Size || !maps.Equal(got.Blocks, want.Blocks) {
 		d.Fatalf("%s has other bytes than were written", path)
 	}
 }
