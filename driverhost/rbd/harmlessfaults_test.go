@@ -93,7 +93,7 @@ func (h *harmlessLab) killNode() {
 	h.settled("default")
 }
 
-// cutPower freezes an agent and its driver. Like after a power loss, nobody closes their connections.
+// cutPower freezes an agent and its driver. Their connections stay open, as after a power loss.
 func (h *harmlessLab) cutPower() {
 	driver := h.freezeDriverWithLock()
 	victim := h.nodeOf(driver)
@@ -185,7 +185,7 @@ func (h *harmlessLab) imageIDOf(disk driverhost.Volume) string {
 	return id
 }
 
-// lockOwnerOf returns who has the lock of a guest's disk, or empty strings.
+// lockOwnerOf returns the owner of the lock of a guest's disk, or empty strings.
 func (h *harmlessLab) lockOwnerOf(g *writingGuest) (client, address string) {
 	lock, err := h.nova.poolAt("default", g.disk).ListLockers("rbd_header."+g.imageID, "rbd_lock")
 	h.check(err)

@@ -125,7 +125,11 @@ func TestReturnGivesTheRightBytesInAnyLayout(t *testing.T) {
 	p := &pointLab{novaLab: newNovaLab(newLab(t), ours), disks: volumes(5)}
 	p.token()
 	chance := rand.New(rand.NewPCG(1, 2))
-	plain, striped, unmapped, clone, flattened := p.disks[0], p.disks[1], p.disks[2], p.disks[3], p.disks[4]
+	plain := p.disks[0]
+	striped := p.disks[1]
+	unmapped := p.disks[2]
+	clone := p.disks[3]
+	flattened := p.disks[4]
 
 	create := func(v driverhost.Volume, settings map[ceph.ImageOption]uint64) {
 		options := ceph.NewRbdImageOptions()

@@ -122,8 +122,8 @@ func (p *pool) checkRollback(ctx context.Context, image *rbd.Image, plan replica
 	return fmt.Errorf("its %w: an interrupted copy of a snapshot has overwritten the only complete state", replica.ErrIncomplete)
 }
 
-// emptiesImage reports whether a plan leads from a replica with data to the empty image. A volume that nobody has
-// written to loses nothing by that.
+// emptiesImage reports whether a plan leads from a replica with data to the empty image. A volume that was never
+// written loses nothing by that.
 func (p *pool) emptiesImage(ctx context.Context, image *rbd.Image, plan replica.Rollback) (bool, error) {
 	id, err := image.GetId()
 	if err != nil {

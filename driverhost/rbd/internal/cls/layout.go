@@ -41,7 +41,8 @@ func (b *batch) addVersion(snapshot uint64, v *version) {
 		v.size = d.uint64()
 	})
 	b.add(Call{"rbd", "parent_overlap_get", input}, func(d *decoder) {
-		if v.clone = d.bool(); v.clone {
+		v.clone = d.bool()
+		if v.clone {
 			d.uint64() // bytes that it shares with the parent
 		}
 	})

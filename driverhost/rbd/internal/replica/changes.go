@@ -79,7 +79,7 @@ func (c Changes) Include(object uint64) bool {
 	return isMarked(c.head) || slices.ContainsFunc(c.later, isMarked) || slices.ContainsFunc(c.carried, isMarked)
 }
 
-// EmptiesImage reports whether the replica has any object, but the snapshot that the rollback leads to has none.
+// EmptiesImage reports whether the replica has any object, but the snapshot that the rollback leads to is empty.
 // The changes must be [Changes.Known].
 func (c Changes) EmptiesImage() bool {
 	targetHasData := hasObjects(c.target) || slices.ContainsFunc(c.carried, hasObjects)

@@ -20,7 +20,7 @@ func RemovedSnapshots(listing, pool string) (count uint64) {
 		// The queue is a list of first ids and lengths in hexadecimal, such as [2~1,a~1f].
 		for interval := range strings.SplitSeq(strings.Trim(queue, "[]"), ",") {
 			_, length, _ := strings.Cut(interval, "~")
-			snapshots, _ := strconv.ParseUint(length, 16, 64) // an empty list has none
+			snapshots, _ := strconv.ParseUint(length, 16, 64) // an empty list counts as 0
 			count += snapshots
 		}
 	}

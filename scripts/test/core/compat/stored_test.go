@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-var record = flag.Bool("record", false, "save a deployment of each release that has none in testdata")
+var record = flag.Bool("record", false, "save a deployment of each release that testdata lacks")
 
 // factsFile is the name of [storedFacts] in the archive of a deployment.
 const factsFile = "facts.json"
