@@ -153,7 +153,7 @@ func (m *measuredPool) awaitWrites() {
 	m.busy.await("writes replicated", func() (left int, example string) {
 		var late []driverhost.Volume
 		for ; len(pending) > 0 && len(late) < lateAtMost; pending = pending[1:] {
-			if v := pending[0]; hasMetadata(m.poolAt(target, v), v, "sent", "before the failover") != nil {
+			if v := pending[0]; hasSentMark(m.poolAt(target, v), v, "before the failover") != nil {
 				late = append(late, v)
 				example = imageName(v)
 			}

@@ -245,13 +245,14 @@ func (n *novaLab) awaitReplication(all []driverhost.Volume, text string) string 
 		}))
 	}
 	for _, v := range all {
-		n.eventually(2*time.Minute, "arrived: "+text, func() error { return hasMetadata(n.poolAt(n.standby(), v), v, "sent", text) })
+		n.eventually(2*time.Minute, "arrived: "+text, func() error { return hasSentMark(n.poolAt(n.standby(), v), v, text) })
 	}
 	n.expectAt(n.standby(), all, want)
 	return want
 }
 
-func hasMetadata(pool *rados.IOContext, v driverhost.Volume, key, want string) error {
+func hasSentMark(pool *rados.IOContext, v driverhost.Volume, want string) error {
+	const key = "sent"
 	return openAll(ceph.OpenImageReadOnly, pool, []driverhost.Volume{v}, func(i *ceph.Image) error {
 		got, err := i.GetMetadata(key)
 		if err != nil || got != want {

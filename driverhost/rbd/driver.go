@@ -71,7 +71,7 @@ func Open(_ context.Context, cfg Config, req driverhost.OpenRequest) (*Driver, e
 	if err != nil {
 		return nil, err
 	}
-	d.watchDrivers()
+	d.watchDrivers() //nolint:contextcheck // it ends with the driver, and must not inherit the lease of this call
 	return d, nil
 }
 

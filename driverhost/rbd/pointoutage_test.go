@@ -21,9 +21,9 @@ func TestPointWithoutMonitorsReleasesTheGuest(t *testing.T) {
 		writer := p.startWriter()
 		p.usablePoint()
 
-		for _, inTheMiddle := range []bool{false, true} {
+		for _, outage := range []outageStart{beforeThePoint, inTheMiddle} {
 			p.awaitRounds(writer)
-			resume, err := p.takeWithoutMonitors(inTheMiddle)
+			resume, err := p.takeWithoutMonitors(outage)
 			if _, again := driverhost.RetryDelay(err); !again {
 				p.Errorf("got %v, want an error that asks for another attempt", err)
 			}
@@ -43,12 +43,20 @@ func TestPointWithoutMonitorsReleasesTheGuest(t *testing.T) {
 	})
 }
 
-// takeWithoutMonitors stops the monitor before a point, or once the driver has a lock. It returns the point's error.
-func (p *pointLab) takeWithoutMonitors(inTheMiddle bool) (resume func(), err error) {
+// outageStart is when the monitor stops.
+type outageStart int
+
+const (
+	beforeThePoint outageStart = iota
+	inTheMiddle                // once the driver has a lock
+)
+
+// takeWithoutMonitors stops the monitor, takes a point, and returns the point's error.
+func (p *pointLab) takeWithoutMonitors(outage outageStart) (resume func(), err error) {
 	p.Helper()
 	guest := p.lockOwner(p.disks[0])
 	for range 20 {
-		if !inTheMiddle {
+		if outage == beforeThePoint {
 			resume = p.stall("a", "mon", time.Minute)
 		}
 		ended := make(chan struct{})
@@ -56,7 +64,7 @@ func (p *pointLab) takeWithoutMonitors(inTheMiddle bool) (resume func(), err err
 			defer close(ended)
 			err = p.keeper().TakePoint(p.leased(), p.pointRequest(uuid.NewString()))
 		}()
-		for inTheMiddle && resume == nil && !isClosed(ended) {
+		for resume == nil && !isClosed(ended) {
 			if owner := p.lockOwner(p.disks[0]); owner != "" && owner != guest {
 				resume = p.stall("a", "mon", time.Minute)
 			}

@@ -102,7 +102,8 @@ func (c imageCopy) isReplica() (bool, error) {
 // same, but only after it has opened the image. It leaves every unusual case to [pool.deleteSnapshot].
 func (c imageCopy) removeThroughOwner(snapshot string) (removed bool, err error) {
 	isInFirstCopy := slices.ContainsFunc(c.header.Snapshots, func(s cls.Snapshot) bool { return strings.HasPrefix(s.Name, syncPointPrefix) })
-	if c.header.LockOwner == 0 || isInFirstCopy || c.p.refuseIfFull(siteSpace.blocksData) != nil {
+	isFull := c.p.refuseIfFull(siteSpace.blocksData) != nil
+	if c.header.LockOwner == 0 || isInFirstCopy || isFull {
 		return false, nil
 	}
 

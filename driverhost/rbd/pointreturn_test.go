@@ -41,7 +41,7 @@ func (p *pointLab) loseSite() {
 	p.Helper()
 	for _, v := range p.disks {
 		p.change(v, func(i *ceph.Image) error { return errors.Join(i.SetMetadata("sent", "last"), p.sendOne(i)) })
-		p.eventually(2*time.Minute, "arrived", func() error { return hasMetadata(p.poolAt(target, v), v, "sent", "last") })
+		p.eventually(2*time.Minute, "arrived", func() error { return hasSentMark(p.poolAt(target, v), v, "last") })
 	}
 	p.control("kill a")
 	p.forcedFailover(p.failoverOf(false, p.disks))

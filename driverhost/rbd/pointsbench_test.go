@@ -303,7 +303,7 @@ func (n *novaLab) changeAll(instances []*pointLab, text string) {
 	}))
 	n.eventually(10*time.Minute, "arrived: "+text, func() error {
 		for ; len(all) > 0; all = all[1:] {
-			if err := hasMetadata(n.poolAt(target, all[0]), all[0], "sent", text); err != nil {
+			if err := hasSentMark(n.poolAt(target, all[0]), all[0], text); err != nil {
 				return err
 			}
 		}

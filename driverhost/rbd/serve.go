@@ -19,7 +19,7 @@ func Serve(ctx context.Context, parse func(options []byte) (Config, error)) erro
 		if err != nil {
 			return nil, err
 		}
-		return openPools(cfg, sites.volumes, sites.disks, req)
+		return openPools(cfg, sites.volumes, sites.disks, req) //nolint:contextcheck // the driver outlives this call
 	}
 
 	preview := func(ctx context.Context, req driverhost.PreviewRequest, options []byte) ([]driverhost.Flaw, error) {
