@@ -114,21 +114,29 @@ type PointHistory struct {
 // Point is a recovery point: hidden snapshots of several disks from one moment.
 type Point struct {
 	ID    string      `json:"id"`
-	At    time.Time   `json:"at"`
+	At    time.Time   `json:"at"`             // when it was taken, or its disks were last found unchanged
 	Sites []string    `json:"sites"`          // that have all its data
 	Kept  bool        `json:"kept,omitempty"` // it has the data from before a rollback, and stays until it is discarded
 	Disks []PointDisk `json:"disks"`          // that are still on the storage
 
-	// RenewedAt is when its disks were last found unchanged, so that it counts as a point of that time. With
-	// Abandoned, they had changed, but their guest had crashed. The point then lacks the guest's last writes.
-	RenewedAt time.Time `json:"renewed_at,omitzero"`
-	Abandoned bool      `json:"abandoned,omitempty"`
+	// TakenAt is set if the point is older than At. The disks had its data from then until At.
+	TakenAt time.Time `json:"taken_at,omitzero"`
+	// Abandoned says that the disks have changed, but that their guest has crashed. The point lacks its last writes.
+	Abandoned bool `json:"abandoned,omitempty"`
 
 	// Restores has the volumes that a restore would change. It lacks those that were detached, transferred
 	// or given another key since.
 	Restores []string `json:"restores"`
 	// Lacks has the present disks of the set that a restore would leave as they are.
 	Lacks []string `json:"lacks,omitempty"`
+}
+
+// Since returns the first moment at which the disks are known to have had the data of the point.
+func (p Point) Since() time.Time {
+	if p.TakenAt.IsZero() {
+		return p.At
+	}
+	return p.TakenAt
 }
 
 // PointDisk is a volume, or a disk of Nova, in a [Point].

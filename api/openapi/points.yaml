@@ -104,10 +104,10 @@ components:
     point:
       record:
         id: text
-        at: {type: string, format: date-time}
+        at: {type: string, format: date-time, description: "When it was taken, or its disks were last found unchanged."}
         sites: {is: [text], description: Those that have all its data.}
-        renewed_at?: {type: string, format: date-time, description: When its disks were last found unchanged.}
-        abandoned?: {const: true, description: "They had changed, but their guest had crashed. The point lacks the guest's last writes."}
+        taken_at?: {type: string, format: date-time, description: "When it was taken, if that was earlier. The disks had its data from then on."}
+        abandoned?: {const: true, description: "The disks have changed, but their guest has crashed. The point lacks the guest's last writes."}
         kept?: {const: true, description: It has the data from before a rollback.}
         disks: [{record: {volume_id: text, name: text, project_id: text, size: number}}]
         restores: {is: [text], description: The volumes that a rollback would change.}

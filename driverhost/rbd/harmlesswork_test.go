@@ -111,7 +111,7 @@ func untilFinished(ctx context.Context, check func() error) error {
 // observePoint waits until each instance has a new point at both sites.
 func (h *harmlessLab) observePoint(ctx context.Context) error {
 	began := time.Now()
-	isNew := func(p client.Point) bool { return p.At.After(began) && len(p.Sites) == 2 }
+	isNew := func(p client.Point) bool { return p.Since().After(began) && len(p.Sites) == 2 }
 	return untilFinished(ctx, func() error {
 		for _, instance := range h.instances {
 			found, err := h.api.Points(ctx, instance)

@@ -33,6 +33,14 @@ func (n *Node) TakePoint(t *testing.T, id string, at time.Time) {
 		fsm.ReportPoints{Host: stepper, Epoch: cl.Epoch, Reports: []fsm.PointReport{report}})
 }
 
+// RenewPoint reports an inspection of the disks of their newest point.
+func (n *Node) RenewPoint(t *testing.T, renewal fsm.PointRenewal) {
+	t.Helper()
+	cl, _ := n.Known().Cluster(ClusterAA)
+	renewal.Set = PointInstance
+	n.Do(t, fsm.RenewPoints{Host: stepper, Epoch: cl.Epoch, Renewals: []fsm.PointRenewal{renewal}})
+}
+
 // TryRollback reports a try of their open rollback, which ends it unless there is a problem.
 func (n *Node) TryRollback(t *testing.T, problem string) {
 	t.Helper()

@@ -109,6 +109,26 @@ func (c *pointCloud) steps(t *testing.T) string {
 	return text.String()
 }
 
+func TestARenewalAdvancesThePointOnlyOfUnchangedDisks(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	taken := time.Now().Add(-time.Hour).Truncate(time.Second)
+	c.node.TakePoint(t, "p1", taken)
+
+	inspected := taken.Add(10 * time.Minute)
+	c.node.RenewPoint(t, fsm.PointRenewal{ID: "p1", At: fsm.TimeOf(inspected)})
+	if p := c.history(t).Points[0]; !p.At.Equal(inspected) || !p.Since().Equal(taken) || p.Abandoned {
+		t.Errorf("the point of unchanged disks is %+v, want one from %v until %v", p, taken, inspected)
+	}
+
+	for _, later := range []time.Duration{time.Minute, 2 * time.Minute} {
+		c.node.RenewPoint(t, fsm.PointRenewal{ID: "p1", At: fsm.TimeOf(inspected.Add(later)), Abandoned: true})
+	}
+	if p := c.history(t).Points[0]; !p.At.Equal(taken) || !p.Abandoned {
+		t.Errorf("the point of a crashed guest is %+v, want an abandoned one of %v", p, taken)
+	}
+}
+
 func TestAnInstanceStaysLockedUntilItsRollbackHasEnded(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)

@@ -277,13 +277,13 @@ func pointNotes(f client.Failover) (notes []string) {
 	return notes
 }
 
-// PointRenewal says why a point counts as newer than it is, or nothing.
+// PointRenewal says why a point has no successor, or nothing.
 func PointRenewal(p client.Point) string {
 	switch {
 	case p.Abandoned:
 		return "lacks the last writes of a crashed guest"
-	case !p.RenewedAt.IsZero():
-		return "unchanged until " + explain.Clock(p.RenewedAt)
+	case !p.TakenAt.IsZero():
+		return "unchanged since " + explain.Clock(p.TakenAt)
 	}
 	return ""
 }

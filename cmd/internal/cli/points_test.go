@@ -21,11 +21,13 @@ func TestATimeSelectsTheLastPointUpToIt(t *testing.T) {
 	}
 	kept := pointAt("kept-cccccccc-1", first.Add(time.Minute))
 	kept.Kept = true
+	renewed := pointAt("bbbbbbbb-1", first.Add(5*time.Hour))
+	renewed.TakenAt = first.Add(time.Hour)
 	ended := client.Rollback{Set: "i1", KeptAs: "kept-dddddddd-1"}
 	s := newScreens(t, jsonObject{}, jsonObject{
 		"/v1/points": client.PointHistories{Subject: "i1", Histories: []client.PointHistory{{
 			Cluster: "c", Set: "i1", Site: "default",
-			Points: []client.Point{pointAt("aaaaaaaa-1", first), kept, pointAt("bbbbbbbb-1", first.Add(time.Hour))},
+			Points: []client.Point{pointAt("aaaaaaaa-1", first), kept, renewed},
 		}}},
 		path + "/rollback": ended,
 		path + "/unlock":   jsonObject{},

@@ -195,7 +195,7 @@ func pointsUpTo(found client.PointHistories, typed string) ([]chosenPoint, error
 	for _, h := range found.Histories {
 		for _, p := range h.Points {
 			fits := !p.Kept && slices.Contains(p.Sites, h.Site) && (volume == "" || hasDisk(p, volume))
-			if fits && !p.At.After(until) && p.At.After(last[h.Cluster].At) {
+			if fits && !p.Since().After(until) && p.Since().After(last[h.Cluster].Since()) {
 				last[h.Cluster] = chosenPoint{Point: p, history: h, volume: volume}
 			}
 		}
