@@ -73,8 +73,8 @@ type PointCheck struct {
 type PointVolume struct {
 	Missing bool // the volume lacks the point
 
-	// Changed is false only if the volume certainly has the point's data. It is also true for a promoted replica
-	// that is known to end at an earlier moment than another one, because it may lack writes that preceded that one's.
+	// Changed is false only if the volume certainly has the point's data. It is also true after a write that
+	// the storage has acknowledged, but not yet applied.
 	Changed bool
 
 	// Abandoned says that the volume's writer has gone without closing it, as when a guest has crashed. Nothing

@@ -2538,8 +2538,8 @@ func (x *InspectPointResponse) GetVolumes() []*PointVolume {
 type PointVolume struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Missing bool                   `protobuf:"varint,1,opt,name=missing,proto3" json:"missing,omitempty"` // the volume lacks the point
-	// False only if the volume certainly has the point's data. It is also true for a promoted replica that is
-	// known to end at an earlier moment than another one, because it may lack writes that preceded that one's.
+	// False only if the volume certainly has the point's data. It is also true after a write that
+	// the storage has acknowledged, but not yet applied.
 	Changed bool `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
 	// The volume's writer has gone without closing it, as when a guest has crashed. Nothing writes to the
 	// volume, and it can get no point until a client opens it again. Only a driver that cannot take a point of
