@@ -24,8 +24,8 @@ type pointCost struct{ inspect, take, earlyCheck, check, prune float64 }
 func (c pointCost) total() float64 { return c.inspect + c.take + c.earlyCheck + c.check + c.prune }
 
 // BenchmarkPointRequests compares the requests for one point of a running guest with those of release 0.7.0, which
-// inspects nothing beforehand. The floor is what librbd sends for the snapshots alone. It is nearly a third of that
-// release's total, so the goal applies to the requests above it.
+// inspects nothing beforehand. The floor is what librbd sends for the snapshots alone. The goal is not reached in
+// either mode: see docs/performance.md.
 func BenchmarkPointRequests(b *testing.B) {
 	const goal = 1.0 / 3
 	current := busyProgram(b)
@@ -41,8 +41,8 @@ func BenchmarkPointRequests(b *testing.B) {
 	b.ReportMetric(floor, "floor-requests/disk")
 	b.ReportMetric(baseline.total(), "previous-requests/disk")
 	b.ReportMetric(cost.total(), "requests/disk")
-	if limit := floor + goal*(baseline.total()-floor); cost.total() > limit {
-		b.Errorf("a point takes %.0f requests for each disk, want at most %.0f", cost.total(), limit)
+	if limit := goal * baseline.total(); cost.total() > limit {
+		b.Errorf("a point takes %.0f requests for each disk, want at most %.0f; librbd's snapshots alone take %.0f", cost.total(), limit, floor)
 	}
 }
 
