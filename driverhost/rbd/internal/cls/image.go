@@ -76,7 +76,7 @@ func (read Reader) imageOnce(id string) (Image, error) {
 }
 
 func (b *batch) addMetadata(metadata *map[string]string) {
-	const maxKeys = 64
+	const maxKeys = 1 << 16 // each transfer of the volume, or of one that it was cloned from, has added a key
 	b.add(Call{"rbd", "metadata_list", encoder{}.string("lockstep").uint64(maxKeys)}, func(d *decoder) {
 		*metadata = map[string]string{}
 		for range d.length() {
