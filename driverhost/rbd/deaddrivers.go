@@ -30,6 +30,10 @@ const (
 
 // watchDrivers releases the locks of dead drivers at the sites in use, until the driver is closed.
 func (d *Driver) watchDrivers() {
+	if !librbdSparesLocks() {
+		d.log.Warn("this librbd cannot be kept from breaking locks: background work may blocklist a guest that stalls for 30 s while it runs")
+	}
+
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // it ends with the driver, not with a call
 	d.stopWatching = stop
 	for _, s := range d.sites {

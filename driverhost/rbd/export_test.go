@@ -39,6 +39,16 @@ func (d *Driver) TimeRollback(ctx context.Context, site, name string) (took time
 	return took, err
 }
 
+// LibrbdSparesLocks is what the driver has found out about the loaded librbd.
+func LibrbdSparesLocks() bool { return librbdSparesLocks() }
+
+// DistrustLibrbd makes the drivers of this process act as with a librbd that breaks locks, until undo is called.
+func DistrustLibrbd() (undo func()) {
+	detect := librbdSparesLocks
+	librbdSparesLocks = func() bool { return false }
+	return func() { librbdSparesLocks = detect }
+}
+
 // OpenPools opens the driver that [Serve] would.
 func OpenPools(options []byte, req driverhost.OpenRequest) (driverhost.Driver, error) {
 	cfg, sites, err := (&sharedSites{parse: ParseConfig}).sitesOf(options)

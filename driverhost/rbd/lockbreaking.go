@@ -3,9 +3,12 @@
 package rbd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"os"
+	"regexp"
 	"sync"
 )
 
@@ -32,13 +35,24 @@ const (
 //
 // librbd has no setting that forbids breaking a lock. But it breaks none unless it has blocklisted the owner, and
 // it encodes a custom duration as a string, which the monitors reject. TestStalledGuestKeepsItsLock proves that
-// for each release of Ceph.
+// for each release of Ceph. See also [librbdSparesLocks].
 func (kind connectionKind) options() map[string]string {
-	if kind == breakingConnection {
-		return nil
+	if kind == breakingConnection { // a duration in the cluster's configuration must not stop a failover
+		return map[string]string{"rbd_blocklist_expire_seconds": "0"}
 	}
 	return map[string]string{"rbd_blocklist_on_break_lock": "true", "rbd_blocklist_expire_seconds": "3600"}
 }
+
+// librbdSparesLocks reports whether the options keep the loaded librbd from breaking locks. Ceph has corrected the
+// encoding after release 21, and may backport that, so no version number tells. The library's format string does.
+//
+// Otherwise background work opens no image whose owner has stalled. That misses a guest which stalls during the call.
+var librbdSparesLocks = sync.OnceValue(func() bool { //nolint:gochecknoglobals // a process has one librbd
+	mappings, _ := os.ReadFile("/proc/self/maps") // any failure gives the cautious answer
+	path := regexp.MustCompile(`/\S*/librbd\.so\S*`).Find(mappings)
+	library, _ := os.ReadFile(string(path))
+	return bytes.Contains(library, []byte(`"expire": "{}.0"`))
+})
 
 type connectionKey struct{}
 

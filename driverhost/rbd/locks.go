@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/ceph/go-ceph/rbd"
+
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
 
 // refuseSilentOwner returns [errSilentOwner] if a client holds an image's lock, but no longer watches the
@@ -19,6 +21,23 @@ func (p *pool) refuseSilentOwner(image *rbd.Image) error {
 		return errSilentOwner
 	}
 	return err
+}
+
+// refuseStalledOwner is [pool.refuseSilentOwner] that also notices an owner which has only just stalled.
+// It takes any client that does not answer for the owner.
+func (p *pool) refuseStalledOwner(image *rbd.Image) error {
+	_, owners, err := image.ListLockers()
+	if err != nil || len(owners) == 0 {
+		return err
+	}
+	silent, err := native.SilentWatchers(p.io, image)
+	if err != nil {
+		return err
+	}
+	if silent > 0 {
+		return errSilentOwner
+	}
+	return p.refuseSilentOwner(image)
 }
 
 // explainKeptLock adds the cause to the error with which librbd fails when it may not break an image's lock.
@@ -47,9 +66,26 @@ func (p *pool) lockOwners(image *rbd.Image) (answering, silent []string, err err
 	err = check(image)
 	for n := 1; n < checks && err == nil && len(silent) > 0; n++ {
 		time.Sleep(pause) //nolint:forbidigo // a second in all, between calls of librbd that cannot be cancelled either
-		err = p.viewImage(image.GetName(), check)
+		err = p.viewAgain(image, check)
 	}
 	return answering, silent, err
+}
+
+// viewAgain is [pool.viewImage] for an image that is open. A handle that was opened by id has no name.
+func (p *pool) viewAgain(image *rbd.Image, do func(*rbd.Image) error) error {
+	if name := image.GetName(); name != "" {
+		return p.viewImage(name, do)
+	}
+	id, err := image.GetId()
+	if err != nil {
+		return err
+	}
+	again, err := rbd.OpenImageByIdReadOnly(p.io, id, rbd.NoSnapshot)
+	if err != nil {
+		return fmt.Errorf("open image %s: %w", id, err)
+	}
+	defer func() { _ = again.Close() }()
+	return do(again)
 }
 
 // lockOwnersNow is one check of [pool.lockOwners]. librbd lists the locks as they were when the image was

@@ -52,12 +52,20 @@ func (p *pool) track(image *rbd.Image, err error) (_ *rbd.Image, closeImage func
 	if err != nil {
 		return nil, nil, err
 	}
-	unlist := func() {}
-	if !p.mayBreakLocks() {
-		unlist = p.openImages.add(image)
+	closeHandle := func() { _ = image.Close() } // writers flush, and report the error of that
+	if p.mayBreakLocks() {
+		return image, closeHandle, nil
 	}
+
+	if !librbdSparesLocks() {
+		if err := p.refuseStalledOwner(image); err != nil {
+			closeHandle()
+			return nil, nil, err
+		}
+	}
+	unlist := p.openImages.add(image)
 	return image, func() {
-		_ = image.Close() // writers flush, and report the error of that
+		closeHandle()
 		unlist()
 	}, nil
 }

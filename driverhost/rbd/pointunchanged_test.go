@@ -6,11 +6,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/ceph/go-ceph/rados"
 	ceph "github.com/ceph/go-ceph/rbd"
+	"github.com/google/uuid"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
 )
@@ -116,9 +118,18 @@ func TestCrashedGuestKeepsItsLockAndItsPoint(t *testing.T) {
 			p.askMonitor(admin, object{"prefix": "osd blocklist", "blocklistop": "add", "addr": address})
 		}
 		p.awaitInspection(id, driverhost.PointVolume{}, driverhost.PointVolume{Changed: true, Abandoned: true})
+		err = p.keeper().TakePoint(p.leased(), p.pointRequest(uuid.NewString()))
+		if err == nil || !strings.Contains(err.Error(), silentOwnerText) {
+			p.Errorf("got %v for a new point, want an error about the lock", err)
+		}
 		if got := p.lockOwner(p.disks[1]); got != owner {
 			p.Errorf("the lock has gone from %q to %q", owner, got)
 		}
+
+		// A tenant's snapshot does take the lock.
+		snapshot := driverhost.SnapshotRequest{Token: p.pointRequest(id).Token, Snapshot: driverhost.Snapshot{ID: uuid.NewString(), Volume: p.disks[1]}}
+		p.must(errorOf(p.driver.CreateSnapshot(p.leased(), snapshot)))
+		p.must(p.driver.DeleteSnapshot(p.leased(), snapshot))
 
 		_ = idle.Close() // both fail
 		_ = busy.Close()

@@ -28,25 +28,27 @@ type snapshotRequest struct {
 
 // takeSnapshot takes a snapshot, unless the image has it. All user snapshots must be taken here,
 // because each mirroring mode needs its own precautions to replicate one faithfully.
-//
-// It opens its own handle, whose closing ends the pause of the image's writers.
 func (p *pool) takeSnapshot(ctx context.Context, req snapshotRequest) error {
 	if req.finish == nil {
 		req.finish = func(*rbd.Image) error { return nil }
 	}
 
 	if !p.mayBreakLocks() {
-		p = p.forCall(limitMonitorWait(ctx))
+		return p.forCall(limitMonitorWait(ctx)).openAndSnapshot(ctx, req)
 	}
 
-	// A tenant's snapshot pauses the guest just as background work does, so its image is listed too.
-	unlist := func() {}
-	defer func() { unlist() }()
-	return p.withImage(req.image, func(image *rbd.Image) error {
-		if p.mayBreakLocks() {
-			unlist = p.openImages.add(image)
-		}
+	// A tenant's snapshot pauses the guest just as background work does, so its image must be listed. The
+	// connection of failovers must not be listed, or it could be blocklisted. It is needed only for a dead owner.
+	err := p.standard().openAndSnapshot(ctx, req)
+	if err != nil && errors.Is(p.viewImage(req.image, p.refuseStalledOwner), errSilentOwner) {
+		return p.openAndSnapshot(ctx, req)
+	}
+	return err
+}
 
+// openAndSnapshot opens its own handle, whose closing ends the pause of the image's writers.
+func (p *pool) openAndSnapshot(ctx context.Context, req snapshotRequest) error {
+	return p.withImage(req.image, func(image *rbd.Image) error {
 		mode, err := primaryModeOf(image)
 		switch {
 		case err != nil:
