@@ -70,18 +70,46 @@ func (n *Nova) LastMove(ctx context.Context, server string) (instances.MoveResul
 	return instances.MoveUnrecorded, nil
 }
 
-// FailedBeforeGuest implements [instances.EvacuationInspector]. The guest of Nova's libvirt driver runs only from the
-// last statement of _create_guest_with_network, which resumes it. After an earlier error, the driver removes the guest.
+// FailedBeforeGuest implements [instances.EvacuationInspector]. Nova's libvirt driver starts a guest paused only if it
+// waits for a port, and leaves it running after most later errors. So only these failures are a proof.
 func (n *Nova) FailedBeforeGuest(ctx context.Context, server string) (bool, error) {
 	actions, err := n.Actions(ctx, server)
 	if err != nil || len(actions) == 0 || actions[0].Name != "evacuate" {
 		return false, err
 	}
 	events, err := n.events(ctx, server, actions[0].Request)
-	return slices.ContainsFunc(events, func(e actionEvent) bool {
-		isBeforeGuest := slices.ContainsFunc([]string{"_create_image", "_get_guest_xml", "_create_guest_with_network"}, e.hasCalled)
-		return e.Event == "compute_rebuild_instance" && isBeforeGuest && !e.hasCalled("resume")
-	}), err
+	events = slices.DeleteFunc(events, func(e actionEvent) bool { return e.Event != "compute_rebuild_instance" })
+	if err != nil || len(events) != 1 { // a host may get a message twice
+		return false, err
+	}
+
+	e := &events[0]
+	beforeLaunch := []string{"_create_image", "_get_guest_xml", "plug_vifs", "write_instance_config", "_create_configdrive"}
+	hasStayedPaused := e.hasCalled("_create_guest_with_network") && strings.Contains(e.Traceback, "VirtualInterfaceCreateException(")
+	switch {
+	case hasStayedPaused, e.hasCalled("spawn") && slices.ContainsFunc(beforeLaunch, e.hasCalled):
+		return true, nil
+	case e.hasCalled("launch"):
+		return n.wasLaunchRefused(ctx, server)
+	}
+	return false, nil
+}
+
+// wasLaunchRefused reports whether libvirt has answered that it could not start a guest. A launch also fails if Nova
+// loses its connection to libvirt, which then starts the guest all the same. Only the fault has libvirt's message.
+func (n *Nova) wasLaunchRefused(ctx context.Context, server string) (bool, error) {
+	var found struct {
+		Server struct{ Fault struct{ Details string } }
+	}
+	if _, err := n.read(ctx, "/servers/"+url.PathEscape(server), &found); err != nil {
+		return false, err
+	}
+
+	refusals := []string{
+		"process exited while connecting to monitor", "unexpectedly closed the monitor", "Secret not found", "Cannot access storage file",
+	}
+	_, message, isFromLibvirt := strings.CutLast(found.Server.Fault.Details, "libvirtError: ")
+	return isFromLibvirt && slices.ContainsFunc(refusals, func(text string) bool { return strings.Contains(message, text) }), nil
 }
 
 // actionEvent is one service's part of an action.

@@ -21,21 +21,36 @@ func failedIn(functions ...string) string {
 
 func TestOnlyATracebackShowsThatAnEvacuationHasRunNoGuest(t *testing.T) {
 	t.Parallel()
+	const noKey = "libvirt.libvirtError: internal error: process exited while connecting to monitor: error connecting: Permission denied"
+	const noAnswer = "libvirt.libvirtError: internal error: connection closed due to keepalive timeout"
+	launch := failedIn("spawn", "_create_guest_with_network", "_create_guest", "launch")
+	portTimeout := strings.Replace(failedIn("spawn", "_create_guest_with_network"),
+		"self.driver.finish_migration(", "raise exception.VirtualInterfaceCreateException()", 2)
 	for _, c := range []struct {
-		newest, event string
-		want          bool
+		newest, event, fault string
+		want                 bool
 	}{
-		{"evacuate", failedIn("spawn", "_create_guest_with_network", "_create_guest", "launch"), true},
-		{"evacuate", failedIn("spawn", "_get_guest_xml", "_connect_volume"), true},
-		{"evacuate", failedIn("spawn", "_create_guest_with_network", "resume"), false},
-		{"evacuate", failedIn("spawn", "_wait_for_boot"), false},
-		{"evacuate", failedIn("_do_rebuild_instance", "save"), false},
-		{"evacuate", failedIn(), false},
-		{"reboot", failedIn("_create_guest_with_network"), false},
+		{"evacuate", launch, noKey, true},
+		{"evacuate", launch, noAnswer, false},
+		{"evacuate", launch, "", false},
+		{"evacuate", launch + "," + failedIn("_do_rebuild_instance", "save"), noKey, false},
+		{"evacuate", portTimeout, "", true},
+		{"evacuate", failedIn("spawn", "_get_guest_xml", "_connect_volume"), "", true},
+		{"evacuate", failedIn("spawn", "_create_guest_with_network", "plug_vifs"), "", true},
+		{"evacuate", failedIn("spawn", "_create_guest_with_network", "_create_guest", "undefine"), "", false},
+		{"evacuate", failedIn("spawn", "_create_guest_with_network", "_cleanup"), "", false},
+		{"evacuate", failedIn("spawn", "_create_guest_with_network", "resume"), "", false},
+		{"evacuate", failedIn("spawn", "_wait_for_boot"), "", false},
+		{"evacuate", failedIn("_do_rebuild_instance", "save"), "", false},
+		{"evacuate", failedIn(), "", false},
+		{"reboot", launch, noKey, false},
 	} {
 		cloud := cloudOf(answers(func(r *http.Request, _ string) (int, string) {
+			if strings.HasSuffix(r.URL.Path, "/servers/s") {
+				return http.StatusOK, fmt.Sprintf(`{"server": {"fault": {"message": "libvirtError", "details": %q}}}`, c.fault)
+			}
 			if strings.HasSuffix(r.URL.Path, "/newest") {
-				event := strings.Replace(c.event, "compute_finish_resize", "compute_rebuild_instance", 1)
+				event := strings.ReplaceAll(c.event, "compute_finish_resize", "compute_rebuild_instance")
 				return http.StatusOK, `{"instanceAction": {"events": [` + event + `]}}`
 			}
 			return http.StatusOK, `{"instanceActions": [{"action": "` + c.newest + `", "request_id": "newest"}]}`

@@ -24,11 +24,11 @@ class Driver(hypervisor_writing.Driver):
 
     def spawn(self, context: Any, instance: Any, *args: Any, **named: Any) -> None:
         """Every way to move a server ends here, so it counts the arrivals."""
-        self._create_guest_with_network(instance)
+        self._get_guest_xml(instance)
         super().spawn(context, instance, *args, **named)
         self.note(instance, arrivals=hypervisor.load(instance).get("arrivals", 0) + 1)
 
-    def _create_guest_with_network(self, instance: Any) -> None:
+    def _get_guest_xml(self, instance: Any) -> None:
         """Fails if a file says so. It has the name of the libvirt driver's method, which Lockstep looks for in the traceback."""
         if (hypervisor.GUESTS / f"{self._host}.broken").exists():
             raise OSError("error connecting to the cluster")
