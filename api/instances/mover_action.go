@@ -264,6 +264,9 @@ func (w *stepWorker) sendAction(ctx context.Context, t *trackedServer, next next
 		return
 	}
 
+	if action == Reset && !t.server.needsResetToEvacuate() {
+		t.hasResetTask = true
+	}
 	w.throttle.noteRequest(t, action)
 	err := w.callNova(ctx, t, action)
 	w.throttle.judgeAnswer(t.request, err)

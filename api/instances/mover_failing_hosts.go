@@ -82,7 +82,7 @@ func (w *stepWorker) avoidHost(host string) {
 func (w *stepWorker) replaceFailingHost(ctx context.Context, t *trackedServer, action Action) {
 	// A request that was reset or not answered may still arrive at its host, where it cannot start a second guest.
 	wasAccepted := t.request.action != noAction && t.responseErr == nil
-	mayStillArrive := t.tries[Reset] > 0 || (t.request.action == action && t.requestInFlight() && !wasAccepted)
+	mayStillArrive := t.hasResetTask || (t.request.action == action && t.requestInFlight() && !wasAccepted)
 	if w.ledger == nil || mayStillArrive {
 		return
 	}
@@ -106,10 +106,11 @@ func (w *stepWorker) releaseFromGuestHost(ctx context.Context, t *trackedServer)
 	}
 
 	// After an error the server stays. The state is older than the answer, so it has no attachment of a later evacuation.
-	hasNoGuest, _ := readPromptly(ctx, w, &w.novaAPI, func(ctx context.Context) (bool, error) { return nova.FailedBeforeGuest(ctx, t.ID) })
+	id := t.ID // a repeated read may outlast the job
+	hasNoGuest, _ := readPromptly(ctx, w, &w.novaAPI, func(ctx context.Context) (bool, error) { return nova.FailedBeforeGuest(ctx, id) })
 	if hasNoGuest { //mutant:unrecorded-guest-counts-as-absent
-		for _, id := range w.attachmentIDs(&t.server) {
-			w.unusedAttachments[id] = true
+		for _, attachment := range w.attachmentIDs(&t.server) {
+			w.unusedAttachments[attachment] = true
 		}
 	}
 }

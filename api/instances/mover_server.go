@@ -48,6 +48,7 @@ type trackedServer struct {
 
 	triedHostWith Action // which Nova has accepted for the reserved host
 	failedOn      string // the host of its first failed move
+	hasResetTask  bool   // Nova may still be working on that task
 
 	fault          string    // the last one that the server has waited for
 	resumeAt       time.Time // the server skips the rounds until then

@@ -158,6 +158,36 @@ func TestAHostThatFailsEveryServerIsAvoidedAndNamed(t *testing.T) {
 	}
 }
 
+func TestASuspendedServerLeavesAHostThatFailsIt(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		ids := s.addNumbered("plain", 2)
+		for _, id := range ids {
+			s.Edit(id, func(g *novatest.Guest) { g.State = instances.Suspended }) // so its evacuation needs a reset
+		}
+		s.Fails = func(id string, _ instances.Action, at novatest.Stage) bool {
+			return at == novatest.Networking && s.log.record(id).NewHost == "b1"
+		}
+		s.recoverFromLoss(nil)
+		for _, id := range ids {
+			s.begins(id, "followed stopped az2/")
+		}
+	})
+}
+
+func TestBrokenServersCostTheOthersNoCapacity(t *testing.T) {
+	atTwoSites(t, func(t *testing.T, s *twoSites) {
+		s.addNumbered("broken", 24) // they get both hosts avoided
+		healthy := s.addNumbered("plain", 176)
+		s.Fails = func(id string, _ instances.Action, at novatest.Stage) bool {
+			return at == novatest.Spawning && strings.HasPrefix(id, "broken")
+		}
+		s.recoverFromLoss(nil)
+		for _, id := range healthy {
+			s.want(id, "followed active az2/ [evacuate]")
+		}
+	})
+}
+
 func TestAServerFailsByNameIfNoMemberWorksOnItsRollback(t *testing.T) {
 	inCloud(t, func(t *testing.T, c *cloud) {
 		c.add(instances.Server{ID: "s", Host: "a"})

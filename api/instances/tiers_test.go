@@ -123,6 +123,49 @@ func TestAnEvacuationOverlapsTheWaitWhereNovaCanLeaveTheServerStopped(t *testing
 	})
 }
 
+func TestAServerThatIsEvacuatedEarlyEndsAsItsOwnerWants(t *testing.T) {
+	recoverAgain := func(s *twoSites) {
+		s.log.do(fsm.CancelRun{ID: s.log.last().ID})
+		s.play(nil)
+		s.log.do(fsm.FollowServers{ID: "again", Cluster: cluster, Options: fsm.RunOptions{HostsOff: true}})
+	}
+	stop := func(s *twoSites) { s.Edit("pinned", func(g *novatest.Guest) { g.Task = "powering-off" }) }
+	for name, c := range map[string]struct {
+		during func(*twoSites)
+		pinned string
+	}{
+		"the member dies":  {func(*twoSites) {}, "followed active"},
+		"another run":      {recoverAgain, "followed active"},
+		"the owner's stop": {stop, "followed stopped"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atTwoSites(t, func(t *testing.T, s *twoSites) {
+				s.addTo("shop", "db", "priority=10", "boot_time=120")
+				s.addTo("shop", "app", "wait=600")
+				s.addTo("shop", "pinned", "wait=600") // Nova cannot leave it stopped
+				s.addTo("shop", "batch", "wait=600", "stay_off=true")
+				s.addTo("shop", "off", "wait=600")
+				crashes := 0
+				s.crashes = func() bool {
+					crashes++
+					return name == "the member dies" && crashes < 6
+				}
+				s.recoverFromLoss(func(passed time.Duration) {
+					if passed == 100*time.Second {
+						c.during(s)
+					}
+				})
+				s.begins("app", "followed active")
+				s.begins("pinned", c.pinned)
+				if name != "another run" {
+					s.begins("batch", "followed stopped")
+					s.begins("off", "followed stopped")
+				}
+			})
+		})
+	}
+}
+
 func TestAWaitSaysWhyAndLeavesTheClustersEnabled(t *testing.T) {
 	atTwoSites(t, func(t *testing.T, s *twoSites) {
 		s.addTo("shop", "db", "priority=10", "boot_time=300")
