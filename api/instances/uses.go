@@ -15,6 +15,9 @@ import (
 // After a state restore, the log may be wrong about which servers use a volume: see [fsm.Doubt]. This file gets
 // the answer from Nova.
 
+// ErrUsesUnclear means that Nova has listed its servers, but has not told the attachments of one.
+var ErrUsesUnclear = errors.New("the use of a volume is unclear")
+
 // FindUses asks Nova which servers have the volumes whose use is in doubt. It omits a volume if the request for its
 // server fails, or if two lists disagree about it. It returns the other volumes with the first error.
 func FindUses(ctx context.Context, nova Compute, state *fsm.State) ([]fsm.VolumeUse, error) {
@@ -152,7 +155,7 @@ func (f *usesFound) add(s *Server, attachments map[string]string, err error) {
 			if use.AttachmentID == "" || err != nil {
 				f.unclear[volume] = true
 				cause := cmp.Or(err, errors.New("it names no attachment for volume "+volume))
-				f.err = cmp.Or(f.err, fmt.Errorf("ask for the attachments of server %s: %w", s.ID, cause))
+				f.err = cmp.Or(f.err, fmt.Errorf("%w: ask for the attachments of server %s: %w", ErrUsesUnclear, s.ID, cause))
 				continue
 			}
 		}

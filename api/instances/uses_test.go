@@ -73,6 +73,7 @@ func TestNovaConfirmsOnlyWhatItHasAnswered(t *testing.T) {
 	}{
 		"everything":      {nova: listingNova{all: all}, want: []fsm.VolumeUse{unused[0], moved}},
 		"a silent server": {nova: listingNova{all: all, silent: "later"}, want: unused, wantErr: instances.ErrUnavailable},
+		"its lists count": {nova: listingNova{all: all, silent: "later"}, want: unused, wantErr: instances.ErrUsesUnclear},
 		"a cell is down":  {nova: listingNova{all: all[:1], listErr: instances.ErrCellDown}, wantErr: instances.ErrCellDown},
 	} {
 		got, err := instances.FindUses(t.Context(), tt.nova, restoredState(t))

@@ -207,7 +207,7 @@ func (c *serverCheck) check(ctx context.Context, state *fsm.State, askNova func(
 				continue
 			}
 			key := plannedFailover{cl.Name, target, cl.Epoch}
-			found.plans[key] = c.lastPlan(&cl, target)
+			found.plans[key] = c.lastPlan(&cl, target).Updated(state) // an outdated one would make the next check urgent
 			if run.State != fsm.RunRunning {
 				c.judge(ctx, ask, state, key, found)
 			}

@@ -211,3 +211,53 @@ func TestACheckKeepsNoResultFromADistrustedInventory(t *testing.T) {
 		}
 	})
 }
+
+func TestAPlanThatARunOutdatesCausesNoSeriesOfChecks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const host = "n1@files"
+		state := fsm.NewState()
+		apply := func(cmd fsm.Command) error {
+			return state.Apply(fsm.Meta{Index: state.Index() + 1, Term: 1, At: fsm.TimeOf(time.Now())}, cmd)
+		}
+		var current atomic.Pointer[fsm.State]
+		commit := func(commands ...fsm.Command) {
+			t.Helper()
+			for _, cmd := range commands {
+				if err := apply(cmd); err != nil {
+					t.Fatal(err)
+				}
+			}
+			current.Store(state)
+		}
+		commit(fsm.FinalizeFormat{Format: fsm.Format})
+		for _, member := range []string{host, "n1@other"} {
+			commit(
+				fsm.RegisterService{Host: member, Node: "n1", Cluster: strings.Replace(member, "n1", "prod", 1), Targets: []string{"b"}},
+				fsm.MemberSwitched{Host: member, Epoch: 1, ActiveBackendID: fsm.DefaultBackendID},
+				fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Nova: true}},
+			)
+		}
+		for _, id := range []string{"root", "data"} {
+			commit(fsm.CreateVolume{Volume: fsm.Volume{ID: id, Host: host, ProjectID: "p", Size: 1}})
+			commit(fsm.EndOperation{Operation: state.Owed(host, 1)[0].ID, Host: host, Epoch: 1})
+		}
+		nova := &slowNova{Nova: novatest.New(apply, "c1", "c2")}
+		if err := nova.Add(instances.Server{ID: "blocked", Host: "c1", State: instances.Active, LocalDisk: true, Volumes: []string{"root"}}); err != nil {
+			t.Fatal(err)
+		}
+		check := &serverCheck{node: "n1", nova: nova, state: current.Load, logger: hclog.NewNullLogger()}
+		go func() { _ = check.Run(t.Context()) }()
+		time.Sleep(firstServerCheck + checkServersTick/2)
+		synctest.Wait()
+
+		commit(
+			fsm.FollowServers{ID: "run", Cluster: "prod@files"},
+			fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "new", VolumeID: "data", Instance: "blocked"}},
+		)
+		time.Sleep(time.Minute)
+		if got := nova.lists.Load(); got != 2 {
+			t.Errorf("Nova has listed its servers %d times, want 2", got)
+		}
+	})
+}

@@ -43,7 +43,7 @@ func confirmUses(process *raftnode.Process, nova instances.Compute, logger hclog
 			}
 
 			pause := ticks.Backoff(firstConfirmUsesPause, maxConfirmUsesPause, rounds)
-			if err == nil || errors.Is(err, instances.ErrIncomplete) {
+			if err == nil || errors.Is(err, instances.ErrIncomplete) || errors.Is(err, instances.ErrUsesUnclear) {
 				rounds++
 			}
 			_ = ticks.Sleep(ctx, max(pause, time.Since(began))) // the loop notices the end of ctx
