@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -315,9 +316,12 @@ func TestPointsOfVolumesInUseShowOneMoment(t *testing.T) {
 	for _, v := range req.Volumes {
 		create(t, d, epoch(1), v)
 	}
+
+	// A point needs a pause in the writes. How long that must be depends on the machine's load.
+	var refusals atomic.Int64
 	stop := count(t, func(n uint64) {
 		if n%50 == 0 {
-			time.Sleep(30 * time.Millisecond)
+			time.Sleep(30 * time.Millisecond << min(refusals.Load(), 5))
 		}
 		time.Sleep(100 * time.Microsecond)
 	}, b.volume(primary, "v1"), b.path(primary, "groups", "g", "volumes", "volume-v2"))
@@ -327,10 +331,12 @@ func TestPointsOfVolumesInUseShowOneMoment(t *testing.T) {
 		req.ID = fmt.Sprint("p", i)
 		eventually(t, "a point is taken", func() bool {
 			err := d.TakePoint(t.Context(), req)
-			if !errors.Is(err, driverhost.ErrBusy) {
-				must(t, err)
+			if errors.Is(err, driverhost.ErrBusy) {
+				refusals.Add(1)
+				return false
 			}
-			return err == nil
+			must(t, err)
+			return true
 		})
 		first := binary.BigEndian.Uint64(readBlock(t, copyOf(t, d, epoch(1), req.Volumes[0], req.ID), 0))
 		second := binary.BigEndian.Uint64(readBlock(t, copyOf(t, d, epoch(1), grouped, req.ID), 0))
