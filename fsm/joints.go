@@ -74,6 +74,9 @@ func (s *State) abilitiesChanged(cluster string, before *Abilities, m Meta) {
 	}
 }
 
+// driverStuck says that a member cannot kill the processes of its driver.
+func (s *State) driverStuck(svc *Service) { s.strandClaims(svc) }
+
 // pointsBegan says that the first format with recovery points was finalized.
 func (s *State) pointsBegan(m Meta) {
 	for cl := range s.Clusters() {

@@ -25,6 +25,9 @@ func (c ReportStuck) apply(s *State, m Meta) error {
 	svc := new(*old)
 	svc.Stuck = c.Stuck
 	s.putService(svc, m)
+	if c.Stuck {
+		s.driverStuck(svc)
+	}
 	return nil
 }
 

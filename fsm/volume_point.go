@@ -47,10 +47,11 @@ type Point struct {
 	Kept      bool `cbor:"7,keyasint,omitempty"`
 	Discarded bool `cbor:"8,keyasint,omitempty"`
 
-	// RenewedAt is the time of its last [PointRenewal]. After a guest has crashed, Unsaved bounds the span
-	// of the writes that the point lacks.
+	// RenewedAt and Abandoned are from its last [PointRenewal]. Until a crashed guest runs again, Unsaved bounds
+	// the span of the writes that the point lacks.
 	RenewedAt Time          `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 	Unsaved   time.Duration `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
+	Abandoned bool          `cbor:"22,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // PointDisk is a volume, or a disk of Nova, as it was at a [Point].
@@ -294,7 +295,7 @@ func (s *State) noteDetached(ended *Attachment) {
 }
 
 // distrustPoints follows the loss of a part of the log. It gives up each rollback of a cluster: that may have ended,
-// and a repeat would destroy newer data. Its volumes stay blocked.
+// and a repeat would destroy newer data. Its volumes stay blocked, and its point stays for an operator's request.
 //
 // The lost part may also have outdated points. A loss of unknown length therefore outdates all of them. After the
 // recovery of a quorum they stay in use: torn disks are far likelier than a lost restore, and a rollback keeps what
@@ -302,7 +303,7 @@ func (s *State) noteDetached(ended *Attachment) {
 func (s *State) distrustPoints(cluster string, isLongLoss bool) {
 	for _, h := range slices.Collect(s.PointHistories(cluster)) {
 		next := h.outdated(func(string) bool { return isLongLoss || h.Rollback.IsOpen() })
-		next.Rollback = nil //mutant:recovery-repeats-a-rollback
+		next.Rollback = s.interruptedRollback(&h) //mutant:recovery-repeats-a-rollback
 		s.putPointHistory(next)
 	}
 }

@@ -61,6 +61,24 @@ func (s *State) IsClaimed(h *PointHistory) bool {
 	return isHeld
 }
 
+// strandRollback makes a rollback stuck, because its try cannot be ended. No other member may take it over
+// meanwhile, so a wait for it would have no end.
+func (s *State) strandRollback(h *PointHistory, problem string) {
+	next := h.editRollback()
+	next.Rollback.Tries = max(h.Rollback.Tries, patientTries+1)
+	next.Rollback.Problem = problem
+	s.putPointHistory(next)
+}
+
+// strandClaims strands the rollbacks of a member whose driver cannot be killed.
+func (s *State) strandClaims(svc *Service) {
+	for _, h := range slices.Collect(s.OpenRollbacks(svc.ClusterName())) {
+		if lock, _ := s.lockAt(h.Cluster, h.Rollback.Lock); lock.Host == svc.Host {
+			s.strandRollback(&h, h.Rollback.Problem)
+		}
+	}
+}
+
 // lockAt returns the lock of a cluster with an index.
 func (s *State) lockAt(cluster string, index uint64) (Lock, bool) {
 	return deref(s.locks.Get(tree.ChildKey(cluster, tree.IndexKey(index))))
@@ -102,7 +120,8 @@ func (s *State) AwaitsRollback(op Operation) bool {
 func (s *State) MakesRollbacks(cluster string) (works bool) {
 	cl, _ := s.Cluster(cluster)
 	tree.EachChild(s.locks, cluster, func(_ string, l *Lock) bool {
-		works = strings.HasPrefix(l.Name, PointsLock) && s.admitsLook(l.Host, cl.Epoch)
+		svc, _ := s.Service(l.Host)
+		works = strings.HasPrefix(l.Name, PointsLock) && !svc.Stuck && s.admitsLook(l.Host, cl.Epoch)
 		return !works
 	})
 	return works

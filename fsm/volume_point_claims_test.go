@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -137,4 +138,47 @@ func TestARollbackAdvancesWhileAMemberWorksAndItIsNotStuck(t *testing.T) {
 	equal(t, "in the fourth try", state(), "true false")
 	l.do(l.reportOf(claim))
 	equal(t, "after it", state(), "false false")
+}
+
+func TestNothingWaitsForTheClaimsOfADriverThatCannotBeKilled(t *testing.T) {
+	t.Parallel()
+	l := returning(t)
+	l.do(l.claimBy(n1))
+	other := l.claimBy(n2)
+	l.do(fsm.ReportStuck{Host: n1, Stuck: true}, other)
+	equal(t, "taken over", l.rollbackOfDB().Lock == other.Lock, false)
+	equal(t, "advances", l.s.RollbackAdvances("log"), false)
+	equal(t, "awaited", l.s.AwaitsRollbacks(new(l.failover("f1"))), false)
+
+	l.do(fsm.FreeLocks{Host: n2, Term: l.term})
+	equal(t, "a member works", l.s.MakesRollbacks(dev), false)
+}
+
+func TestG27_AnInterruptedRollbackKeepsItsPointWhileAVolumeIsBlocked(t *testing.T) {
+	t.Parallel()
+	l := returning(t)
+	thins := func() string {
+		l.do(fsm.ReportPoints{Host: n1, Epoch: l.cluster(dev).Epoch, Reports: []fsm.PointReport{{Set: "db"}}})
+		return l.pointsOfDB()
+	}
+	for range 2 {
+		l.index++
+		l.s, _ = fsm.Recover(l.s, fsm.Recovery{Node: "node1", Index: l.index, At: l.now}, fsm.Directory{})
+	}
+	l.survey(fsm.ReportFound{})
+	equal(t, "after the recovery", thins(), "p1 kept-1")
+
+	l.do(fsm.AcceptVolume{ID: "log", ProjectID: "old", Causes: []string{"rollback"}})
+	l.do(fsm.AcceptVolume{ID: "data", ProjectID: "old", Causes: []string{"rollback"}})
+	equal(t, "after the volumes are accepted", thins(), "kept-1")
+}
+
+func TestG27_ARollbackDropsAPointThatIsBeingTaken(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(keepHistory(time.Hour),
+		fsm.BeginPoints{Host: n1, Epoch: 1, At: l.now, Points: []fsm.NewPoint{{Set: "db", ID: "p2", Volumes: l.db().Volumes}}},
+		rollBackDB("p1", "kept-1"),
+		fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p2", Sites: []string{"default"}}}})
+	equal(t, "points", l.pointsOfDB(), "p1 kept-1")
 }

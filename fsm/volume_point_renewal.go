@@ -89,6 +89,7 @@ func (p *Point) renew(r PointRenewal) {
 		p.Unsaved = max(r.At.Sub(p.CurrentAt()), time.Microsecond)
 	}
 	p.RenewedAt = r.At
+	p.Abandoned = r.Abandoned
 }
 
 // endAbandonment follows the first sign that a crashed guest runs again, so that a second crash adds to the lag.

@@ -65,6 +65,7 @@ func TestG27_ThePointOfACrashedGuestKeepsTheLagThatItHad(t *testing.T) {
 
 	// The guest has run for that last hour, in which its point has failed, and has crashed again.
 	l.takesPoint("p2")
+	equal(t, "lacks writes", l.s.PointHistory(dev, "db").Points[0].Abandoned, true)
 	l.renews("p1", true)
 	equal(t, "age after a second crash", l.ageOfPoint("p1"), 65*time.Minute)
 }

@@ -42,6 +42,9 @@ type Rollback struct {
 
 	// CountsFor is the failover whose switch has left its volumes blocked, until that has counted its end.
 	CountsFor string `cbor:"14,keyasint,omitempty" since:"8"`
+
+	// Interrupted are the volumes that had yet to return when a part of the log was lost, see [State.distrustPoints].
+	Interrupted []string `cbor:"15,keyasint,omitempty" since:"8"`
 }
 
 // rollbackEnd is how the rollback of a set has ended.
@@ -188,6 +191,9 @@ func (s *State) beginRollback(h *PointHistory, r *Rollback, m Meta) {
 	s.succeedRollback(h, r)
 
 	next := h.edit()
+	if s.has(sharesRollbacks) {
+		next.Points = s.withoutUntaken(h) // a point that is being taken could get half-returned disks
+	}
 	next.Points = append(next.Points, kept)
 	next.Rollback = r
 	s.putPointHistory(next)
@@ -259,6 +265,30 @@ func (s *State) giveUpRollback(volume string, m Meta) {
 	}
 }
 
+// interruptedRollback returns what remains of the rollback of h after a part of the log was lost, or nil.
+func (s *State) interruptedRollback(h *PointHistory) *Rollback {
+	r := h.Rollback
+	if r == nil || !s.has(sharesRollbacks) {
+		return nil
+	}
+	volumes := slices.Concat(r.Volumes, s.InterruptedVolumes(h))
+	if len(volumes) == 0 {
+		return nil
+	}
+	return &Rollback{Point: r.Point, KeepAs: r.KeepAs, Failover: r.Failover, Interrupted: volumes}
+}
+
+// InterruptedVolumes returns the volumes that an interrupted rollback still blocks. An operator must request the
+// rollback again, or accept them.
+func (s *State) InterruptedVolumes(h *PointHistory) []string {
+	if h.Rollback == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(h.Rollback.Interrupted), func(id string) bool {
+		return !slices.ContainsFunc(s.DivergencesOf(id), func(d Divergence) bool { return d.Causes.Has(CauseRollback) })
+	})
+}
+
 // ReportRollback reports a try of a rollback at the active site. It is [ErrStale] if another has replaced the
 // rollback, or a failover has begun.
 type ReportRollback struct {
@@ -279,6 +309,9 @@ type ReportRollback struct {
 	// point's data already, unless the storage LacksPoint for one of them.
 	Untouched  []string `cbor:"9,keyasint,omitempty" items:"64" since:"8"`
 	LacksPoint bool     `cbor:"10,keyasint,omitempty" since:"8"`
+
+	// Hangs says that the driver's call ignores its cancellation. The claim lasts, and a further report follows.
+	Hangs bool `cbor:"11,keyasint,omitempty" since:"8"`
 }
 
 func (c ReportRollback) service() string { return c.Host }
@@ -294,6 +327,11 @@ func (c ReportRollback) apply(s *State, m Meta) error {
 	}
 	if h.Rollback.Lock != c.Lock { //mutant:report-without-the-claim
 		return overtaken()
+	}
+
+	if c.Hangs {
+		s.strandRollback(&h, c.Problem)
+		return nil
 	}
 
 	next := h.editRollback()

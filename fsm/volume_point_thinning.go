@@ -52,7 +52,9 @@ func (s *State) isOnStorage(p *Point) bool {
 
 // isPointInUse reports whether a rollback or a new volume needs a point.
 func (s *State) isPointInUse(h *PointHistory, p *Point) bool {
-	if r := h.Rollback; r.IsOpen() && (r.Point == p.ID || r.KeepAs == p.ID) {
+	r := h.Rollback
+	isUnfinished := r.IsOpen() || len(s.InterruptedVolumes(h)) > 0
+	if isUnfinished && (r.Point == p.ID || r.KeepAs == p.ID) {
 		return true
 	}
 	for op := range tree.Values(s.readers) {

@@ -25,8 +25,13 @@ func PointGap(gap fsm.PointGap, site string, n Naming) string {
 	}[gap]
 }
 
-// RollbackProblem says why the last try of a rollback has failed, or returns "".
-func RollbackProblem(r *fsm.Rollback) string {
+// RollbackProblem says why the last try of a set's rollback has failed, or returns "".
+func RollbackProblem(set string, r *fsm.Rollback) string {
+	if len(r.Interrupted) > 0 {
+		return fmt.Sprintf("a part of the log was lost, so the return may have ended, and is not repeated; "+
+			"if the instance has not run since the return began, type 'lockstep points restore %s %s'; "+
+			"otherwise type 'lockstep volume accept VOLUME' for %s", set, r.Point, strings.Join(r.Interrupted, ", "))
+	}
 	if r.IsOpen() && r.IsStuck() && r.Problem == "" {
 		return "the driver or its node has stopped during each try: see the logs of the cluster's nodes"
 	}

@@ -219,7 +219,7 @@ func (c *Cover) exposureEverywhere(v *fsm.Volume) Exposure {
 	switch {
 	case v.ReplicationStatus == "":
 		e.Cause = NoData
-	case v.Blocked == fsm.CauseRollback:
+	case v.Blocked == fsm.CauseRollback && c.state.IsReturning(v.ID):
 		e.Cause = RollingBack
 	case v.Blocked != 0:
 		e.Cause = BlockedByFailover

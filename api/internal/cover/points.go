@@ -140,7 +140,7 @@ func addRollbacks(status *client.PointStatus, h *fsm.PointHistory) {
 func RollbackOf(h *fsm.PointHistory) client.Rollback {
 	r := h.Rollback
 	return client.Rollback{
-		Set: h.Set, Point: r.Point, KeptAs: r.KeepAs, Remaining: append([]string{}, r.Volumes...), Problem: explain.RollbackProblem(r), Failover: r.Failover,
+		Set: h.Set, Point: r.Point, KeptAs: r.KeepAs, Remaining: append([]string{}, r.Volumes...), Problem: explain.RollbackProblem(h.Set, r), Failover: r.Failover,
 	}
 }
 
