@@ -80,7 +80,7 @@ func (p *pointPruner) plan(s *fsm.State) {
 func (p *pointPruner) step(ctx context.Context) error {
 	err := p.finishRemovals(ctx)
 	for len(p.queue) > 0 && p.removals.open < p.callsAtOnce {
-		if next := p.queue[0]; p.claims.claim(next.volumes) { // otherwise the next plan has it again
+		if next := p.queue[0]; p.claim(next.volumes) { // otherwise the next plan has it again
 			p.start(ctx, next)
 		}
 		p.queue = p.queue[1:]
@@ -90,6 +90,13 @@ func (p *pointPruner) step(ctx context.Context) error {
 		p.start(ctx, removal{volumes: p.claimNextOfSweep(), isSweep: true})
 	}
 	return err
+}
+
+// claim claims volumes for a removal. It leaves those that are returning to a point, because their driver reads their
+// snapshots, and their instances wait. A stuck rollback may need the space.
+func (p *pointPruner) claim(volumes []string) bool {
+	s := p.cfg.State.Applied()
+	return !slices.ContainsFunc(volumes, s.RollbackAdvances) && p.claims.claim(volumes)
 }
 
 // start prunes volumes that the pruner has claimed. So the state that it reads has all their points.
@@ -146,12 +153,12 @@ func (p *pointPruner) discardedPoints(s *fsm.State) (all []removal) {
 	return all
 }
 
-// claimNextOfSweep returns the next batch of the sweep. A volume that is getting a point is pruned by itself later.
+// claimNextOfSweep returns the next batch of the sweep. A volume that cannot be claimed is pruned by itself later.
 func (p *pointPruner) claimNextOfSweep() (claimed []string) {
 	batch := p.unswept[:min(len(p.unswept), sweepBatch)]
 	p.unswept = p.unswept[len(batch):]
 	for volume := range slices.Chunk(batch, 1) {
-		if p.claims.claim(volume) {
+		if p.claim(volume) {
 			claimed = append(claimed, volume...)
 		} else {
 			p.markUnpruned(volume)

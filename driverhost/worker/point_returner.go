@@ -23,6 +23,9 @@ const (
 	// firstRollbacks is how many rollbacks a member begins with, so that the first instances need not share the
 	// storage with many others. The number doubles with each reading of the order, up to [pointCallsAtOnce].
 	firstRollbacks = 4
+
+	// suspectFailures is after how many failed tries in a row a member takes the fault for its own.
+	suspectFailures = 4
 )
 
 // rollbackSharer makes this member take its share of the open rollbacks, see [fsm.ClaimRollbacks].
@@ -95,6 +98,12 @@ type pointReturner struct {
 	queue     []string // sets
 	reorderAt time.Time
 	slots     int
+
+	// A member with a fault of its own fails faster than the others work, and would make every rollback stuck. So
+	// while it keeps failing and others work, it yields: with each reading of the order, it tries one untried rollback.
+	failures int // in a row
+	lastOpen int // rollbacks at the last reading
+	yields   bool
 
 	busy      map[string]bool      // by set
 	isAlone   bool                 // the running try may crash the driver, so no other begins
@@ -170,6 +179,10 @@ func (r *pointReturner) nextSets(s *fsm.State) (sets []string) {
 			r.isAlone = true
 		}
 		sets = append(sets, h.Set)
+		if r.yields {
+			r.queue = nil
+			break
+		}
 	}
 	return sets
 }
@@ -183,7 +196,25 @@ func (r *pointReturner) reorder(s *fsm.State) {
 		r.slots = firstRollbacks
 	}
 	r.queue = s.RollbacksInOrder(r.cluster)
+
+	someHaveEnded := len(r.queue) < r.lastOpen
+	r.lastOpen = len(r.queue)
+	r.yields = r.failures >= suspectFailures && (someHaveEnded || r.othersHaveClaims(s))
 	r.reorderAt = time.Now().Add(max(reorderEvery, restShare*time.Since(began)))
+}
+
+// othersHaveClaims reports whether another member works on a rollback that is not stuck.
+func (r *pointReturner) othersHaveClaims(s *fsm.State) bool {
+	for h := range s.OpenRollbacks(r.cluster) {
+		if r.isOfAnother(s, &h) && !h.Rollback.IsStuck() {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *pointReturner) isOfAnother(s *fsm.State, h *fsm.PointHistory) bool {
+	return s.IsClaimed(h) && h.Rollback.Lock != r.lock
 }
 
 // isDue reports whether this member should try the rollback of a history now.
@@ -192,7 +223,10 @@ func (r *pointReturner) isDue(s *fsm.State, h *fsm.PointHistory) bool {
 	if !rollback.IsOpen() || rollback.Shared != (r.lock != 0) || r.busy[h.Set] {
 		return false
 	}
-	if isOfAnother := s.IsClaimed(h) && rollback.Lock != r.lock; isOfAnother {
+	if r.isOfAnother(s, h) {
+		return false
+	}
+	if r.yields && rollback.Tries > 0 && !r.owns(s, h) {
 		return false
 	}
 
@@ -234,7 +268,11 @@ func (r *pointReturner) awaitEnds(ctx context.Context) {
 func (r *pointReturner) noteEnd(end endedTry) {
 	delete(r.busy, end.set)
 	delete(r.nextTryAt, end.keepAs)
-	if end.err != nil && !errors.Is(end.err, errNotAdmitted) {
+	switch {
+	case end.err == nil:
+		r.failures = 0
+	case !errors.Is(end.err, errNotAdmitted):
+		r.failures++
 		r.nextTryAt[end.keepAs] = time.Now().Add(rollbackPause)
 	}
 }

@@ -20,12 +20,15 @@ type fleet struct {
 	*database
 
 	instances []string
+	slower    time.Duration // adds to each rollback
 
 	guard    sync.Mutex
 	working  map[string]string // instance -> host
 	began    []string          // instances, in the order of their tries
 	byHost   map[string]int    // finished rollbacks
 	problems map[string]error  // by instance
+	broken   string            // a host whose tries fail at once
+	hang     chan struct{}     // the tries of the first instance ignore their cancellation until it is closed
 	pending  string            // a volume that the next failover cannot promote
 }
 
@@ -58,13 +61,19 @@ func (d *fleetDriver) ReturnToPoint(ctx context.Context, req driverhost.PointReq
 	instance, _, _ := strings.Cut(req.Volumes[0].ID, "-")
 	problem := d.fleet.begins(instance, d.host)
 	defer d.fleet.locked(func() { delete(d.fleet.working, instance) })
+	if d.host == d.fleet.broken {
+		return errBroken
+	}
+	if d.fleet.hang != nil && instance == d.fleet.instances[0] {
+		<-d.fleet.hang
+	}
 	if problem == driverhost.ErrDriverLost { //nolint:errorlint // the test has set this value
 		time.Sleep(time.Second / 2)
 		d.crash()
 	}
 
 	select {
-	case <-time.After(time.Second):
+	case <-time.After(time.Second + d.fleet.slower):
 	case <-d.lost:
 		return driverhost.ErrDriverLost
 	case <-ctx.Done():
@@ -75,6 +84,15 @@ func (d *fleetDriver) ReturnToPoint(ctx context.Context, req driverhost.PointReq
 	}
 	d.fleet.locked(func() { d.fleet.byHost[d.host]++ })
 	return d.pointStorage.ReturnToPoint(ctx, req)
+}
+
+func (d *fleetDriver) PrunePoints(ctx context.Context, req driverhost.PruneRequest) error {
+	for _, v := range req.Volumes {
+		if d.fleet.Applied().RollbackAdvances(v.Volume.ID) {
+			d.fleet.tb.Errorf("%s is pruned while it returns", v.Volume.ID)
+		}
+	}
+	return d.pointStorage.PrunePoints(ctx, req)
 }
 
 func (f *fleet) locked(do func()) {
@@ -227,6 +245,39 @@ func TestG27_ARollbackThatKeepsFailingCostsOnlyItsInstance(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAMemberWithAFaultOfItsOwnMakesNoRollbackStuck(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := runningFleet(t, fsm.Format, 150, otherHost)
+		f.broken = otherHost
+		f.slower = 20 * time.Second
+		id := f.switches(fsm.RecoveryMoment{})
+		f.coordinates(func() bool { return !f.Applied().AwaitsRollbacks(new(f.failover(id))) })
+		if blocked := f.blocked(); len(blocked) > 0 {
+			t.Errorf("nothing waits for %d blocked instances", len(blocked))
+		}
+	})
+}
+
+func TestNothingWaitsForARollbackThatHangs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := runningFleet(t, fsm.Format, 3, otherHost)
+		f.hang = make(chan struct{})
+		id := f.switches(fsm.RecoveryMoment{})
+		time.Sleep(3 * time.Minute)
+		r := f.Applied().PointHistory(clusterName, "i000").Rollback
+		if f.Applied().AwaitsRollbacks(new(f.failover(id))) || !strings.Contains(r.Problem, "hangs") {
+			t.Errorf("the failover waits for %+v", r)
+		}
+
+		close(f.hang)
+		if counted := f.awaitsEnd(id); counted != (fsm.FailoverPoints{Returned: 3}) {
+			t.Errorf("after the repair: %+v", counted)
+		}
+	})
 }
 
 func TestG27_ARollbackLeavesDisksThatItCannotImprove(t *testing.T) {

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -34,7 +36,7 @@ func (r *pointReturner) try(ctx context.Context, s *fsm.State, h *fsm.PointHisto
 		now := s.PointHistory(r.cluster, h.Set)
 		return r.owns(s, &now) && now.Rollback.KeepAs == h.Rollback.KeepAs && slices.Equal(now.Rollback.Volumes, h.Rollback.Volumes)
 	}
-	err := r.call(ctx, isOwed, func(ctx context.Context, token driverhost.Token) error {
+	err := r.call(ctx, isOwed, func(bounded context.Context, token driverhost.Token) error {
 		if len(t.request.Volumes) == 0 {
 			return nil // all are deleted
 		}
@@ -42,7 +44,9 @@ func (r *pointReturner) try(ctx context.Context, s *fsm.State, h *fsm.PointHisto
 			return errPointUnconfirmed
 		}
 		t.request.Token = token
-		return t.run(ctx)
+		stopWatching := r.watchForHang(ctx, bounded.Done(), t.report)
+		defer stopWatching()
+		return t.run(bounded)
 	})
 
 	// A claim that ends without a report tells the next member that the rollback may crash the driver. The try keeps
@@ -61,6 +65,30 @@ func (r *pointReturner) try(ctx context.Context, s *fsm.State, h *fsm.PointHisto
 		}
 	}
 	return errors.Join(err, r.report(ctx, t.report))
+}
+
+// watchForHang tells the log if a call outlasts its cancellation, as one does that waits inside the storage's library.
+func (r *pointReturner) watchForHang(ctx context.Context, cancelled <-chan struct{}, report fsm.ReportRollback) (stop func()) {
+	report.Hangs = true
+	report.Problem = "the driver of " + r.svc.Host + " hangs in its call: repair the storage, or restart that node's agent"
+
+	ctx, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		select {
+		case <-cancelled:
+		case <-ctx.Done():
+		}
+		for sleep.For(ctx, pointCallTimeout) == nil {
+			if r.cfg.State.Applied().Supports(report) != nil || r.report(ctx, report) == nil {
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		watcher.Wait()
+	}
 }
 
 func (r *pointReturner) newTry(s *fsm.State, h *fsm.PointHistory) *rollbackTry {
