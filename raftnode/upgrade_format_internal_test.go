@@ -77,7 +77,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 	old := map[string]bool{"c": true}
 	mixed(t, "by an operator", 0, old, func(t *testing.T, f *fleet) {
 		a, c := f.nodes[0], f.nodes[2]
-		wish := fsm.ReplicateDefaultType{}
+		wish := fsm.ReportPointPace{Host: "a@files"} // any command of the newest format
 		for _, n := range f.nodes[:2] {
 			if _, err := n.Propose(t.Context(), "", wish); !errors.Is(err, fsm.ErrNotFinalized) {
 				t.Errorf("a command that the release of c does not read, through %s: %v", n.id, err)
