@@ -28,6 +28,10 @@ type Locker interface {
 type RestoreLocks struct {
 	Nova      Locker
 	Instances []string
+
+	// AreBlocked says that the disks are blocked by an earlier rollback. After a failover, an instance with such disks
+	// is still on its lost host, where Nova cannot stop it.
+	AreBlocked bool
 }
 
 // NotStoppedError says that an instance may have its disks open.
@@ -60,11 +64,28 @@ func (l RestoreLocks) refuseRunning(ctx context.Context) error {
 			return err
 		}
 		isOff := slices.Contains([]string{Stopped, Shelved, Offloaded, Deleted}, s.State)
-		if !isOff || s.Task != "" || s.PoweredOn {
+		if isOff && s.Task == "" && !s.PoweredOn {
+			continue
+		}
+		isLost, err := l.isOnLostHost(ctx, &s)
+		if err != nil {
+			return err
+		}
+		if !isLost {
 			return &NotStoppedError{s}
 		}
 	}
 	return nil
+}
+
+// isOnLostHost reports whether a server with blocked disks is on a host that is down.
+func (l RestoreLocks) isOnLostHost(ctx context.Context, s *Server) (bool, error) {
+	if !l.AreBlocked {
+		return false, nil
+	}
+	hosts, err := l.Nova.Hosts(ctx)
+	isDown := func(h Host) bool { return h.Name == s.Host && !h.Up && !h.CellDown }
+	return slices.ContainsFunc(hosts, isDown), err
 }
 
 // Lock locks the instances for a rollback, whatever their state.

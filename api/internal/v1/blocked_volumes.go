@@ -16,7 +16,7 @@ const maxNamedBlocked = 50
 // no names that tenants have given to volumes.
 func blockedIn(state *fsm.State, cluster string) (all client.BlockedVolumes) {
 	for d := range state.BlockedVolumes(cluster) {
-		if d.Causes == fsm.CauseRollback {
+		if state.IsReturning(d.VolumeID) {
 			continue // it needs no consent, and the cluster's coverage has its rollback
 		}
 		all.Count++

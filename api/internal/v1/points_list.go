@@ -175,7 +175,8 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client
 		Cluster: h.Cluster, Set: h.Set, Instances: append([]string{}, set.Instances...), Site: set.Site,
 		Recovery: string(set.Choice), Problem: h.Problem, Points: []client.Point{}, Naming: web.NamingOf(state, h.Cluster),
 	}
-	if h.Rollback != nil {
+	// An interrupted rollback has nothing to tell once its volumes are accepted.
+	if r := h.Rollback; r != nil && (len(r.Interrupted) == 0 || len(state.InterruptedVolumes(&h)) > 0) {
 		view.Rollback = new(cover.RollbackOf(&h))
 	}
 	for _, p := range h.Points {
@@ -188,7 +189,7 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client
 
 func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet) client.Point {
 	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: append([]string{}, p.Sites...), Kept: p.Kept, Disks: []client.PointDisk{}}
-	view.Abandoned = p.Unsaved > 0
+	view.Abandoned = p.Abandoned
 	if p.CurrentAt() > p.At && !view.Abandoned {
 		view.TakenAt = view.At
 		view.At = p.CurrentAt().Time()

@@ -72,7 +72,7 @@ func (h *Handlers) requestRollback(x *web.Exchange, asked restoreRequest) error 
 		if err != nil {
 			return lockFault(err)
 		}
-		if last.IsOpen() || (isUnfinished && last.Problem == "") {
+		if last.IsOpen() || (isUnfinished && last.Problem == "" && len(last.Interrupted) == 0) {
 			return nil
 		}
 	}
@@ -146,7 +146,9 @@ func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.Restore
 		}
 	}
 	slices.Sort(ids)
-	return history, instances.RestoreLocks{Nova: nova, Instances: slices.Compact(ids)}, nil
+
+	areBlocked := history.Rollback.IsOpen() || len(x.State.InterruptedVolumes(&history)) > 0
+	return history, instances.RestoreLocks{Nova: nova, Instances: slices.Compact(ids), AreBlocked: areBlocked}, nil
 }
 
 // unlockRestored answers POST /v1/clusters/{name}/points/{set}/unlock.

@@ -169,6 +169,39 @@ func TestAnInstanceStaysLockedUntilItsRollbackHasEnded(t *testing.T) {
 	}
 }
 
+func TestARollbackThatALostLogHasInterruptedIsShownAndCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	h := c.history(t)
+	begun := must(c.RestorePoint(t.Context(), h, h.Points[0]))
+
+	n := c.node
+	n.Index++
+	n.State, _ = fsm.Recover(n.State, fsm.Recovery{Node: "vol1", Index: n.Index}, fsm.Directory{})
+	cl, _ := n.State.Cluster(apitest.ClusterAA)
+	n.Do(t, fsm.ReportFound{Host: "vol1@aa", Epoch: cl.Epoch, Survey: cl.Survey.AskedIn, Done: true})
+	for _, id := range []string{"data", "root"} {
+		use := fsm.VolumeUse{VolumeID: id, Servers: []fsm.ServerUse{{Instance: apitest.PointInstance, ProjectID: apitest.Project}}}
+		n.Do(t, fsm.ReportUses{Incarnation: n.State.Incarnation(), Volumes: []fsm.VolumeUse{use}})
+	}
+	confirmation := obj{"all": true}
+	apitest.NewClient(t, c.server).Do(http.MethodPost, "/v1/unconfirmed-volumes/confirm", confirmation)
+	wantPhrases(t, c.steps(t), "is blocked", "lockstep points list data")
+	wantPhrases(t, c.history(t).Rollback.Problem, "lockstep points restore "+h.Set+" p1")
+
+	// Nova cannot stop an instance on a lost host.
+	c.edit(func(g *novatest.Guest) { g.State = instances.Active })
+	_, err := c.RestorePoint(t.Context(), h, h.Points[0])
+	wantPhrases(t, err, "openstack server stop")
+	if err := c.nova.ForceDown(t.Context(), instances.Host{ID: "c1", Name: "c1"}); err != nil {
+		t.Fatal(err)
+	}
+	if again := must(c.RestorePoint(t.Context(), h, h.Points[0])); again.KeptAs == begun.KeptAs || len(again.Remaining) != 2 {
+		t.Errorf("the repeat has got %+v", again)
+	}
+}
+
 func TestAnInstanceThatStartsBeforeItsLockIsNotRestored(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)

@@ -16,12 +16,17 @@ const namedBlocked = 3
 func Blocked(cl client.Cluster) (steps []Step) {
 	named := cl.Blocked.Volumes[:min(len(cl.Blocked.Volumes), namedBlocked)]
 	for _, v := range named {
-		steps = append(steps, Step{
+		step := Step{
 			Level:   Bad,
 			Problem: cl.Name + ": " + describeBlocked(v),
 			Action:  "delete it, or see what accepting it does",
 			Command: "lockstep volume accept " + v.ID,
-		})
+		}
+		if explain.OnlyRollback(v.Causes) { // the loss of a part of the log has interrupted it
+			step.Action = "restore that point again, or accept the volume"
+			step.Command = "lockstep points list " + v.ID
+		}
+		steps = append(steps, step)
 	}
 	if more := cl.Blocked.Count - uint64(len(named)); more > 0 {
 		steps = append(steps, Step{
