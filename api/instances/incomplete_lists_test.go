@@ -230,7 +230,7 @@ func TestTheInventoryFileOf070Opens(t *testing.T) {
 func TestG18_ALiveHostIsNotEvacuatedWhateverItsReportInterval(t *testing.T) {
 	for _, watched := range []time.Duration{15 * time.Second, 2*time.Minute + 15*time.Second} {
 		t.Run(watched.String(), func(t *testing.T) {
-			atTwoSites(t, func(t *testing.T, s *twoSites) {
+			atTwoSites(t, func(_ *testing.T, s *twoSites) {
 				s.ReportInterval = 30 * time.Second
 				s.add("plain")
 				defer s.followNova()()

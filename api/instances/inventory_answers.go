@@ -209,13 +209,20 @@ func (r reuse) oldestAnswer() time.Time {
 	return time.Now().Add(-max(r.capacity.oldestAge(r.maxAge), r.groups.oldestAge(r.maxAge), r.ports.oldestAge(r.maxAge)))
 }
 
-// timeout returns the time for a check with a request for each server or image.
-func (r reuse) timeout(usual time.Duration) time.Duration {
-	const patience = 18
+const (
+	// checkTimeout bounds each check of a plan that has a request for each server, image, key or project. So a
+	// silent service does not delay a recovery for long.
+	checkTimeout = 10 * time.Second
+	// periodicCheckTimeout is that bound if no user waits for the plan.
+	periodicCheckTimeout = 3 * time.Minute
+)
+
+// timeout returns the time for one such check.
+func (r reuse) timeout() time.Duration {
 	if r.isPatient {
-		return patience * usual
+		return periodicCheckTimeout
 	}
-	return usual
+	return checkTimeout
 }
 
 // ListImages returns the images for a report. It is empty if Nova is no [ImageLister].

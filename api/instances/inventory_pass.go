@@ -94,19 +94,17 @@ func (inv *Inventory) readAll(ctx context.Context) {
 	inv.passedAt = time.Now()
 	inv.passTook = time.Since(began)
 	wake(inv.wakeUpdate)
-	if err == nil {
-		// A pass that lacks servers confirms nothing, but only one with further servers contradicts the inventory.
-		agrees := !hasFoundOldServer && (lacksNone || inv.completeness == confirmed)
-		inv.acceptPass(asked, at, agrees)
+	if err != nil {
+		return
 	}
-}
 
-// acceptPass records a pass that has ended without an error. It needs the lock.
-func (inv *Inventory) acceptPass(asked ticket, at time.Time, agrees bool) {
 	inv.lateCursor = at
 	if inv.distrustedAt < asked {
 		inv.distrustedAt = 0
 	}
+
+	// A pass that lacks servers confirms nothing, but only one with further servers contradicts the inventory.
+	agrees := !hasFoundOldServer && (lacksNone || inv.completeness == confirmed)
 	if agrees && inv.completeness != partial {
 		inv.completeness = confirmed
 		return

@@ -280,7 +280,7 @@ func unreachable(cause string) reachability {
 func notChecked(what string, err error, command string) reachability {
 	found := reachability{problem: fmt.Sprintf("the instance runs, but its %s were not checked (%.400v): see `%s`", what, err, command)}
 	if !errors.Is(err, ErrRefused) && !errors.Is(err, errPortsHidden) {
-		found.gracePeriod = networkTimeout
+		found.gracePeriod = checkTimeout
 	}
 	return found
 }

@@ -5,11 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // Reports show the plan of a periodic check, which may be minutes old. A command may since have removed a blocker.
+
+// codeNotChecked is the doubt about a server whose storage has changed since the check.
+const codeNotChecked = "not_checked"
 
 // noteBases records the storage of each server that has a blocker or a doubt. For any other, a report sees a
 // change for the worse by itself.
@@ -97,6 +99,6 @@ func (p Plan) Completed(state *fsm.State, nova Compute, cluster string) Plan {
 func (v *Verdict) markUnchecked() {
 	v.Outlook = Unknown
 	v.Obstacles = nil
-	v.Doubts = []Note{{client.CauseNotChecked, "the instance's disks have changed since this node's periodic check: ask again"}}
+	v.Doubts = []Note{{codeNotChecked, "the instance's disks have changed since this node's periodic check: ask again"}}
 	v.basis = ""
 }

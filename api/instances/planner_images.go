@@ -5,12 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
 const (
-	// imageCheckTimeout bounds the check of the images for one plan.
-	imageCheckTimeout = 10 * time.Second
 	// tpmProperty is the property by which an image asks for a vTPM.
 	tpmProperty = "hw_tpm_version"
 )
@@ -33,7 +30,7 @@ func (p *planner) checkImages(ctx context.Context, all []*Server) {
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(imageCheckTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout())
 	defer cancel()
 	forEachParallel(all, func(s *Server) {
 		novaChecksInTime := p.hostLost(s.Host) && !p.dryRun // it refuses the evacuation, which harms nothing

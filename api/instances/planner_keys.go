@@ -3,14 +3,10 @@ package instances
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
-
-// keyCheckTimeout bounds the check of the keys for one plan.
-const keyCheckTimeout = 10 * time.Second
 
 // KeyChecker is a [Compute] whose cloud may have encrypted volumes. Nova reads a volume's key in the name of
 // the account that moves the server. If that fails, a server that was running stays down.
@@ -34,7 +30,7 @@ func (p *planner) checkKeys(ctx context.Context, servers map[string]bool) {
 		}
 	}
 	if checker, ok := p.nova.(KeyChecker); ok && len(volumes) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(keyCheckTimeout))
+		ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout())
 		defer cancel()
 		p.recordKeyReport(checker.CheckKeys(ctx, volumes), users)
 	}

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 )
 
 // If Nova counts usage in Placement, it checks a quota at each unshelve. It adds the flavor to the usage of
@@ -16,9 +15,6 @@ import (
 // shelved. A cold migration has no such check.
 
 const (
-	// quotaCheckTimeout bounds the check of the quotas for one plan. Nova needs a request for each project.
-	quotaCheckTimeout = 10 * time.Second
-
 	codeQuota = "quota"
 
 	// QuotaRemedy is the next step if Nova refuses an unshelve over a quota.
@@ -57,7 +53,7 @@ func (p *planner) checkQuotas(ctx context.Context, candidates []*candidate) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(quotaCheckTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout())
 	defer cancel()
 	own, errOwn := reader.Quota(ctx, "")
 	if errors.Is(errOwn, errors.ErrUnsupported) {

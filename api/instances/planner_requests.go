@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // This file applies the table of requests.go, and plans for the requests that it does not cover.
@@ -103,7 +103,7 @@ func buildBlocker(s *Server, code, problem string) Note {
 // unshelveBlocker names the database, because Nova's API ends a task only together with the state shelved_offloaded.
 func unshelveBlocker(s *Server) Note {
 	return Note{codeUnplaced, "no host has begun to unshelve the instance, so Nova may have chosen a lost one: " +
-		"empty the queues of each lost host with `" + advice.PurgeQueues("HOST") + "`, " +
+		"empty the queues of each lost host with `" + explain.PurgeQueues("HOST") + "`, " +
 		"run `UPDATE instances SET task_state=NULL WHERE uuid='" + s.ID + "'` in Nova's cell database, " +
 		"run `openstack server unshelve " + s.ID + "`, and retry"}
 }

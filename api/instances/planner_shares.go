@@ -4,11 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"time"
 )
-
-// shareCheckTimeout bounds the check of the shares for one plan. Nova needs a request for each server.
-const shareCheckTimeout = 10 * time.Second
 
 // ShareChecker is a [Compute] whose servers may have Manila shares. Nova refuses to move such a server.
 type ShareChecker interface {
@@ -23,7 +19,7 @@ func (p *planner) checkShares(ctx context.Context, all []*Server) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(shareCheckTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout())
 	defer cancel()
 	var unsupported, incomplete atomic.Bool
 	forEachParallel(all, func(s *Server) {

@@ -35,7 +35,7 @@ func (p *planner) checkShelvedImages(ctx context.Context, all []*Server) {
 	if !p.losesSite() || !slices.ContainsFunc(all, (*Server).IsShelvedToImage) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout(imageCheckTimeout))
+	ctx, cancel := context.WithTimeout(ctx, p.reuse.timeout())
 	defer cancel()
 	p.shelvedImages.ImageInventory, p.shelvedImages.err = p.reuse.listImages(ctx, p.nova)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // This file decides what becomes of a request that a lost host has not finished. Nova shows the request as the
@@ -130,7 +130,7 @@ func remainingWork(record *fsm.RunServer) string {
 		}
 		if r.harm != "" {
 			warning = fmt.Sprintf("the %s may still be queued for a lost host, and would %s: before nova-compute starts on "+
-				"such a host, empty its queues, as in `%s`", r.name, r.harm, advice.PurgeQueues(record.Host))
+				"such a host, empty its queues, as in `%s`", r.name, r.harm, explain.PurgeQueues(record.Host))
 		}
 	}
 	if warning != "" {

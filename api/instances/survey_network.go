@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// networkTimeout bounds each check of Neutron, so that a silent one does not delay a recovery for long.
-	networkTimeout = 10 * time.Second
 	// timePerPort is what Neutron may need to list a port.
 	timePerPort = 10 * time.Millisecond
 	// segmentPrefix begins the name of the aggregate in which Neutron lists the hosts of a routed segment.
@@ -123,7 +121,7 @@ func (r reuse) readNetwork(ctx context.Context, nova Compute) network {
 		return network{}
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, r.timeout(networkTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.timeout())
 	defer cancel()
 	agents, err := checker.Agents(ctx)
 	if errors.Is(err, errors.ErrUnsupported) {
@@ -136,7 +134,7 @@ func (r reuse) readNetwork(ctx context.Context, nova Compute) network {
 	n := network{
 		checker: checker, agents: agents, switches: map[string]*Agent{}, deviceHosts: hostSet{}, unjudgedHosts: hostSet{},
 		ports: map[string][]Port{}, segments: map[string]string{}, physnets: map[string]string{},
-		extraTime: r.timeout(networkTimeout) - networkTimeout,
+		extraTime: r.timeout() - checkTimeout,
 	}
 
 	hasChassis := slices.ContainsFunc(agents, func(a Agent) bool { return a.isChassis() })
@@ -210,7 +208,7 @@ func (n *network) withTimeout(ctx context.Context, servers int) (context.Context
 
 // withPortTimeout bounds the requests about the ports of some servers.
 func withPortTimeout(ctx context.Context, servers int) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, networkTimeout+time.Duration(servers)*timePerPort)
+	return context.WithTimeout(ctx, checkTimeout+time.Duration(servers)*timePerPort)
 }
 
 // addPorts reads and returns the ports of servers for which Nova shows addresses.

@@ -99,7 +99,7 @@ func TestAnApplicationBootsAfterItsDatabase(t *testing.T) {
 }
 
 func TestAnEvacuationOverlapsTheWaitWhereNovaCanLeaveTheServerStopped(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.addTo("shop", "db", "priority=10", "boot_time=120")
 		for _, id := range []string{"app", "pinned", "failing"} {
 			s.addTo("shop", id, "wait=600")

@@ -161,8 +161,8 @@ func runningFleet(t *testing.T, format uint8, count int, peers ...string) *fleet
 }
 
 // switches loses the site, and waits for the end of the failover.
-func (f *fleet) switches(moment fsm.RecoveryMoment) string {
-	id := f.losesSite(moment)
+func (f *fleet) switches() string {
+	id := f.losesSite(fsm.RecoveryMoment{})
 	f.coordinates(func() bool { return f.failover(id).Phase == fsm.Done })
 	return id
 }
@@ -185,7 +185,7 @@ func TestG27_TheSwitchWaitsForNoRollback(t *testing.T) {
 	for _, format := range []uint8{7, fsm.Format} {
 		bubble(t, fmt.Sprint("format ", format), func(t *testing.T) {
 			f := runningFleet(t, format, 100, otherHost)
-			id := f.switches(fsm.RecoveryMoment{})
+			id := f.switches()
 			if blocked := len(f.blocked()); blocked < 70 || f.failover(id).Recovery.Points.Unfinished != 100 {
 				t.Errorf("the failover has ended with %d blocked instances, and %+v", blocked, f.failover(id).Recovery.Points)
 			}
@@ -211,7 +211,7 @@ func TestG27_AnotherMemberTakesOverTheRollbacksOfALostOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := runningFleet(t, fsm.Format, 40, otherHost)
-		id := f.switches(fsm.RecoveryMoment{})
+		id := f.switches()
 
 		// The claims outlast the lease, until the leader knows that it has ended.
 		f.peers[otherHost].lease.lapse()
@@ -235,7 +235,7 @@ func TestG27_ARollbackThatKeepsFailingCostsOnlyItsInstance(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			f := runningFleet(t, fsm.Format, 20)
 			f.locked(func() { f.problems["i000"] = problem })
-			id := f.switches(fsm.RecoveryMoment{})
+			id := f.switches()
 			f.coordinates(func() bool { return len(f.blocked()) == 1 && !f.Applied().RollbackAdvances("i000-a") })
 			f.coordinates(func() bool { return f.Applied().PointHistory(clusterName, "i000").Rollback.IsStuck() })
 
@@ -253,7 +253,7 @@ func TestAMemberWithAFaultOfItsOwnMakesNoRollbackStuck(t *testing.T) {
 		f := runningFleet(t, fsm.Format, 150, otherHost)
 		f.broken = otherHost
 		f.slower = 20 * time.Second
-		id := f.switches(fsm.RecoveryMoment{})
+		id := f.switches()
 		f.coordinates(func() bool { return !f.Applied().AwaitsRollbacks(new(f.failover(id))) })
 		if blocked := f.blocked(); len(blocked) > 0 {
 			t.Errorf("nothing waits for %d blocked instances", len(blocked))
@@ -266,7 +266,7 @@ func TestNothingWaitsForARollbackThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := runningFleet(t, fsm.Format, 3, otherHost)
 		f.hang = make(chan struct{})
-		id := f.switches(fsm.RecoveryMoment{})
+		id := f.switches()
 		time.Sleep(3 * time.Minute)
 		r := f.Applied().PointHistory(clusterName, "i000").Rollback
 		if f.Applied().AwaitsRollbacks(new(f.failover(id))) || !strings.Contains(r.Problem, "hangs") {
@@ -386,7 +386,7 @@ func TestG27_APendingVolumeReturnsWithItsCompletion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := runningFleet(t, fsm.Format, 40, otherHost)
 		f.locked(func() { f.pending = "i000-b" })
-		first := f.switches(fsm.RecoveryMoment{})
+		first := f.switches()
 		f.coordinates(func() bool { return f.volume("i000-a").Blocked == 0 })
 
 		// The completion interrupts the other rollbacks, which still count for the first failover.
@@ -405,9 +405,9 @@ func TestG27_ASecondSiteLossReleasesNoTornInstance(t *testing.T) {
 	for seconds := range 4 {
 		bubble(t, fmt.Sprint("after ", seconds, " s"), func(t *testing.T) {
 			f := runningFleet(t, fsm.Format, 60, otherHost)
-			f.switches(fsm.RecoveryMoment{})
+			f.switches()
 			time.Sleep(time.Duration(seconds)*time.Second + time.Second/2)
-			f.switches(fsm.RecoveryMoment{})
+			f.switches()
 
 			// An instance whose return had not been confirmed at the other site stays blocked.
 			f.coordinates(func() bool { return f.blocked() == nil || !f.Applied().HasOpenRollbacks(clusterName) })

@@ -27,8 +27,7 @@ func (scope ReturnScope) Returns(state *fsm.State) (returns []fsm.PointCover) {
 	if !state.ClusterPoints(scope.Cluster).Used {
 		return nil
 	}
-	s := subject{state: state}
-	s.Group = scope.Group
+	s := subject{state: state, Group: scope.Group}
 	for _, set := range state.PointSets(scope.Cluster) {
 		if set.Site == scope.Target || !slices.ContainsFunc(set.Volumes, s.moves) {
 			continue

@@ -102,7 +102,7 @@ func proposeReadmission(ctx context.Context, c *client.Client, _ advice.Task) (p
 		Question: "Let fenced compute hosts run instances again?",
 		Stakes: []string{
 			"A request that has waited for a host could start a second guest of a recovered instance. " +
-				"So first empty the queues of each host, in a shell: " + advice.PurgeQueues("HOST"),
+				"So first empty the queues of each host, in a shell: " + explain.PurgeQueues("HOST"),
 			"Or let the guards work off the queues, and mark the hosts as up in Nova, with: lockstep failback --guided",
 		},
 		Fields:  []field{{Name: "host", Label: "Hosts whose queues you have emptied", Options: hosts, Several: true}},

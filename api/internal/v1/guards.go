@@ -7,8 +7,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 const guardDown = "not responding: check 'systemctl status lockstep-guard' on that host, and its network"
@@ -127,7 +127,7 @@ func readmitGuard(x *web.Exchange) error {
 	if g.Mode == fsm.GuardFenced && !isQueueEmpty && slices.Contains(hostsWithHarmfulQueues(x.State), host) {
 		return &fsm.Refusal{Code: fsm.ErrConflict, Field: "host", Value: host, Message: fmt.Sprintf(
 			"a request in the queue of %s may harm a recovered instance: run '%s', and repeat this request with queue_empty=true",
-			host, advice.PurgeQueues(host))}
+			host, explain.PurgeQueues(host))}
 	}
 	return commitOnGuard(x, fsm.ReadmitGuard{Host: host})
 }

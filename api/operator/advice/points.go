@@ -133,7 +133,7 @@ func slowedPointsStep(s client.PointStatus) Step {
 		why = "its storage needs that long"
 		step.Action = "speed up the storage, or exempt the instances that need no points"
 		step.Command = acceptNewest
-	default:
+	case fsm.LimitRate:
 		why = "its snapshot rate allows no more"
 		step.Action = "raise the rate, if the storage can bear it"
 		step.Command = fmt.Sprint("lockstep points set ", s.Cluster, " --rate ", s.NeededRate)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // A fenced host returns in this order, so that it starts no guest before Nova has cleaned it up:
@@ -67,7 +67,7 @@ func (r *hostReturn) advance(ctx context.Context, h absentHost) (hostWait, error
 
 func harmfulQueueWait(host, afterwards string) hostWait {
 	return hostWait{host: host, reason: "a request in its queue may harm a recovered instance: " +
-		"run '" + advice.PurgeQueues(host) + "', " + afterwards}
+		"run '" + explain.PurgeQueues(host) + "', " + afterwards}
 }
 
 // startCompute waits for new heartbeats, because Nova calls a host up for a minute after on_fence has stopped it.
