@@ -159,7 +159,7 @@ func TestAHostThatFailsEveryServerIsAvoidedAndNamed(t *testing.T) {
 }
 
 func TestASuspendedServerLeavesAHostThatFailsIt(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		ids := s.addNumbered("plain", 2)
 		for _, id := range ids {
 			s.Edit(id, func(g *novatest.Guest) { g.State = instances.Suspended }) // so its evacuation needs a reset
@@ -175,7 +175,7 @@ func TestASuspendedServerLeavesAHostThatFailsIt(t *testing.T) {
 }
 
 func TestBrokenServersCostTheOthersNoCapacity(t *testing.T) {
-	atTwoSites(t, func(t *testing.T, s *twoSites) {
+	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.addNumbered("broken", 24) // they get both hosts avoided
 		healthy := s.addNumbered("plain", 176)
 		s.Fails = func(id string, _ instances.Action, at novatest.Stage) bool {

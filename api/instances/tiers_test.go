@@ -139,7 +139,7 @@ func TestAServerThatIsEvacuatedEarlyEndsAsItsOwnerWants(t *testing.T) {
 		"the owner's stop": {stop, "followed stopped"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			atTwoSites(t, func(t *testing.T, s *twoSites) {
+			atTwoSites(t, func(_ *testing.T, s *twoSites) {
 				s.addTo("shop", "db", "priority=10", "boot_time=120")
 				s.addTo("shop", "app", "wait=600")
 				s.addTo("shop", "pinned", "wait=600") // Nova cannot leave it stopped
