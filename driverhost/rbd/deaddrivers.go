@@ -24,6 +24,8 @@ const (
 	// deadAfterReads is how many reads in a row must find an entry unchanged. It is no duration, because an
 	// OSD that delays the renewals also delays the reads.
 	deadAfterReads = 4
+	// lastReadWithin is how long a closing driver waits for such a read.
+	lastReadWithin = 200 * time.Millisecond
 	// deadDriverBlocklist is how long a dead driver stays blocklisted. librbd chooses the same time.
 	deadDriverBlocklist = time.Hour
 )
@@ -36,8 +38,29 @@ func (d *Driver) watchDrivers() {
 
 	ctx, stop := context.WithCancel(context.Background()) //nolint:forbidigo // it ends with the driver, not with a call
 	d.stopWatching = stop
+	d.watchEnded = map[*site]chan struct{}{}
 	for _, s := range d.sites {
-		d.watchers.Go(func() { d.watchDriversAt(ctx, s) })
+		ended := make(chan struct{})
+		d.watchEnded[s] = ended
+		go func() {
+			defer close(ended)
+			d.watchDriversAt(ctx, s)
+		}()
+	}
+}
+
+// awaitWatch reports whether the stopped watch of a site has ended. If it has not, the site does not answer its
+// last request. That cannot be cancelled, and ends with its timeout or with the process.
+func (d *Driver) awaitWatch(s *site) bool {
+	ended, isWatched := d.watchEnded[s]
+	if !isWatched {
+		return true
+	}
+	select {
+	case <-ended:
+		return true
+	case <-time.After(lastReadWithin):
+		return false
 	}
 }
 
@@ -52,12 +75,10 @@ func (d *Driver) watchDriversAt(ctx context.Context, s *site) {
 
 		// After an error the count begins again. Sites reports a lost site.
 		last := seen
-		seen, _ = runCancellable(ctx, func() (next seenEntries, err error) {
-			err = s.withPool(ctx, func(p *pool) error {
-				next, err = d.releaseDeadDrivers(p, last)
-				return err
-			})
-			return next, err
+		seen = nil
+		_ = s.withPool(ctx, func(p *pool) (err error) {
+			seen, err = d.releaseDeadDrivers(p, last)
+			return err
 		})
 	}
 }

@@ -39,7 +39,7 @@ type Driver struct {
 	resyncPlan       atomic.Pointer[resyncPlan]
 	jobs             blockjobs.Table[*blockJob]
 
-	watchers     sync.WaitGroup // see [Driver.watchDrivers]
+	watchEnded   map[*site]chan struct{} // see [Driver.watchDrivers]
 	stopWatching context.CancelFunc
 
 	mu             sync.Mutex
@@ -128,13 +128,16 @@ func (*Driver) Capabilities() driverhost.Capabilities {
 	}
 }
 
-// Close waits for running calls.
+// Close waits for running calls, except at a site that does not answer.
 func (d *Driver) Close() error {
 	d.stopWatching()
-	d.watchers.Wait()
 	for _, s := range d.sites {
 		s.closeHandles()
-		s.close()
+		if d.awaitWatch(s) {
+			s.close()
+		} else {
+			s.refuseCalls()
+		}
 	}
 	return nil
 }

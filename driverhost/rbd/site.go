@@ -320,15 +320,19 @@ func (s *site) boundIdentity() string {
 	return s.identity
 }
 
+// refuseCalls makes all further calls fail.
+func (s *site) refuseCalls() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+}
+
 // close waits for the calls that use the connections, then closes them. It does not wait for
 // a cluster that does not answer: what is on its way there ends with the process. Nor does it wait
 // for [site.checkSchedule], because a manager that is down would then delay every shutdown.
 func (s *site) close() {
-	s.mu.Lock()
-	s.closed = true
-	lost := s.isOverdueLocked()
-	s.mu.Unlock()
-	if lost {
+	s.refuseCalls()
+	if s.isOverdue() {
 		return
 	}
 	s.users.Wait()
