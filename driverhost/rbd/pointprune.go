@@ -104,7 +104,7 @@ func (c imageCopy) removeThroughOwner(snapshot string) (removed bool, err error)
 	isInFirstCopy := slices.ContainsFunc(c.header.Snapshots, func(s cls.Snapshot) bool { return strings.HasPrefix(s.Name, syncPointPrefix) })
 	isFull := c.p.refuseIfFull(siteSpace.blocksData) != nil
 	if c.header.LockOwner == 0 || isInFirstCopy || isFull {
-		return false, nil
+		return false, nil //nolint:nilerr // deleteSnapshot works in a full pool
 	}
 
 	answers, late, err := c.p.io.NotifyWithTimeout(cls.Header(c.id), cls.RemovalRequest(snapshot), removalWithin)
