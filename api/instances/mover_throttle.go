@@ -41,7 +41,8 @@ const (
 	serversPerCall = 8
 	maxMoverCalls  = 128
 
-	// maxSpareTries is how many failures under load do not count against a server's [maxTries].
+	// maxSpareTries is how many failures under load do not count against a server's [maxTries], whatever
+	// their cause.
 	maxSpareTries = 3
 )
 
@@ -69,6 +70,8 @@ type throttle struct {
 	loweredAt   time.Time
 	hasAdvanced bool // a host has taken a server since then
 
+	advancedAt time.Time // when a host last took a server promptly
+
 	answers, waits quickest
 	usual          map[Action]time.Duration // from the request until the server was seen idle
 }
@@ -88,6 +91,7 @@ func (th *throttle) calls() int {
 
 func (th *throttle) raise() {
 	th.hasAdvanced = true
+	th.advancedAt = time.Now()
 	switch {
 	case !th.isFull: // nothing shows that the cloud would take more
 	case th.threshold == 0 || th.limit < th.threshold:
@@ -256,8 +260,11 @@ func (th *throttle) judgeEnd(t *trackedServer) {
 	hasTimedOut := r.stage == requestQueued && r.waitsLong
 	r.stage = requestEnded
 	if t.moveHasFailed() {
-		if r.isUnderLoad {
-			t.spareTries = min(t.spareTries+1, maxSpareTries)
+		// A request that has timed out while hosts took other servers has only lost its turn. That cannot
+		// repeat for ever, because those servers leave the queue.
+		hasLostItsTurn := hasTimedOut && th.advancedAt.After(r.sentAt)
+		if r.isUnderLoad && (hasLostItsTurn || t.spareTries < maxSpareTries) {
+			t.spareTries++
 		}
 		if hasTimedOut {
 			r.sign = signOverload
