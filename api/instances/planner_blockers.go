@@ -58,11 +58,22 @@ func stateBlocker(s *Server) Note {
 	case Resized:
 		return Note{"state", "the instance status is " + s.Status + ": " +
 			"run `openstack server resize confirm " + s.ID + "`, or revert the resize"}
+	case Paused:
+		return undoStateBlocker(s, "unpause")
+	case Suspended:
+		return undoStateBlocker(s, "resume")
+	case Rescued:
+		return undoStateBlocker(s, "unrescue")
 	case unknown:
 		return Note{"unknown", "Nova does not answer for the instance: " +
 			"check its cell with `openstack server show " + s.ID + "`"}
 	}
 	return Note{"state", "the instance status is " + s.Status + ": make it ACTIVE, SHUTOFF or SHELVED_OFFLOADED"}
+}
+
+// undoStateBlocker names the subcommand of openstack server that ends the state of a server.
+func undoStateBlocker(s *Server, subcommand string) Note {
+	return Note{"state", "the instance status is " + s.Status + ": run `openstack server " + subcommand + " " + s.ID + "`, and retry"}
 }
 
 func unmappedBlocker(s *Server) Note {
