@@ -79,12 +79,14 @@ type Guest struct {
 	requests    []instances.ActionRecord // the newest first
 	unlisted    string                   // a request that has set its task, but has no record yet
 	steps       []func()                 // what is left of that request
-	evacuation  instances.Evacuation
-	action      instances.Action // under way
-	worker      *host            // it hangs if this host is dead
-	due         time.Time
-	source      *host // of an unconfirmed migration
-	unrecorded  *host // has a guest of which Nova does not know
+
+	stepsHaveTask bool // an attach and a detach set no task
+	evacuation    instances.Evacuation
+	action        instances.Action // under way
+	worker        *host            // it hangs if this host is dead
+	due           time.Time
+	source        *host // of an unconfirmed migration
+	unrecorded    *host // has a guest of which Nova does not know
 }
 
 // New returns a Nova with live hosts, which changes attachments through commit.

@@ -30,6 +30,7 @@ func (g *Guest) Request(name, task string, steps ...func()) bool {
 		return false
 	}
 	g.Task = task
+	g.stepsHaveTask = task != ""
 	g.unlisted = name
 	g.steps = steps
 	g.due = time.Now()
@@ -85,7 +86,9 @@ func (n *Nova) advanceRequest(g *Guest) {
 	step()
 	if len(g.steps) == 0 || (g.State == instances.Broken && !wasBroken) {
 		g.abandonRequest()
-		g.Task = ""
+		if g.stepsHaveTask { // otherwise the task is that of a later request
+			g.Task = ""
+		}
 	}
 }
 
