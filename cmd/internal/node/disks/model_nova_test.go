@@ -266,7 +266,13 @@ func settled() []string { return []string{instances.Active, instances.Stopped} }
 // spawnSteps create the root disk, and then the others.
 func (c *cloud) spawnSteps(in *instance, event string) []func() {
 	return []func(){
-		func() { c.createDisks(in, siteOf(in.Host), in.ID+rootDisk) },
+		func() {
+			// If the host is lost after this step, the root disk is all that the instance has.
+			root := in.ID + rootDisk
+			if c.createDisks(in, siteOf(in.Host), root) {
+				in.expected = map[string]data{root: c.at[siteOf(in.Host)][root].data}
+			}
+		},
 		func() {
 			c.launch(in, siteOf(in.Host))
 			in.become(instances.Active)
