@@ -348,6 +348,7 @@ func TestHistoriesReachEverything(t *testing.T) {
 	blocked.seen = moved.seen
 	blocked.blocksVolumes()
 	blocked.keepsPoints()
+	blocked.claimsRollback()
 	blocked.replicatesDefault()
 	followed := settled(t)
 	followed.seen = moved.seen
