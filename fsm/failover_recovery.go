@@ -43,5 +43,5 @@ const (
 	RecoveryRolledBack RecoveryCause = "rolled_back" // the driver promoted older data than it had reported
 	RecoveryUnmeasured RecoveryCause = "unmeasured"  // the measurement does not cover the volume
 	RecoveryFaulty     RecoveryCause = "faulty"      // a drill or the verification had found its replica faulty
-	RecoveryLate       RecoveryCause = "late"        // its replica was beyond the RPO target, unlike others
+	RecoveryLate       RecoveryCause = "late"        // its replica was beyond the RPO target unlike others, or its guest had crashed
 )

@@ -6,12 +6,26 @@ import "time"
 // writes that it lacks of a crashed guest count as lag, but the time since the crash does not.
 func (p *Point) CurrentAt() Time { return max(p.At, p.RenewedAt-Time(p.Unsaved.Microseconds())) }
 
-// AsOf returns the moment to which the point returns its disks, given [RecoveryMoment].Before or 0.
-func (p *Point) AsOf(before Time) Time {
-	if before < p.At {
-		return p.CurrentAt()
+// DataAt returns the latest time at which the disks are known to have had the data of the point.
+func (p *Point) DataAt() Time {
+	if p.Abandoned {
+		return p.At
 	}
-	return min(p.CurrentAt(), before)
+	return p.CurrentAt()
+}
+
+// AsOf returns the moment to which the point returns its disks, given [RecoveryMoment].Before or 0.
+func (p *Point) AsOf(before Time) Time { return p.limitTo(p.DataAt(), before) }
+
+// LagFrom is [Point.AsOf] for the span of lost writes, to which a crashed guest adds nothing while it is off.
+func (p *Point) LagFrom(before Time) Time { return p.limitTo(p.CurrentAt(), before) }
+
+// limitTo returns the requested time if the point stands for it, and otherwise the last one for which it stands.
+func (p *Point) limitTo(last, requested Time) Time {
+	if requested < p.At {
+		return last
+	}
+	return min(last, requested)
 }
 
 // RenewablePoint returns the point that can stand in for a new point of some volumes, if they have not changed.

@@ -18,6 +18,10 @@ type pointOutcome struct {
 
 	inconsistentServers uint64
 	inconsistentGroups  uint64
+
+	// The point of a crashed guest can be much older than the others. Its volumes are exceptions in the record.
+	oldestUsualAt fsm.Time
+	abandonedAt   map[string]fsm.Time // by volume
 }
 
 // setVerdict is what happens to the disks of a set.
@@ -192,13 +196,23 @@ func (f *pointFailover) begin(ctx context.Context, plans []setPlan) error {
 
 // countRollbacks counts all rollbacks that the log has for the promoted volumes.
 func (f *pointFailover) countRollbacks(s *fsm.State, outcome *pointOutcome) {
+	outcome.abandonedAt = map[string]fsm.Time{}
 	for h := range s.OpenRollbacks(f.attempt.task.Cluster) {
 		returns := func(id string) bool { return f.moved[id] && s.ContinuesRollback(&h, id, f.attempt.task.Target) }
-		if slices.ContainsFunc(h.Rollback.Volumes, returns) {
-			point, _ := h.Point(h.Rollback.Point)
-			at := point.AsOf(f.failover.Moment.Before)
-			outcome.OldestAt = min(cmp.Or(outcome.OldestAt, at), at)
-			outcome.Unfinished++
+		if !slices.ContainsFunc(h.Rollback.Volumes, returns) {
+			continue
+		}
+
+		point, _ := h.Point(h.Rollback.Point)
+		at := point.AsOf(f.failover.Moment.Before)
+		outcome.OldestAt = min(cmp.Or(outcome.OldestAt, at), at)
+		outcome.Unfinished++
+		if !point.Abandoned {
+			outcome.oldestUsualAt = min(cmp.Or(outcome.oldestUsualAt, at), at)
+			continue
+		}
+		for _, id := range h.Rollback.Volumes {
+			outcome.abandonedAt[id] = at
 		}
 	}
 }

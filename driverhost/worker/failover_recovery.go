@@ -3,7 +3,6 @@ package worker
 import (
 	"cmp"
 
-	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
@@ -50,12 +49,12 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 	if lag >= 0 {
 		recovery.MeasuredAt = fsm.TimeOf(report.At)
 		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-lag))
-		if oldest := recovery.Points.OldestAt; oldest != 0 {
+		if oldest := out.points.oldestUsualAt; oldest != 0 {
 			recovery.RecoveryPoint = min(recovery.RecoveryPoint, oldest)
 		}
 	}
 
-	exceptions := a.recoveryExceptions(report, causes, out.result)
+	exceptions := a.recoveryExceptions(report, causes, out)
 	recovery.ExceptionCount = uint64(len(exceptions))
 	recovery.Exceptions = exceptions[:min(len(exceptions), fsm.MaxRecoveryExceptions)]
 
@@ -69,11 +68,11 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 // recoveryExceptions returns the promoted volumes that the lag of a report does not cover, and those that
 // have one of the given causes.
 func (a claimedAttempt) recoveryExceptions(
-	report *preflight.ReplicaReport, causes map[string]fsm.RecoveryCause, result driverhost.FailoverResult,
+	report *preflight.ReplicaReport, causes map[string]fsm.RecoveryCause, out promotionOutcome,
 ) []fsm.RecoveryException {
 	failed := map[string]bool{}
 	rolledBack := map[string]bool{}
-	for _, r := range result.Volumes {
+	for _, r := range out.result.Volumes {
 		failed[r.VolumeID] = r.Failed
 		rolledBack[r.VolumeID] = r.RolledBack
 	}
@@ -96,6 +95,9 @@ func (a claimedAttempt) recoveryExceptions(
 			exception.Cause = fsm.RecoveryUnmeasured
 		case causes[v.ID] == fsm.RecoveryFaulty: // whatever was measured, its recovery point is unknown
 			exception.Cause = fsm.RecoveryFaulty
+		case out.points.abandonedAt[v.ID] != 0:
+			exception.Cause = fsm.RecoveryLate
+			exception.RecoveryPoint = out.points.abandonedAt[v.ID]
 		case replica.Problem == "" && causes[v.ID] == "":
 			continue
 		default:

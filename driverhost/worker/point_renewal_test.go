@@ -1,6 +1,7 @@
 package worker_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,6 +88,30 @@ func TestG27_ACrashedGuestSpoilsNoRPO(t *testing.T) {
 		db.writes(2 * time.Minute)
 		if points := db.history().Points; len(points) != 1 || db.disk("a").points[points[0].ID] <= 240 {
 			t.Errorf("after the guest's start, the points are %+v", points)
+		}
+	})
+}
+
+func TestG27_AFailoverTellsTheTrueAgeOfACrashedGuestsData(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.writes(4 * time.Minute)
+		db.setsCrashed(true)
+		time.Sleep(3 * time.Hour)
+		taken := db.history().Points[0].At
+
+		db.awaitsEnd(db.losesSite(fsm.RecoveryMoment{}))
+		recovery := db.failover("f1").Recovery
+		want := []fsm.RecoveryException{
+			{VolumeID: "a", Cause: fsm.RecoveryLate, RecoveryPoint: taken},
+			{VolumeID: "b", Cause: fsm.RecoveryLate, RecoveryPoint: taken},
+		}
+		if !slices.Equal(recovery.Exceptions, want) || recovery.Points.OldestAt != taken {
+			t.Errorf("got %+v, want both disks as of %v", recovery, taken)
+		}
+		if loss := recovery.MeasuredAt.Sub(recovery.RecoveryPoint); loss > time.Minute {
+			t.Errorf("the other volumes are said to have lost %v", loss)
 		}
 	})
 }

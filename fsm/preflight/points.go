@@ -153,6 +153,7 @@ func (s subject) forecastPoints() PointForecast {
 		return found
 	}
 
+	var lagFrom fsm.Time
 	for _, set := range s.state.PointSets(s.Cluster) {
 		if set.Site == s.To || !slices.ContainsFunc(set.Volumes, s.moves) {
 			continue
@@ -168,6 +169,9 @@ func (s subject) forecastPoints() PointForecast {
 		if at := cover.Point.AsOf(s.Moment.Before); found.Returning == 0 || at < found.OldestAt {
 			found.OldestAt = at
 		}
+		if at := cover.Point.LagFrom(s.Moment.Before); found.Returning == 0 || at < lagFrom {
+			lagFrom = at
+		}
 		found.Returning++
 		if cover.Gap == fsm.GapPartial {
 			found.Partial++
@@ -179,7 +183,7 @@ func (s subject) forecastPoints() PointForecast {
 	found.NewestLoss = newest
 	found.Loss = newest
 	if newest >= 0 && found.Returning > 0 {
-		age := until.Sub(found.OldestAt.Time())
+		age := until.Sub(lagFrom.Time())
 		found.Loss = max(newest, age)
 		found.Overdue = s.Moment.Before == 0 && age > OverduePointAge(s.state, s.Cluster)
 	}

@@ -97,8 +97,8 @@ func siteCover(state *fsm.State, sets []fsm.PointSet, site string, now time.Time
 			counts.Covered++
 		}
 
-		if p := judged.Point; p != nil && (counts.OldestAt.IsZero() || p.CurrentAt().Time().Before(counts.OldestAt)) {
-			counts.OldestAt = p.CurrentAt().Time()
+		if p := judged.Point; p != nil && (counts.OldestAt.IsZero() || p.DataAt().Time().Before(counts.OldestAt)) {
+			counts.OldestAt = p.DataAt().Time()
 		}
 		if judged.Gap != "" && !judged.Waiting {
 			addGap(&counts, set.ID, &judged, explain.NamingOf(state, set.Cluster))

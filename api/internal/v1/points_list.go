@@ -190,9 +190,9 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client
 func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet) client.Point {
 	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: append([]string{}, p.Sites...), Kept: p.Kept, Disks: []client.PointDisk{}}
 	view.Abandoned = p.Abandoned
-	if p.CurrentAt() > p.At && !view.Abandoned {
+	if p.DataAt() > p.At {
 		view.TakenAt = view.At
-		view.At = p.CurrentAt().Time()
+		view.At = p.DataAt().Time()
 	}
 	view.Restores = append([]string{}, state.ReturnableVolumes(set, p)...)
 	view.Lacks = slices.DeleteFunc(slices.Clone(set.Volumes), func(id string) bool { return slices.Contains(view.Restores, id) })
