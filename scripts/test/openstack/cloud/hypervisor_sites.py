@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+from nova import exception
 from nova.compute import task_states
 from nova.image import glance
 from nova.virt import driver
@@ -33,7 +34,8 @@ class Driver(hypervisor_writing.Driver):
         if (hypervisor.GUESTS / f"{self._host}.broken").exists():
             raise OSError("error connecting to the cluster")
         if (hypervisor.GUESTS / f"{instance.uuid}.broken").exists():
-            raise OSError(f"the network of {instance.uuid} is broken")
+            # Nova shows the message of its own exceptions, and only the class of any other.
+            raise exception.VirtualInterfacePlugException(f"the network of {instance.uuid} is broken")
 
     def resume_state_on_host_boot(self, context: Any, instance: Any, network_info: Any, block_device_info: Any = None, **_: Any) -> None:
         self.power_on(context, instance, network_info, block_device_info)
