@@ -69,6 +69,10 @@ func (h *harmlessLab) pauseDaemon(daemon string, pause time.Duration) {
 	}[daemon]
 
 	h.awaitDriverWithLock()
+	for daemon == "mon" && meetsSchedule(pause) {
+		time.Sleep(time.Second)
+		h.awaitDriverWithLock()
+	}
 	resume := h.stall("a", daemon, pause)
 	defer resume()
 	began := time.Now()
@@ -76,6 +80,14 @@ func (h *harmlessLab) pauseDaemon(daemon string, pause time.Duration) {
 	if took := time.Since(began); took < pause/2 {
 		h.Errorf("the %s has answered after %v, although it should be paused", daemon, took)
 	}
+}
+
+// meetsSchedule reports whether ceph-mgr may ask the guests for a mirror snapshot within a time from now. It does
+// that on the minute. A guest then waits for the monitors without any limit, which Lockstep cannot change.
+func meetsSchedule(within time.Duration) bool {
+	const scheduleTakes = 8 * time.Second
+	intoMinute := time.Since(time.Now().Truncate(time.Minute))
+	return rbd.Mirroring(*busyMode) == rbd.Snapshot && (intoMinute < scheduleTakes || intoMinute+within > time.Minute)
 }
 
 func (h *harmlessLab) killDriver() {

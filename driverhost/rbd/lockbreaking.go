@@ -9,6 +9,7 @@ import (
 	"errors"
 	"os"
 	"regexp"
+	"slices"
 	"sync"
 )
 
@@ -78,6 +79,12 @@ func (p *pool) standard() *pool {
 		return p
 	}
 	return p.siblings[standardConnection]
+}
+
+// isOwnClient reports whether Ceph knows one of the connections to the same pool by an id.
+func (p *pool) isOwnClient(id uint64) bool {
+	hasID := func(one *pool) bool { return one.conn.GetInstanceID() == id }
+	return hasID(p) || slices.ContainsFunc(p.siblings, hasID)
 }
 
 // openConnections makes one connection of each kind, and returns the standard one. All are made

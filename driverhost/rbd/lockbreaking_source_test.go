@@ -37,7 +37,7 @@ func TestOnlyFailoversAndRequestsMayBreakLocks(t *testing.T) {
 		// The ways around that function.
 		"breakingConnection": {"allowLockBreaking", "mayBreakLocks", "options"},
 		"openImages":         {"disconnect", "newOpenImages", "openForDeletions", "openPool", "track"}, // a listed connection may be blocklisted
-		"siblings":           {"close", "forCall", "openConnections", "standard"},
+		"siblings":           {"close", "forCall", "isOwnClient", "openConnections", "standard"},
 		"newConn":            {"openPool"},
 		"BreakLock":          {"releaseLock"},
 		"LockBreak":          nil,

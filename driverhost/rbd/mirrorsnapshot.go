@@ -37,7 +37,13 @@ const (
 
 // createMirrorSnapshot replicates the changes of an image now, without waiting for the schedule.
 func (p *pool) createMirrorSnapshot(ctx context.Context, image *rbd.Image) error {
-	err := p.withSnapshotGuard(ctx, image, func(guard *native.SnapshotGuard) error { return guard.CreateMirrorSnapshot(image) })
+	err := errNoGate
+	if !p.mayBreakLocks() {
+		err = p.throughGate(ctx, image, func(one gatedImages) error { return one.endCopies(ctx) })
+	}
+	if errors.Is(err, errNoGate) {
+		err = p.withSnapshotGuard(ctx, image, func(guard *native.SnapshotGuard) error { return guard.CreateMirrorSnapshot(image) })
+	}
 	if err != nil {
 		return fmt.Errorf("take a mirror snapshot of %s: %w", image.GetName(), err)
 	}
@@ -122,10 +128,10 @@ func (p *pool) awaitOtherSnapshots(ctx context.Context, image *rbd.Image) error 
 	})
 }
 
-// otherClients returns the test for a watcher that is neither this connection nor a mirror daemon.
+// otherClients returns the test for a watcher that is neither a connection of this driver nor a mirror daemon.
 func (p *pool) otherClients() (func(rbd.ImageWatcher) bool, error) {
 	daemons, err := p.daemonsWatching(cls.MirroringObject)
 	return func(w rbd.ImageWatcher) bool {
-		return uint64(w.Id) != p.conn.GetInstanceID() && !daemons[uint64(w.Id)]
+		return !p.isOwnClient(uint64(w.Id)) && !daemons[uint64(w.Id)]
 	}, err
 }

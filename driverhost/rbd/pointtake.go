@@ -30,7 +30,10 @@ const (
 	snapshotsPerMirroredPoint = 3
 )
 
-var errNotGathered = errors.New("the servers have not released all disks in time: see ceph health detail")
+var (
+	errNotGathered    = errors.New("the servers have not released all disks in time: see ceph health detail")
+	errLockFeatureOff = errors.New("it has no exclusive lock: stop its server, and run rbd feature enable POOL/IMAGE exclusive-lock")
+)
 
 // TakePoint implements [driverhost.PointKeeper].
 //
@@ -50,11 +53,16 @@ func (d *Driver) TakePoint(ctx context.Context, req driverhost.PointRequest) err
 		return nil
 	}
 	err = fmt.Errorf("take recovery point %s: %w", req.ID, err)
-	temporary := []error{errNotGathered, errNoMonitors, native.ErrDisturbed, native.ErrGuarded, native.ErrSilent, replica.ErrNeverQuiet}
-	if slices.ContainsFunc(temporary, func(cause error) bool { return errors.Is(err, cause) }) {
+	if mayPassGateLater(err) {
 		return driverhost.RetryAfter(pointRetry, err)
 	}
 	return err
+}
+
+// mayPassGateLater reports whether a snapshot through a gate has failed for a reason that is likely to end soon.
+func mayPassGateLater(err error) bool {
+	temporary := []error{errNotGathered, errNoMonitors, native.ErrDisturbed, native.ErrGuarded, native.ErrSilent, replica.ErrNeverQuiet}
+	return slices.ContainsFunc(temporary, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 // gatedImage is an image while it gets the snapshot of a point.
@@ -191,8 +199,10 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 	if err := g.p.refuseIfFull(siteSpace.blocksData); err != nil {
 		return err
 	}
-	if g.id, err = g.p.classes().ImageID(g.name); err != nil {
-		return err
+	if g.id == "" {
+		if g.id, err = g.p.classes().ImageID(g.name); err != nil {
+			return err
+		}
 	}
 	if g.gate, err = native.NewSnapshotGate(g.p.io, g.id); err != nil {
 		return err
@@ -209,7 +219,7 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 		return err
 	}
 	if features&rbd.FeatureExclusiveLock == 0 {
-		return errors.New("it has no exclusive lock: stop its server, and run rbd feature enable POOL/IMAGE exclusive-lock")
+		return errLockFeatureOff
 	}
 
 	if err := g.p.refuseSilentOwner(g.image); err != nil {

@@ -52,6 +52,8 @@ func (p *pool) openAndSnapshot(ctx context.Context, req snapshotRequest) error {
 		mode, err := primaryModeOf(image)
 		switch {
 		case err != nil:
+		case mode == Snapshot && p.kind == snapshotConnection:
+			err = p.takeInBackground(ctx, image, req)
 		case mode == Snapshot:
 			err = p.takeBetweenMirrorSnapshots(ctx, image, req)
 		case mode == Journal:
