@@ -78,6 +78,7 @@ func (d *Driver) blocklistClients(ctx context.Context, p *pool, images []string,
 
 // blocklistAll blocklists clients all at once. The monitors put commands that arrive together into one OSD map.
 func (d *Driver) blocklistAll(ctx context.Context, p *pool, addresses []string, role siteRole) error {
+	began := time.Now()
 	errs := inParallelN(blocklistAtOnce, addresses, withProgress(ctx, func(address string) error {
 		d.log.Info("blocklisting a client of the volumes", "address", address)
 		return p.blocklist(address, role.blocklistDuration())
@@ -85,7 +86,31 @@ func (d *Driver) blocklistAll(ctx context.Context, p *pool, addresses []string, 
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
-	return p.conn.WaitForLatestOSDMap()
+	if err := p.conn.WaitForLatestOSDMap(); err != nil {
+		return err
+	}
+
+	for _, address := range addresses {
+		p.blocklistedUntil.Store(address, began.Add(role.blocklistDuration()))
+	}
+	return nil
+}
+
+// hasOtherClients reports whether another client watches an image, or has its lock and is not blocklisted.
+func (p *pool) hasOtherClients(image *rbd.Image) (bool, error) {
+	_, owners, err := image.ListLockers()
+	if err != nil {
+		return false, fmt.Errorf("list the locks of %s: %w", image.GetName(), err)
+	}
+	for _, owner := range owners {
+		entry, _ := p.blocklistedUntil.Load(owner.Addr)
+		if until, _ := entry.(time.Time); time.Now().After(until) {
+			return true, nil
+		}
+	}
+
+	watchers, err := p.otherWatchers(image)
+	return len(watchers) > 0, err
 }
 
 // blocklistAtOnce is how many blocklist commands are in flight. Each occupies a thread.

@@ -144,11 +144,10 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutF
 	images = recordAndKeep(images, errs, needsForce)
 
 	// Take the remaining images from rbd-mirror, and promote them by force.
-	if errs, err = o.blocklistAtTarget(ctx, images); err != nil {
+	if err := o.blocklistMirrorDaemons(ctx, images); err != nil {
 		return err
 	}
-	images = recordAndKeep(images, errs, succeeded)
-	errs = o.forcePromoteAll(ctx, images)
+	errs = o.forcePromoteAll(ctx, images, o.p.hasOtherClients)
 	interrupted := recordAndKeep(images, errs, isBlocklisted)
 	if len(interrupted) > 0 {
 		return failed[interrupted[0]] // another executor has taken over
@@ -156,20 +155,16 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutF
 	return nil
 }
 
-// blocklistAtTarget blocklists the clients of the images. It returns an error for each image for which Ceph has
-// refused that, or one error if the failover cannot continue.
-func (o *poolPromotion) blocklistAtTarget(ctx context.Context, images []string) ([]error, error) {
-	err := o.d.blocklistClients(ctx, o.p, images, atTarget)
-	if err == nil || isUnreadable(err) {
-		return make([]error, len(images)), nil
+// blocklistMirrorDaemons blocklists the clients of a few images. Those are nearly always the clients of all, and
+// [poolPromotion.forcePromote] deals with any other. It returns an error only if the failover cannot continue.
+func (o *poolPromotion) blocklistMirrorDaemons(ctx context.Context, images []string) error {
+	err := o.d.blocklistClients(ctx, o.p, images[:min(len(images), parallelImages)], atTarget)
+	if isUnanswered(err) && !isUnreadable(err) || isBlocklisted(err) {
+		return err
 	}
 
-	if isUnanswered(err) || isBlocklisted(err) || driverhost.Allowed(ctx) != nil {
-		return nil, err
-	}
-
-	// Ceph has refused the request for some image. Repeat it for each, so that only that image fails.
-	return inParallelN(parallelCommits, images, func(name string) error { return o.d.blocklistClients(ctx, o.p, []string{name}, atTarget) }), nil
+	// If Ceph has refused the request, it does so again for each image that needs it. Only those then fail.
+	return driverhost.Allowed(ctx)
 }
 
 var errNeedsForce = errors.New("it needs a forced promotion")

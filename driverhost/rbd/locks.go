@@ -88,6 +88,12 @@ func (p *pool) viewAgain(image *rbd.Image, do func(*rbd.Image) error) error {
 	return do(again)
 }
 
+// hasAnsweringOwner reports whether a client has locked an image, and still watches it.
+func hasAnsweringOwner(image *rbd.Image) (bool, error) {
+	answering, _, err := lockOwnersNow(image)
+	return len(answering) > 0, err
+}
+
 // lockOwnersNow is one check of [pool.lockOwners]. librbd lists the locks as they were when the image was
 // opened, so another check needs another handle.
 func lockOwnersNow(image *rbd.Image) (answering, silent []string, err error) {

@@ -43,21 +43,26 @@ func (o *poolPromotion) tryEach(ctx context.Context, images []string, stall time
 
 // forcePromoteAll promotes images by force, each with its newest complete data. It returns the errors
 // in the same order.
-func (o *poolPromotion) forcePromoteAll(ctx context.Context, images []string) []error {
-	return o.tryEach(ctx, images, promoteStall, o.forcePromote)
+func (o *poolPromotion) forcePromoteAll(ctx context.Context, images []string, isInUse clientCheck) []error {
+	return o.tryEach(ctx, images, promoteStall, func(ctx context.Context, name string) error {
+		return o.forcePromote(ctx, name, isInUse)
+	})
 }
+
+// clientCheck reports whether the other clients of an image must be blocklisted before its promotion.
+type clientCheck func(*rbd.Image) (bool, error)
 
 // forcePromote is [poolPromotion.makeWritable] with force, after [poolPromotion.prepareForce]. Most images need
 // no change before their promotion, and are opened only once.
-func (o *poolPromotion) forcePromote(ctx context.Context, name string) error {
+func (o *poolPromotion) forcePromote(ctx context.Context, name string, isInUse clientCheck) error {
 	byForce := func(i *rbd.Image) error { return i.MirrorPromote(true) }
 	verified := false
-	err := o.p.withImage(name, func(image *rbd.Image) error {
+	err := o.withoutClients(ctx, name, isInUse, func(image *rbd.Image) error {
 		info, err := mirrorInfoOf(image)
 		if err != nil {
 			return err
 		}
-		if outdated, err := o.prepareForce(ctx, image, info); err != nil || outdated {
+		if rolledBack, err := o.prepareForce(ctx, image, info); err != nil || rolledBack {
 			return err
 		}
 		if err := o.promoteOne(ctx, image, info, byForce); err != nil {
@@ -70,6 +75,27 @@ func (o *poolPromotion) forcePromote(ctx context.Context, name string) error {
 		return err
 	}
 	return o.makeWritable(ctx, name, byForce)
+}
+
+// withoutClients opens an image once its other clients are blocklisted. During a long failover, the mirror daemon
+// reconnects and locks the remaining images again.
+func (o *poolPromotion) withoutClients(ctx context.Context, name string, isInUse clientCheck, do func(*rbd.Image) error) error {
+	var hasClients bool
+	err := o.p.withImage(name, func(image *rbd.Image) (err error) {
+		if hasClients, err = isInUse(image); err != nil || hasClients {
+			return err
+		}
+		return do(image)
+	})
+	if err != nil || !hasClients {
+		return err
+	}
+
+	// A new handle sees all that those clients have changed.
+	if err := o.d.blocklistClients(ctx, o.p, []string{name}, atTarget); err != nil {
+		return err
+	}
+	return o.p.withImage(name, do)
 }
 
 func mirrorInfoOf(image *rbd.Image) (*rbd.MirrorImageInfo, error) {
@@ -85,46 +111,39 @@ func isTransient(err error) bool {
 	return cephCode(err) != codeNotFound && !isBlocklisted(err) && !isDenied(err) && !isBeyondRepair(err)
 }
 
-// prepareForce does what Ceph's forced promotion omits. It frees the exclusive lock, refuses an
-// incomplete replica, and rolls back an interrupted copy. outdated says that the handle has missed such a change.
-func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image, info *rbd.MirrorImageInfo) (outdated bool, err error) {
+// prepareForce does what Ceph's forced promotion omits. It refuses an incomplete replica, and rolls back an
+// interrupted copy. The handle misses such a rollback.
+func (o *poolPromotion) prepareForce(ctx context.Context, image *rbd.Image, info *rbd.MirrorImageInfo) (rolledBack bool, err error) {
 	name := image.GetName()
 
-	// During a long failover, the mirror daemon reconnects and locks the remaining images again.
-	owners, _, err := lockOwnersNow(image)
-	outdated = len(owners) > 0
-	if err == nil && outdated {
-		err = o.d.blocklistClients(ctx, o.p, []string{name}, atTarget)
-	}
-
 	// If an earlier call has promoted this image, its data must not be rolled back now.
-	if err != nil || info.Primary {
-		return outdated, err
+	if info.Primary {
+		return false, nil
 	}
 
 	isMirrored := info.State == rbd.MirrorImageEnabled
 	if !isMirrored && !o.returnsToItsSite(name) {
-		return outdated, fmt.Errorf("%w: %s is not mirrored", errAbsentReplica, name)
+		return false, fmt.Errorf("%w: %s is not mirrored", errAbsentReplica, name)
 	}
 
 	// If an incomplete replica were promoted, a resync would overwrite the only complete image.
 	if err := checkComplete(image, o.volumes[name].Rewriting); err != nil {
-		return outdated, fmt.Errorf("promote %s: %w", name, err)
+		return false, fmt.Errorf("promote %s: %w", name, err)
 	}
 	if !isMirrored {
-		return outdated, nil
+		return false, nil
 	}
 
 	// Only snapshot mirroring can leave a mixture of two states at the replica.
 	mode, err := image.GetImageMirrorMode()
 	if err != nil || mode != rbd.ImageMirrorModeSnapshot {
-		return outdated, err
+		return false, err
 	}
-	rolledBack, err := o.rollBack(ctx, image)
+	rolledBack, err = o.rollBack(ctx, image)
 	if err != nil {
-		return outdated, fmt.Errorf("restore the last complete copy of %s: %w", name, err)
+		return false, fmt.Errorf("restore the last complete copy of %s: %w", name, err)
 	}
-	return outdated || rolledBack, nil
+	return rolledBack, nil
 }
 
 // finishPromotion clears the feature "non-primary", which is the last step of Ceph's promotion. If an

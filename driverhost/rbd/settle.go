@@ -100,7 +100,7 @@ func (s settlement) promoteAtHome(ctx context.Context) error {
 		}
 		err := catchUp(ctx, s.other, s.home, s.name)
 		if errors.Is(err, errDiverged) {
-			errs := s.promotion().forcePromoteAll(ctx, images)
+			errs := s.promotion().forcePromoteAll(ctx, images, hasAnsweringOwner) // a guest may have the image open
 			return withStatusHint(errs[0])
 		}
 		if err != nil {

@@ -71,6 +71,8 @@ type pool struct {
 	granted  sync.Map   // its keys are the rights that the connection is known to have
 	breaking sync.Mutex // held while conn breaks locks without a blocklist
 
+	blocklistedUntil sync.Map // the time for each address that this connection has blocklisted
+
 	kind       connectionKind
 	siblings   []*pool // the site's connections by kind, see [pool.forCall]; nil for a single connection
 	openImages *openImages
