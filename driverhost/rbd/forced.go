@@ -159,7 +159,8 @@ func (o *poolPromotion) forcePass(ctx context.Context, images []string, withoutF
 // [poolPromotion.forcePromote] deals with any other. It returns an error only if the failover cannot continue.
 func (o *poolPromotion) blocklistMirrorDaemons(ctx context.Context, images []string) error {
 	err := o.d.blocklistClients(ctx, o.p, images[:min(len(images), parallelImages)], atTarget)
-	if isUnanswered(err) && !isUnreadable(err) || isBlocklisted(err) {
+	siteIsSilent := isUnanswered(err) && !isUnreadable(err)
+	if siteIsSilent || isBlocklisted(err) {
 		return err
 	}
 
