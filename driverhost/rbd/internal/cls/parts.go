@@ -1,7 +1,5 @@
 package cls
 
-import "fmt"
-
 // ImageParts reads the objects that librbd needs to open and lock an image, apart from its data. It returns
 // the first error, with the object that has caused it. An object that only may exist is passed to touch.
 // neededMaps chooses the snapshots whose object maps count too.
@@ -14,10 +12,12 @@ func (read Reader) ImageParts(
 	}
 
 	var features uint64
-	object = Header(id)
-	err = read.decode(object, Call{"rbd", "get_features", encoder{}.uint64(Head)}, func(d *decoder) { features = d.uint64() })
-	if err != nil {
-		return object, err
+	var snapshotIDs []uint64
+	var header batch
+	header.addFeatures(&features)
+	header.addSnapshotIDs(&snapshotIDs)
+	if err := read.send(Header(id), header); err != nil {
+		return Header(id), err
 	}
 
 	var others []string
@@ -27,7 +27,7 @@ func (read Reader) ImageParts(
 		}
 	}
 	if features&featureObjectMap != 0 {
-		snapshots, err := read.Snapshots(id)
+		snapshots, err := read.snapshotsExpecting(id, snapshotIDs)
 		if err != nil {
 			return Header(id), err
 		}
@@ -46,27 +46,21 @@ func (read Reader) ImageParts(
 
 // activeJournalObjects returns the objects that take the next entries of a journal, unless another pool has them.
 func (read Reader) activeJournalObjects(imageID string, poolID int64) ([]string, error) {
-	header := JournalHeader(imageID)
-	var dataPool int64
-	err := read.decode(header, Call{"journal", "get_pool_id", nil}, func(d *decoder) { dataPool = int64(d.uint64()) })
-	inOtherPool := dataPool >= 0 && dataPool != poolID
+	var layout JournalLayout
+	var b batch
+	b.add(Call{"journal", "get_pool_id", nil}, func(d *decoder) { layout.PoolID = int64(d.uint64()) })
+	b.add(Call{"journal", "get_splay_width", nil}, func(d *decoder) { layout.objectsPerSet = d.uint8() })
+	b.add(Call{"journal", "get_active_set", nil}, func(d *decoder) { layout.activeSet = d.uint64() })
+	err := read.send(JournalHeader(imageID), b)
+	inOtherPool := layout.PoolID >= 0 && layout.PoolID != poolID
 	if err != nil || inOtherPool {
 		return nil, err
 	}
 
-	var width, set uint64
-	err = read.decode(header, Call{"journal", "get_splay_width", nil}, func(d *decoder) { width = uint64(d.uint8()) })
-	if err != nil {
-		return nil, err
-	}
-	err = read.decode(header, Call{"journal", "get_active_set", nil}, func(d *decoder) { set = d.uint64() })
-	if err != nil {
-		return nil, err
-	}
-
+	width := uint64(layout.objectsPerSet)
 	objects := make([]string, width)
 	for n := range width {
-		objects[n] = fmt.Sprintf("journal_data.%d.%s.%d", poolID, imageID, set*width+n)
+		objects[n] = layout.object(poolID, imageID, layout.activeSet*width+n)
 	}
 	return objects, nil
 }

@@ -75,7 +75,11 @@ func (read Reader) Snapshots(imageID string, expected ...Snapshot) ([]Snapshot, 
 	for _, s := range expected {
 		ids = append(ids, s.ID)
 	}
+	return read.snapshotsExpecting(imageID, ids)
+}
 
+// snapshotsExpecting needs only one request if the image has exactly the snapshots with these ids.
+func (read Reader) snapshotsExpecting(imageID string, ids []uint64) ([]Snapshot, error) {
 	for range listTries {
 		var listed []uint64
 		var b batch
