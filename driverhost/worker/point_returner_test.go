@@ -113,6 +113,18 @@ func (f *fleet) begins(instance, host string) (problem error) {
 	return problem
 }
 
+// workOf returns the instances that a host is returning, in order.
+func (f *fleet) workOf(host string) (instances []string) {
+	f.locked(func() {
+		for _, id := range f.instances {
+			if f.working[id] == host {
+				instances = append(instances, id)
+			}
+		}
+	})
+	return instances
+}
+
 func (f *fleet) startMember(w *world, host string) *node {
 	n := start(w, f.storage.driver, func(cfg *worker.Config, svc *worker.Service) {
 		cfg.StatsEvery = 2 * time.Second
@@ -211,15 +223,17 @@ func TestG27_AnotherMemberTakesOverTheRollbacksOfALostOne(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := runningFleet(t, fsm.Format, 40, otherHost)
+		f.slower = 10 * time.Second // so both members are still at work after the switch
 		id := f.switches()
+		claimed := f.workOf(otherHost)
 
 		// The claims outlast the lease, until the leader knows that it has ended.
 		f.peers[otherHost].lease.lapse()
 		delete(f.peers, otherHost)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if blocked := f.blocked(); len(blocked) == 0 || len(blocked) > 16 {
-			t.Errorf("before the takeover, these instances are blocked: %v", blocked)
+		if blocked := f.blocked(); len(blocked) == 0 || !slices.Equal(blocked, claimed) {
+			t.Errorf("before the takeover, the instances %v are blocked, and the lost member had %v", blocked, claimed)
 		}
 
 		f.must(fsm.FreeLocks{Host: otherHost, Term: 1})
