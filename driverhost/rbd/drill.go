@@ -16,6 +16,8 @@ import (
 	"github.com/ceph/go-ceph/rbd"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
 
 const (
@@ -173,8 +175,21 @@ func (o *drillRun) takeDrillSnapshot(ctx context.Context, m *drillVolume) error 
 		return err
 	}
 
-	setKey := func(i *rbd.Image) error { return i.SetMetadata(drillKey, o.snapshot) }
+	setKey := func(i *rbd.Image) error { return o.setDrillKey(i, m.mode) }
 	return o.from.takeSnapshot(ctx, snapshotRequest{image: name, name: o.snapshot, finish: setKey})
+}
+
+// setDrillKey bypasses librbd unless the change must enter a journal. The guest is taking its lock back at this
+// moment. librbd would forward the change to it, can miss its completion, and then waits without end.
+func (o *drillRun) setDrillKey(image *rbd.Image, mode Mirroring) error {
+	if mode == Journal {
+		return image.SetMetadata(drillKey, o.snapshot)
+	}
+	id, err := image.GetId()
+	if err != nil {
+		return err
+	}
+	return native.Write(o.from.io, cls.Header(id), nil, cls.SetMetadata(drillKey, o.snapshot))
 }
 
 // sinceMirrorSnapshot returns the age of an image's newest mirror snapshot.

@@ -177,6 +177,26 @@ func TestDrillLeavesProductionAlone(t *testing.T) {
 	})
 }
 
+// Each server takes its lock back while the drill still works on its image.
+func TestDrillsOfBusyVolumesEnd(t *testing.T) {
+	drillers(t, func(d *drilled) {
+		all := d.filled(4)
+		for _, v := range all {
+			d.server("a", v)
+		}
+		for range 3 {
+			copies, err := d.driller().BeginDrill(d.leased(), d.request(all, time.Minute))
+			d.must(err)
+			for _, c := range copies {
+				if c.Problem != "" {
+					d.Errorf("got %+v", c)
+				}
+			}
+			d.end()
+		}
+	})
+}
+
 // No test can make a write race with a snapshot, so a rotten replica stands in for its effect.
 func TestDrillNamesNoDamageWhereAServerWrites(t *testing.T) {
 	drillers(t, func(d *drilled) {

@@ -86,6 +86,11 @@ func (b *batch) addMetadata(metadata *map[string]string) {
 	})
 }
 
+// SetMetadata returns the call that sets one key of an image's metadata in its [Header].
+func SetMetadata(key, value string) Call {
+	return Call{"rbd", "metadata_set", encoder{}.uint32(1).string(key).string(value)}
+}
+
 // LockOwner returns the client that holds the exclusive lock of an image, or 0.
 func (read Reader) LockOwner(imageID string) (owner uint64, err error) {
 	var b batch
