@@ -150,18 +150,8 @@ func (r *returningImage) restore(ctx context.Context, reserved *reservation) err
 
 // awaitClosed returns [driverhost.ErrBusy] if a server keeps an image open. It outwaits a client that is dead.
 func (p *pool) awaitClosed(ctx context.Context, image *rbd.Image) error {
-	began := time.Now()
-	return retry(ctx, deadClientTimeout, func() (again bool, err error) {
-		// The probe comes first, because Ceph may drop a dead client while it waits.
-		again = time.Since(began) < closeWithin
-		if !again {
-			silent, err := native.SilentWatchers(p.io, image)
-			if err != nil {
-				return false, err
-			}
-			again = silent > 0
-		}
-
+	closeBy := time.Now().Add(closeWithin)
+	return retry(ctx, deadClientTimeout+closeWithin, func() (again bool, err error) {
 		watchers, err := p.otherWatchers(image)
 		if err != nil || len(watchers) == 0 {
 			return false, err
@@ -171,7 +161,16 @@ func (p *pool) awaitClosed(ctx context.Context, image *rbd.Image) error {
 		if err != nil || i < 0 {
 			return false, err
 		}
-		return again, fmt.Errorf("%w: the client %s has it open: stop its server first", driverhost.ErrBusy, watchers[i].Addr)
+
+		// ceph-mgr waits for the lock of a dead client too, so its time begins when Ceph has dropped that client.
+		silent, err := native.SilentWatchers(p.io, image)
+		if err != nil {
+			return false, err
+		}
+		if silent > 0 {
+			closeBy = time.Now().Add(closeWithin)
+		}
+		return time.Now().Before(closeBy), fmt.Errorf("%w: the client %s has it open: stop its server first", driverhost.ErrBusy, watchers[i].Addr)
 	})
 }
 
