@@ -108,11 +108,29 @@ func (p *pool) readRoles(ctx context.Context, images map[string]mirroredImage, n
 // isPrimary returns [rbd.ErrNotFound] for an image that is leaving the mirror. When rbd-mirror removes
 // a replica for a resync, it resets the journal first, and Ceph calls the replica primary meanwhile.
 func (p *pool) isPrimary(image mirroredImage) (bool, error) {
+	// librbd would open and watch the journal, so it decides only about an image whose mirroring is changing.
+	if image.Journal {
+		primary, isSettled, err := p.roleInJournal(image.ID)
+		if isSettled || isUnanswered(err) {
+			return primary, err
+		}
+	}
+
 	info, err := p.listedMirrorInfo(image)
 	if err == nil && info.State == rbd.MirrorImageDisabling {
 		return false, rbd.ErrNotFound
 	}
 	return info.Primary, err
+}
+
+// roleInJournal reads an image's role from its journal. That counts only if the image still has journal mirroring afterwards.
+func (p *pool) roleInJournal(imageID string) (primary, isSettled bool, err error) {
+	tag, err := p.classes().NewestTag(imageID)
+	if err != nil {
+		return false, false, err
+	}
+	mirroring, err := p.classes().Mirroring(imageID)
+	return tag.Local, err == nil && mirroring.Enabled && mirroring.Journal, err
 }
 
 // listedMirrorInfo asks librbd for a list of one image, which is cheaper than opening the image.
