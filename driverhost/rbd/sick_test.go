@@ -21,6 +21,8 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/rbd"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/cls"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
 
 // widePool is a mirrored pool with so many placement groups that one of them can hold a part of only one volume.
@@ -139,6 +141,32 @@ func (w *widePool) parts(v driverhost.Volume) map[string]string {
 	return parts
 }
 
+// mirrorSnapshotMaps returns the object maps of a replica's snapshots, and of those that a failover may add to it.
+func (w *widePool) mirrorSnapshotMaps(v driverhost.Volume) (objects []string) {
+	const nextSnapshots = 6
+	w.Helper()
+	image, err := ceph.OpenImageReadOnly(w.b, "volume-"+v.ID, ceph.NoSnapshot)
+	w.must(err)
+	defer image.Close()
+	snapshots, err := image.GetSnapshotNames()
+	w.must(err)
+	if len(snapshots) == 0 {
+		return nil
+	}
+
+	id, err := image.GetId()
+	w.must(err)
+	for _, s := range snapshots {
+		objects = append(objects, cls.ObjectMapName(id, s.Id))
+	}
+	newest, err := native.NewSnapshotID(w.b)
+	w.must(err)
+	for n := range uint64(nextSnapshots) {
+		objects = append(objects, cls.ObjectMapName(id, newest+1+n))
+	}
+	return objects
+}
+
 func poolObjects() []string {
 	return []string{"lockstep", "lockstep.open", "lockstep.groups", "rbd_directory", "rbd_info", "rbd_mirroring", "rbd_trash", "rbd_mirror_leader"}
 }
@@ -154,6 +182,7 @@ func (w *widePool) sicken(part string, candidates, spared []driverhost.Volume) (
 		needed := poolObjects()
 		for _, other := range withoutVolume(spared, v) {
 			needed = slices.AppendSeq(needed, maps.Values(w.parts(other)))
+			needed = append(needed, w.mirrorSnapshotMaps(other)...)
 		}
 		if group := w.groupOf(w.parts(v)[part]); !w.holdsAny(group, needed) {
 			return v, w.deactivate(group)
