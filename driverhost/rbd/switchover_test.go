@@ -92,5 +92,8 @@ func TestFailbackFindsAVolumeWhoseMirroringWasTurnedOff(t *testing.T) {
 		_, err := d.driver.Failover(d.leased(), req)
 		d.must(err)
 		d.has(d.a, all, want)
+
+		// Later tests share the pool, and would find a broken replica.
+		d.must(d.driver.DeleteVolume(d.leased(), driverhost.VolumeRequest{Token: req.Token, Volume: all[0]}))
 	})
 }
