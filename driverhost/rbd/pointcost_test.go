@@ -3,6 +3,7 @@
 package rbd_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -24,8 +25,8 @@ type pointCost struct{ inspect, take, earlyCheck, check, prune float64 }
 func (c pointCost) total() float64 { return c.inspect + c.take + c.earlyCheck + c.check + c.prune }
 
 // BenchmarkPointRequests compares the requests for one point of a running guest with those of release 0.7.0, which
-// inspects nothing beforehand. The floor is what librbd sends for the snapshots alone. The goal is not reached in
-// either mode: see docs/performance.md.
+// inspects nothing beforehand. The floor is what the bare calls of librbd send. The goal is below that in
+// both modes: see docs/performance.md.
 func BenchmarkPointRequests(b *testing.B) {
 	const goal = 1.0 / 3
 	current := busyProgram(b)
@@ -36,19 +37,19 @@ func BenchmarkPointRequests(b *testing.B) {
 	baseline.inspect = 0
 	cost, floor := measurePointCost(b, current)
 
-	b.Logf("requests for each disk: %+v, and %+v with the baseline; the floor is %.0f", cost, baseline, floor)
+	b.Logf("requests for each disk: %+v, and %+v with the baseline; the floor is %+v", cost, baseline, floor)
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(floor, "floor-requests/disk")
+	b.ReportMetric(floor.total(), "floor-requests/disk")
 	b.ReportMetric(baseline.total(), "previous-requests/disk")
 	b.ReportMetric(cost.total(), "requests/disk")
 	if limit := goal * baseline.total(); cost.total() > limit {
-		b.Errorf("a point takes %.0f requests for each disk, want at most %.0f; librbd's snapshots alone take %.0f", cost.total(), limit, floor)
+		b.Errorf("a point takes %.0f requests for each disk, want at most %.0f; the bare calls take %.0f", cost.total(), limit, floor.total())
 	}
 }
 
 // measurePointCost returns the median of several points of an instance with two changed disks, and the
-// least requests of the bare snapshots.
-func measurePointCost(b *testing.B, driver program) (_ pointCost, floor float64) {
+// lower of two with the bare calls.
+func measurePointCost(b *testing.B, driver program) (_, floor pointCost) {
 	const samples = 3
 	l := newLab(b)
 	l.separateAdminSockets()
@@ -86,35 +87,72 @@ func measurePointCost(b *testing.B, driver program) (_ pointCost, floor float64)
 		cost.prune = p.requestsOf(func() { p.prune(kept) })
 		costs = append(costs, cost)
 	}
-	floor = min(p.bareSnapshots(), p.bareSnapshots())
+	byTotal := func(x, y pointCost) int { return cmp.Compare(x.total(), y.total()) }
+	floor = slices.MinFunc([]pointCost{p.barePoint(), p.barePoint()}, byTotal)
 	p.prune(nil)
 	writer.stop()
 	p.deleteInstance()
 
 	b.Logf("%s: %+v", driver.path, costs)
-	slices.SortFunc(costs, func(x, y pointCost) int { return int(x.total() - y.total()) })
+	slices.SortFunc(costs, byTotal)
 	return costs[samples/2], floor
 }
 
-// bareSnapshots makes only the calls of librbd without which no disk gets a point, and returns their requests.
-func (p *pointLab) bareSnapshots() float64 {
-	conn, err := rados.NewConnWithUser("lockstep") // requestCounters finds its socket
-	p.must(err)
-	defer conn.Shutdown()
-	p.must(conn.ReadConfigFile(filepath.Join(p.dir, "a", "ceph.conf")))
-	p.must(conn.Connect())
+// barePoint makes only the calls of librbd that take a point, read it at both sites, and remove it. It knows
+// beforehand what has changed, and when the point has arrived. Nor does it keep the disks at one moment.
+func (p *pointLab) barePoint() (cost pointCost) {
+	id := uuid.NewString()
+	source := p.countedConnection("a")
+	defer source.Shutdown()
+	replica := p.countedConnection("b")
+	defer replica.Shutdown()
+	requestsAt := func(conn *rados.Conn, do func(*rados.IOContext, driverhost.Volume) error) float64 {
+		return p.requestsOf(func() {
+			for _, v := range p.disks {
+				pool, err := conn.OpenIOContext(poolOf(v))
+				p.must(err)
+				p.must(do(pool, v))
+			}
+		})
+	}
 
-	return p.requestsOf(func() {
-		for _, v := range p.disks {
-			pool, err := conn.OpenIOContext(poolOf(v))
-			p.must(err)
-			p.must(onAll(pool, []driverhost.Volume{v}, func(i *ceph.Image) error {
-				p.must(p.sendOne(i))
-				_, err := native.CreateSnapshotAsOwner(pool, i, pointPrefix+uuid.NewString())
-				return errors.Join(err, p.sendOne(i))
-			}))
+	cost.take = requestsAt(source, func(pool *rados.IOContext, v driverhost.Volume) error { return p.bareSnapshot(pool, v, id) })
+
+	p.awaitVerdict(id)
+	read := func(pool *rados.IOContext, v driverhost.Volume) error {
+		point, err := ceph.OpenImageReadOnly(pool, imageName(v), pointPrefix+id)
+		if err != nil {
+			return err
 		}
+		_, err = point.ReadAt(make([]byte, 8), recordAt)
+		return errors.Join(err, point.Close())
+	}
+	cost.check = requestsAt(source, read) + requestsAt(replica, read)
+
+	cost.prune = requestsAt(source, func(pool *rados.IOContext, v driverhost.Volume) error {
+		return onAll(pool, []driverhost.Volume{v}, func(i *ceph.Image) error { return i.GetSnapshot(pointPrefix + id).Remove() })
 	})
+	return cost
+}
+
+// bareSnapshot makes only the calls of librbd without which a disk's snapshot is not replicated exactly.
+func (p *pointLab) bareSnapshot(pool *rados.IOContext, v driverhost.Volume, id string) error {
+	return onAll(pool, []driverhost.Volume{v}, func(i *ceph.Image) error {
+		if err := p.sendOne(i); err != nil {
+			return err
+		}
+		_, err := native.CreateSnapshotAsOwner(pool, i, pointPrefix+id)
+		return errors.Join(err, p.sendOne(i))
+	})
+}
+
+// countedConnection connects to a site as the drivers' user, so that requestCounters finds its socket.
+func (p *pointLab) countedConnection(site string) *rados.Conn {
+	conn, err := rados.NewConnWithUser("lockstep")
+	p.must(err)
+	p.must(conn.ReadConfigFile(filepath.Join(p.dir, site, "ceph.conf")))
+	p.must(conn.Connect())
+	return conn
 }
 
 // requestsOf returns how many requests the drivers send for each disk while do runs.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/rbd/internal/native"
 )
 
 var (
@@ -32,6 +32,7 @@ var (
 )
 
 // BenchmarkPointStall compares a writer's longest wait during a point of four disks with that during a plain snapshot of one.
+// Its floor is the wait during the bare snapshots of all four.
 func BenchmarkPointStall(b *testing.B) {
 	p := newPointLab(newNovaLab(newLab(b), busyProgram(b)), 3)
 	goal := 1.5
@@ -39,33 +40,47 @@ func BenchmarkPointStall(b *testing.B) {
 		goal++ // a write may also wait for a mirror snapshot next to the point
 	}
 	writer := p.startWriter()
-	chance := rand.New(rand.NewPCG(1, 1))
-	stallOf := func(do func()) time.Duration {
-		// The wait for the monitors depends on their last commit, which must not be that of the previous sample.
-		time.Sleep(2*time.Second + time.Duration(chance.Int64N(int64(2*time.Second))))
+	stallOf := func(sample int, do func()) time.Duration {
+		// The monitors commit at most once a second, which decides most of a wait. So all kinds of samples begin
+		// at the same delays after a commit, spread evenly over that second. The first pause lets earlier work end.
+		time.Sleep(2 * time.Second)
 		p.awaitRounds(writer)
+		_, err := native.NewSnapshotID(p.a)
+		p.must(err)
+		time.Sleep(time.Second * time.Duration(sample) / time.Duration(*pointSamples))
+
 		do()
 		return p.awaitRounds(writer)
 	}
 
-	var plain, points []time.Duration
-	for range *pointSamples {
+	var plain, bare, points []time.Duration
+	for sample := range *pointSamples {
 		var id string
-		plain = append(plain, stallOf(p.takePlainSnapshot))
-		points = append(points, stallOf(func() { id = p.take() }))
+		plain = append(plain, stallOf(sample, p.takePlainSnapshot))
+		bare = append(bare, stallOf(sample, p.takeBareSnapshots))
+		points = append(points, stallOf(sample, func() { id = p.take() }))
 		p.awaitVerdict(id)
 		p.prune([]string{id})
 	}
 	writer.stop()
 	p.deleteInstance()
 
-	b.Logf("plain snapshots: %v\npoints: %v", plain, points)
+	b.Logf("plain snapshots: %v\nbare points: %v\npoints: %v", plain, bare, points)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(medianOf(plain).Seconds(), "s/snapshot")
+	b.ReportMetric(medianOf(bare).Seconds(), "s/floor")
 	b.ReportMetric(medianOf(points).Seconds(), "s/point")
 	if medianOf(points).Seconds() > goal*medianOf(plain).Seconds() {
-		b.Errorf("a point stalls writes for %v, want at most %v times the %v of a plain snapshot", medianOf(points), goal, medianOf(plain))
+		b.Errorf("a point stalls writes for %v, want at most %v times the %v of a plain snapshot; the floor is %v",
+			medianOf(points), goal, medianOf(plain), medianOf(bare))
 	}
+}
+
+// takeBareSnapshots takes a snapshot of all disks at once, but not of one moment.
+func (p *pointLab) takeBareSnapshots() {
+	p.Helper()
+	id := uuid.NewString()
+	p.must(eachOf(p.disks, len(p.disks), func(v driverhost.Volume) error { return p.bareSnapshot(p.poolAt(p.active, v), v, id) }))
 }
 
 // takePlainSnapshot takes a snapshot of one disk. With snapshot mirroring, it takes that of a tenant, because only a
