@@ -27,7 +27,7 @@ import (
 
 var (
 	pointSamples   = flag.Int("points.samples", 15, "number of points, and of plain snapshots, that BenchmarkPointStall takes")
-	pointWindow    = flag.Duration("points.window", time.Minute, "length of each of the four measurements of BenchmarkPointThroughput")
+	pointWindow    = flag.Duration("points.window", 15*time.Second, "length of each of the 16 measurements of BenchmarkPointThroughput")
 	pointInstances = flag.Int("points.instances", 100, "number of instances that BenchmarkPointFailover fails over")
 )
 
@@ -115,9 +115,10 @@ func BenchmarkPointThroughput(b *testing.B) {
 		return float64(writer.count() - first), time.Since(began).Seconds()
 	}
 
-	// The order cancels a steady drift.
+	// The order cancels a steady drift. The windows are short, because a machine's speed varies by more than a point costs.
+	order := slices.Repeat([]int{0, 1, 1, 0}, 4)
 	var rounds, seconds [2]float64
-	for _, points := range []int{0, 1, 1, 0} {
+	for _, points := range order {
 		r, s := measure(func() {
 			for range points {
 				p.prune([]string{p.usablePoint()})
@@ -130,7 +131,7 @@ func BenchmarkPointThroughput(b *testing.B) {
 	p.deleteInstance()
 
 	rate := rounds[0] / seconds[0]
-	lostPerPoint := (rate*seconds[1] - rounds[1]) / 2
+	lostPerPoint := (rate*seconds[1] - rounds[1]) / float64(len(order)/2)
 	loss := lostPerPoint / (rate * interval.Seconds())
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(rate, "rounds/s")
