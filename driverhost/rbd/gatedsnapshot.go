@@ -15,7 +15,7 @@ import (
 )
 
 // With snapshot mirroring, background work takes its snapshots in the way of a recovery point. The driver owns the
-// lock for one snapshot at a time, so a guest waits for one commit of the monitors, or for [monitorsWithin].
+// lock for each snapshot, so a guest waits for a few commits of the monitors, or for [monitorsWithin].
 // A guest that took a snapshot itself would block its own writes for as long as the monitors are away.
 
 // errNoGate means that the driver cannot become the owner of an image's lock.
@@ -30,10 +30,12 @@ func (p *pool) takeInBackground(ctx context.Context, image *rbd.Image, req snaps
 			return err
 		}
 		if !exists {
-			if err := one.endCopies(ctx); err != nil {
+			if err := one.beginOwnCopies(ctx); err != nil {
 				return err
 			}
-			if err := one.checkReady(ctx); err != nil {
+
+			// No discard may come between the next two snapshots. Unlike a point, nothing compares this one at once.
+			if _, err := g.p.pauseWriters(ctx, g.image); err != nil {
 				return err
 			}
 			if _, err := one.snapshotTogether(ctx, req.name); err != nil {

@@ -94,7 +94,7 @@ func (all gatedImages) takePoint(ctx context.Context, snapshot string) error {
 	}
 
 	// With snapshot mirroring, the point gets a copy of its own. See [pool.takeBetweenMirrorSnapshots].
-	if err := all.endCopies(ctx); err != nil {
+	if err := all.beginOwnCopies(ctx); err != nil {
 		return err
 	}
 	if err := all.checkReady(ctx); err != nil {
@@ -118,9 +118,21 @@ func (all gatedImages) checkReady(ctx context.Context) error {
 	return driverhost.Allowed(ctx)
 }
 
+// beginOwnCopies is [gatedImages.endCopies] before a user snapshot. Ceph keeps that mirror snapshot and the next.
+func (all gatedImages) beginOwnCopies(ctx context.Context) error {
+	if err := all.withMirrorSnapshots().each(func(g *gatedImage) error { return keepNextMirrorSnapshots(g.image) }); err != nil {
+		return err
+	}
+	return all.endCopies(ctx)
+}
+
+func (all gatedImages) withMirrorSnapshots() gatedImages {
+	return slices.DeleteFunc(slices.Clone(all), func(g *gatedImage) bool { return g.mode != Snapshot })
+}
+
 // endCopies takes a mirror snapshot of each image that has snapshot mirroring.
 func (all gatedImages) endCopies(ctx context.Context) error {
-	mirrored := slices.DeleteFunc(slices.Clone(all), func(g *gatedImage) bool { return g.mode != Snapshot })
+	mirrored := all.withMirrorSnapshots()
 	if err := mirrored.checkReady(ctx); err != nil {
 		return err
 	}
@@ -228,9 +240,6 @@ func (g *gatedImage) open(ctx context.Context) (err error) {
 
 	if g.mode == Snapshot {
 		if err := g.p.awaitOtherSnapshots(ctx, g.image); err != nil {
-			return err
-		}
-		if err := keepNextMirrorSnapshots(g.image); err != nil {
 			return err
 		}
 	}
