@@ -1,9 +1,18 @@
-// Package agenttest lets a simulation run an agent's real steps, drills, schedules and stores, without its processes
-// and sockets. Go keeps the packages below cmd/internal from scripts, so they get these names.
+// Package agenttest lets a simulation run an agent's real steps, drills, schedules and stores, and the real commands, without
+// processes and sockets. Go keeps the packages below cmd/internal from scripts, so they get these names.
 package agenttest
 
 import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
+	"github.com/lockstep-storage/lockstep/cmd/internal/backups/directory"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/schedules"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/steps"
@@ -22,7 +31,22 @@ type (
 	DrillCopy = drills.Copy
 	// ScheduleRunner carries out the backup schedules.
 	ScheduleRunner = schedules.Runner
+	// Command is a command line of lockstep, with its surroundings.
+	Command = cli.Process
 )
+
+// RunCommand runs a command of lockstep, and returns its exit code.
+func RunCommand(ctx context.Context, c Command) int { return cli.Main(ctx, c) }
+
+// OnlyMembers answers the API's questions to the members, in a deployment with one node.
+func OnlyMembers(node string, d members.Deployment, hosts *worker.Host) *members.Members {
+	return members.New(node, d, hosts, nil, nil, hclog.NewNullLogger())
+}
+
+// SmallChunkStore is like [DirectoryStore] with the smallest chunks, so that a job needs little memory.
+func SmallChunkStore(dir string) backupstore.Store {
+	return chunked.New(directory.New(dir, time.Minute), chunked.Format{Compression: chunked.None, ChunkSize: 32 << 10, Flat: true})
+}
 
 // DirectoryStore returns the store for backups of volumes in a directory.
 func DirectoryStore(dir string) (backupstore.Store, error) {

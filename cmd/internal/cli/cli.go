@@ -4,6 +4,7 @@ package cli
 import (
 	"context"
 	"io"
+	"net/http"
 	"runtime/debug"
 	"slices"
 
@@ -28,11 +29,15 @@ type Process struct {
 	In       io.Reader
 	Out, Err io.Writer
 	Release  string // version of the build
+
+	// A simulation sets these two in place of the network and the environment.
+	HTTP  *http.Client
+	Token string
 }
 
 // Main runs the command in p.Args and returns its exit code.
 func Main(ctx context.Context, p Process) int {
-	a := &term.App{In: p.In, Out: term.NewScreen(p.Out), Err: term.NewScreen(p.Err), Release: release(p.Release)}
+	a := &term.App{In: p.In, Out: term.NewScreen(p.Out), Err: term.NewScreen(p.Err), Release: release(p.Release), HTTP: p.HTTP, Token: p.Token}
 	root := rootCommand(a) //nolint:contextcheck // cobra passes ctx to the commands
 	if asksForCompletion(p.Args) {
 		// This takes as long as building the commands, and cobra never frees what it registers.

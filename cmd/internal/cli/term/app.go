@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ type App struct {
 
 	Addrs    []string      // of the nodes to ask
 	TLS      *tls.Config   // nil without a CA certificate
+	HTTP     *http.Client  // nil for the network
 	Token    string        // set by Credentials
 	Output   string        // one of Formats
 	Timeout  time.Duration // 0 for the usual one of the command

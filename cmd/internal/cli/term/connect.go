@@ -131,7 +131,7 @@ func (a *App) trust(source, path string) error {
 
 // options returns the options that every client of this command shares.
 func (a *App) options(patience time.Duration) client.Options {
-	return client.Options{Patience: patience, TLS: a.TLS, Token: a.Token, Reason: a.reason}
+	return client.Options{Patience: patience, TLS: a.TLS, HTTP: a.HTTP, Token: a.Token, Reason: a.reason}
 }
 
 // ErrDeadline is the cause of a context that ended because the command's timeout expired.

@@ -83,7 +83,7 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	// Connect the API with Raft and the drivers.
 	node := &apiNode{
 		Process: process, hosts: hosts, peers: endpoints.peers,
-		members: members.New(process, hosts, endpoints.peers, reporting.keys, logger),
+		members: members.New(cfg.Node, process, hosts, endpoints.peers, reporting.keys, logger),
 	}
 	reporting.snapshots.isCaughtUp = node.caughtUp.Load
 	node.upkeep = members.NewUpkeep(node.members, ownUpkeep(secure, reporting, accounts))

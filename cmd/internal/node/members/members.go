@@ -20,8 +20,8 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode"
 )
 
-// deployment is what the questions need of a [raftnode.Process].
-type deployment interface {
+// Deployment is what the questions need of a [raftnode.Process].
+type Deployment interface {
 	Applied() *fsm.State
 	View(fn func(*fsm.State)) <-chan struct{}
 	Peers() ([]raftnode.PeerStatus, error)
@@ -36,7 +36,7 @@ type Members struct {
 	CheckKeys KeyCheck
 
 	node    string
-	process deployment
+	process Deployment
 	hosts   *worker.Host
 	peers   raftnode.Asker
 	logger  hclog.Logger
@@ -64,8 +64,8 @@ type Members struct {
 
 // New declares the questions. Nodes of different releases ask each other, so a method and its
 // JSON must not change. The logger is the one whose level [Members.LogLevel] sets.
-func New(process *raftnode.Process, hosts *worker.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
-	m := &Members{node: process.Status().Node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
+func New(node string, process Deployment, hosts *worker.Host, peers raftnode.Asker, keys *seal.Ring, logger hclog.Logger) *Members {
+	m := &Members{node: node, process: process, hosts: hosts, peers: peers, logger: logger, handlers: map[string]handler{}}
 	m.timeouts = map[string]time.Duration{}
 	m.manageable = declare(m, "manageable", anyNode, m.manageableHere).withTimeout(client.ManageableTime)
 	m.snapshots = declare(m, "manageable_snapshots", anyNode, m.snapshotsHere).withTimeout(client.ManageableTime)

@@ -12,7 +12,7 @@ import (
 )
 
 // lagging is a node that applies no entry.
-type lagging struct{ deployment }
+type lagging struct{ Deployment }
 
 func (lagging) View(fn func(*fsm.State)) <-chan struct{} {
 	fn(fsm.NewState())

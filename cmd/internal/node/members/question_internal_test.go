@@ -13,7 +13,7 @@ import (
 
 // withOtherNode is a deployment in which the node "other" has the only member of the cluster "c".
 type withOtherNode struct {
-	deployment
+	Deployment
 
 	state   *fsm.State
 	isAlive bool

@@ -14,7 +14,7 @@ import (
 
 // neighbour is a deployment whose only member, on node1, gives a fixed answer.
 type neighbour struct {
-	deployment
+	Deployment
 
 	state  *fsm.State
 	answer measurements
