@@ -1,5 +1,7 @@
 package fsm
 
+import "cmp"
+
 // DiscardAside requests the deletion of the quarantined volume copies of a site. Mark is the one that the
 // operator was shown, so the consent covers nothing that was quarantined later.
 type DiscardAside struct {
@@ -16,7 +18,7 @@ func (c DiscardAside) apply(s *State, m Meta) error {
 	if c.Mark == "" || site.Seen.Aside.Mark != c.Mark { //mutant:unseen-data-discarded
 		return refuseField(ErrStale, AsideDiffers, "set_aside", c.Mark, c.BackendID, c.Cluster)
 	}
-	if err := s.refuseRescuing(c.Cluster, c.BackendID); err != nil {
+	if err := cmp.Or(s.refuseRescuing(c.Cluster, c.BackendID), s.refuseDiscardingIntact(c.Cluster, c.BackendID)); err != nil {
 		return err
 	}
 	site.Discard = true

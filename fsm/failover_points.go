@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 )
@@ -102,12 +103,57 @@ func (c RequestFailover) checkMoment() error {
 	return c.Moment.Choice.check()
 }
 
+// checkPoints refuses a request that would not give the data of the requested time, or would lose protected points.
+func (c RequestFailover) checkPoints(s *State, cl *Cluster) error {
+	target := c.targetSite(s)
+	if !s.has(protectsPoints) || target == c.sourceSite(s, cl) {
+		return nil
+	}
+	if c.Mode == Planned {
+		if awaited := s.AwaitedAt(cl.Name, c.Group, target); awaited.Count > 0 { //mutant:planned-move-leaves-the-history
+			return refuseField(ErrConflict, HistoryNotAtTarget, "backend_id", target, cl.Name, awaited.Count)
+		}
+	}
+	if c.Moment.Before == 0 {
+		return nil
+	}
+
+	var sets, earlier, inGap int
+	var example string
+	moves := func(id string) bool { return s.wouldPromote(id, cl.Name, c.Group, target) }
+	for _, set := range s.PointSets(cl.Name) {
+		if !slices.ContainsFunc(set.Volumes, moves) {
+			continue
+		}
+		sets++
+		cover := s.PointCover(&set, target, c.Moment)
+		if cover.Earlier {
+			earlier++
+		}
+		if cover.InGap {
+			inGap++
+			example = cmp.Or(example, set.ID)
+		}
+	}
+
+	switch {
+	case sets > 0 && earlier == 0:
+		return refuseField(ErrConflict, NoEarlierPoint, "point", "", cl.Name)
+	case inGap > 0 && !c.Moment.AllowGap: //mutant:failover-into-a-gap
+		return refuseField(ErrConflict, PointInGap, "allow_gap", "false", inGap, example)
+	}
+	return nil
+}
+
 // SetRollback names the volumes of a set that return to a point in a failover.
 type SetRollback struct {
 	Set     string   `cbor:"1,keyasint"`
 	Point   string   `cbor:"2,keyasint,omitempty"`
 	KeepAs  string   `cbor:"3,keyasint"`
 	Volumes []string `cbor:"4,keyasint,omitempty" items:"64"`
+
+	// ReplicatedAt is a time before which the target has all writes to the volumes. It is zero if that is unknown.
+	ReplicatedAt Time `cbor:"5,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // BeginRollbacks records which volumes return to their points after the switch. It skips a set with
@@ -138,7 +184,7 @@ func (c BeginRollbacks) apply(s *State, m Meta) error {
 			Failover: f.ID,
 			Site:     f.Target,
 			Needed:   true,
-		}, m)
+		}, f.Moment.Before, asked.ReplicatedAt, m)
 	}
 	return nil
 }
@@ -212,7 +258,7 @@ func (c StageRollbacks) apply(s *State, _ Meta) error {
 
 // switchPoints brings the points of a cluster into the next epoch. It precedes the switch, which blocks the volumes
 // that have yet to return.
-func (s *State) switchPoints(f *Failover) {
+func (s *State) switchPoints(f *Failover, m Meta) {
 	moves := func(volume string) bool {
 		v, _ := s.stored(volume)
 		return !f.Completes && (f.Group == "" || f.Group == v.GroupID)
@@ -230,8 +276,33 @@ func (s *State) switchPoints(f *Failover) {
 		if next.Rollback.IsOpen() {
 			next = s.switchRollback(next, f, moves)
 		}
-		next.Points = s.withoutUntaken(next)
+		s.dropUntaken(next)
 		s.putPointHistory(next)
+		if r := next.Rollback; r.IsOpen() && r.Failover == f.ID {
+			s.noteReturn(next, r.Volumes, f.ID, m)
+		}
+	}
+}
+
+// noteRecoveredDisks gives a note to each instance whose own disks a forced failover has promoted, unless it has one.
+// Their records would not tell later, because Nova replaces them.
+func (s *State) noteRecoveredDisks(f *Failover, m Meta) {
+	isOfWholeCluster := f.Group == "" && !f.Completes && f.From != f.Target
+	if f.Mode != Forced || !isOfWholeCluster || !s.has(notesOutcomes) {
+		return
+	}
+	hasNote := map[string]bool{} // by instance
+	for n := range s.NotesOfFailover(f.ID) {
+		hasNote[n.Instance] = true
+	}
+	for v := range s.Disks() {
+		if v.ClusterName() != f.Cluster || !v.Follows() || hasNote[v.Disk.Owner.ID] {
+			continue
+		}
+		hasNote[v.Disk.Owner.ID] = true
+		n := noteAbout(&v, NoteRecovered)
+		n.Failover = f.ID
+		s.addOwnerNote(n, m)
 	}
 }
 

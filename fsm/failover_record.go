@@ -148,6 +148,10 @@ type Failover struct {
 
 	Moment RecoveryMoment `cbor:"90,keyasint,omitzero" json:"moment,omitzero" since:"7"` // as requested
 
+	// The snapshots that the switch has put into error, because their replicas were not compared: their number, and the first ids.
+	ClosedSnapshotCount uint64   `cbor:"92,keyasint,omitempty" json:"closed_snapshot_count,omitempty" since:"8"`
+	ClosedSnapshots     []string `cbor:"93,keyasint,omitempty" json:"closed_snapshots,omitempty" since:"8"`
+
 	// Rollbacks changes after the failover has ended, and so is no part of its JSON form.
 	Rollbacks RollbackEnds `cbor:"91,keyasint,omitzero" json:"-" since:"8"`
 }

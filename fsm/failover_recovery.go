@@ -21,6 +21,9 @@ type FailoverRecovery struct {
 
 	// Points tells which sets have returned to a recovery point. RecoveryPoint covers those too.
 	Points FailoverPoints `cbor:"8,keyasint,omitzero" json:"points,omitzero" since:"7"`
+
+	// ReplicatedAt is like RecoveryPoint for the volumes that return to no point. It is zero if that is the same.
+	ReplicatedAt Time `cbor:"9,keyasint,omitempty" json:"replicated_at,omitempty" since:"8"`
 }
 
 // MaxRecoveryExceptions is how many exceptions the record of a failover names.

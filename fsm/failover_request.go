@@ -65,7 +65,7 @@ func (c RequestFailover) apply(s *State, m Meta) error {
 	if err := cmp.Or(cl.checkEpoch(c.Epoch), c.admit(s, cl)); err != nil {
 		return err
 	}
-	if err := c.admitRunOptions(s); err != nil {
+	if err := cmp.Or(c.admitRunOptions(s), c.checkPoints(s, cl)); err != nil {
 		return err
 	}
 	if s.has(asksAboutWriters) {

@@ -44,7 +44,7 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	}
 
 	// These steps need the volumes at their former sites, so they precede the new epoch.
-	s.switchPoints(f)
+	s.switchPoints(f, m)
 	doubtful := s.doubtfulVolumes(f.Cluster, f.Target)
 
 	// Enter the last phase, in which the members tell their drivers the new site.
@@ -84,7 +84,8 @@ func (c FailoverCompleted) apply(s *State, m Meta) error {
 	// Block the volumes whose data may be wrong at the new site (G26), and close unverified snapshots.
 	blocked := s.blockMovedVolumes(doubtful, f.Mode, m)
 	next.noteBlocked(s.leaveToRollbacks(f, blocked))
-	s.closeUncomparedSnapshots(f, uncompared, m)
+	s.closeUncomparedSnapshots(next, uncompared, m)
+	s.noteRecoveredDisks(f, m)
 	s.putFailover(next, m)
 	return nil
 }

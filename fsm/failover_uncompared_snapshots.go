@@ -16,6 +16,7 @@ func (s *State) uncomparedAtTarget(f *Failover) (ids []string) {
 }
 
 // closeUncomparedSnapshots follows the switch. It spares the snapshots of a volume that has stayed behind.
+// f must be a copy.
 func (s *State) closeUncomparedSnapshots(f *Failover, ids []string, m Meta) {
 	if f.Mode != Forced || !s.has(closesSnapshots) || !s.ClusterVerification(f.Cluster).AtRisk {
 		return
@@ -24,10 +25,21 @@ func (s *State) closeUncomparedSnapshots(f *Failover, ids []string, m Meta) {
 		sn, _ := deref(s.snapshots.Get(id))
 		if v, _ := s.Volume(sn.VolumeID); v.Site == f.Target || v.PendingAt == f.Target {
 			s.closeSnapshot(id, refuseField(ErrConflict, SnapshotUncompared, "site", f.Target), m) //mutant:uncompared-snapshot-stays-available
+			s.nameClosedSnapshot(f, id)
 		}
 	}
 	s.editClusterVerification(f.Cluster, func(v *ClusterVerification) {
 		v.ForcedIn = m.Index
 		v.ForcedTo = f.Target
 	})
+}
+
+func (s *State) nameClosedSnapshot(f *Failover, id string) {
+	if !s.has(notesOutcomes) {
+		return
+	}
+	f.ClosedSnapshotCount++
+	if len(f.ClosedSnapshots) < maxNamed {
+		f.ClosedSnapshots = append(f.ClosedSnapshots, id)
+	}
 }

@@ -87,6 +87,9 @@ func (l *log) everything(format uint8) {
 		}
 		l.repeatsDeletions()
 		l.amendsARun()
+		if format > 7 {
+			l.outlivesDisks()
+		}
 		l.locksRetention()
 		l.recordsDisks()
 	}

@@ -238,7 +238,7 @@ func (s *State) refuseMoving(cmd Command) error {
 	}
 	switch cmd.(type) {
 	case ImportRecords, FinishImport, OpenImport, BeginExport, EndExport, CancelExport,
-		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest, RecordNodeKey, RevokeNodeKeys,
+		RegisterNode, RemoveNode, SetVote, SetAutopilot, FinalizeFormat, RecordRequest, RecordNodeKey, RevokeNodeKeys, RevokeTokens,
 		AddGuard, SetGuardMode, ReadmitGuard, RemoveGuard, ReportGuard, ReportGuardProblem,
 		RegisterService, DeleteService, RemoveCluster, ForgetSite, TakeOver, ofService,
 		SettleResults, MoveOperations, FreeLocks, ReportQuorum,
@@ -300,4 +300,9 @@ func (s *State) surveyOwnersAgain(cl *Cluster, left string, m Meta) {
 			return
 		}
 	}
+}
+
+// physicalPrimary returns the site of the nodes beside a cluster's primary storage, or "".
+func (s *State) physicalPrimary(cluster string) string {
+	return s.PhysicalSite(cluster, DefaultBackendID)
 }

@@ -538,6 +538,12 @@ const (
 	TooManyKeptPoints   Reason = "too_many_kept_points"
 	VolumeHasKeptWrites Reason = "volume_has_kept_writes"
 	VolumeHasHeldPoints Reason = "volume_has_held_points"
+	VolumeHasHistory    Reason = "volume_has_history"
+	HistoryHeld         Reason = "history_held"
+	HistoryNotAtTarget  Reason = "history_not_at_target"
+	NoEarlierPoint      Reason = "no_earlier_point"
+	PointInGap          Reason = "point_in_gap"
+	DiskNotUndeleted    Reason = "disk_not_undeleted"
 
 	// The disks that Nova keeps itself.
 	CannotReplicateDisks Reason = "cannot_replicate_disks"

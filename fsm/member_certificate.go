@@ -89,4 +89,7 @@ func (s *State) restoreRevocations(from *State) {
 			s.putNodeKey(&k)
 		}
 	}
+	for token := range tree.Values(from.revokedTokens) {
+		s.putRevokedToken(&token)
+	}
 }

@@ -3,6 +3,7 @@ package fsm
 import (
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // NamePrimary gives the primary site of a cluster a name for people. Records, drivers and hooks keep
@@ -21,12 +22,13 @@ func (c NamePrimary) apply(s *State, m Meta) error {
 		return refuseField(ErrNotFound, ClusterOrHostNotFound, "cluster", c.Cluster)
 	}
 	next := new(*cl)
+	differsInCase := func(site string) bool { return strings.EqualFold(site, c.Name) }
 	switch {
 	case c.Name == "" || c.Name == DefaultBackendID:
 		next.PrimaryName = ""
 	case !validSiteName.MatchString(c.Name):
 		return refuseField(ErrInvalid, SiteNameInvalid, "name", c.Name)
-	case s.isSecondarySite(cl, c.Name):
+	case s.isSecondarySite(cl, c.Name), s.has(locatesStorage) && slices.ContainsFunc(s.BackendIDs(cl.Name), differsInCase):
 		return refuseField(ErrConflict, SiteNameTaken, "name", c.Name, cl.Name)
 	default:
 		next.PrimaryName = c.Name

@@ -94,8 +94,15 @@ const (
 	namesCancellation rule = 7 // a cancelled backup has a reason, in place of its member's text
 	holdsLargeRuns    rule = 7 // see [State.ServerLimits]
 
-	sharesRollbacks rule = 8 // see volume_point_claims.go; the record of a failover follows its rollbacks
-	renewsPoints    rule = 8 // see [RenewPoints] and [ClusterPoints].WantedAt
+	sharesRollbacks   rule = 8 // see volume_point_claims.go; the record of a failover follows its rollbacks
+	renewsPoints      rule = 8 // see [RenewPoints] and [ClusterPoints].WantedAt
+	protectsPoints    rule = 8 // G28; see volume_point_protection.go and volume_point_gap.go
+	notesOutcomes     rule = 8 // see [OwnerNote]; a failover also names the snapshots that it has closed
+	locatesStorage    rule = 8 // see [State.LocationOf]; the names of two sites differ in more than their case
+	measuresRetained  rule = 8 // see [MeasureRetained]
+	surveysNewStorage rule = 8 // see [State.surveyOnReturn]
+	keepsIntactCopies rule = 8 // see [State.refuseDiscardingIntact]
+	keepsRestrictions rule = 8 // a restore opens nothing that was closed since; a volume that returns loses its later labels
 )
 
 // has reports whether a rule applies.

@@ -170,6 +170,7 @@ func (c ForgetSite) apply(s *State, m Meta) error {
 
 	s.unbind(key)
 	s.forgetIntactCopies(c.Cluster, c.BackendID)
+	s.surveyOnReturn(cl, c.BackendID, m)
 	if isOldSite {
 		forgotten := &OldSite{Cluster: c.Cluster, BackendID: old.BackendID, State: OldSiteForgotten, LeftAt: old.LeftAt}
 		s.putOldSite(forgotten, m)

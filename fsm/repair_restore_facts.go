@@ -72,6 +72,7 @@ func (s *State) restoreUserRecords(from *State, m Meta) {
 	s.keepAttachments(r.now.attachments, m)
 	r.keepDivergences(from)
 	r.keepOwners(from)
+	r.keepRestrictions()
 	s.keepForgotten(r.now, m)
 
 	// Ask the storage about all that neither state knows.

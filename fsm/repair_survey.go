@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // This file corrects the records by what a member finds on the storage. [Survey] says when that is due.
@@ -20,6 +22,22 @@ func (s *State) askSurvey(cl *Cluster, from string, index uint64) {
 		from = cmp.Or(cl.Survey.From, from)
 		cl.Survey = Survey{AskedIn: index, Moved: from != "", From: from}
 	}
+}
+
+// surveyOnReturn makes a survey due once a site answers again, if its storage was replaced while it had the only copy of
+// a volume. Otherwise a failback would show that volume as available.
+func (s *State) surveyOnReturn(cl *Cluster, site string, m Meta) {
+	hasOnlyCopy := false
+	tree.EachChild(s.boundVolumes, tree.ChildKey(cl.Name, site), func(string, struct{}) bool {
+		hasOnlyCopy = true
+		return false
+	})
+	if !hasOnlyCopy || cl.Survey.Awaits(site) || !s.has(surveysNewStorage) { //mutant:lost-volume-returns-with-new-storage
+		return
+	}
+	next := new(*cl)
+	next.Survey.Unseen = strings.TrimPrefix(cl.Survey.Unseen+"\n"+site, "\n")
+	s.putCluster(next, m)
 }
 
 // GroupFound says at which site the storage has a replication group open.

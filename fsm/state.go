@@ -51,6 +51,8 @@ type State struct {
 	changedSnapshotTable
 	divergenceTable
 	pointTable
+	ownerNoteTable
+	revokedTokenTable
 	doubtTable
 	nodeKeyTable
 	storeTable
@@ -122,6 +124,8 @@ func (s *State) tables(yield func(table, onRestore) bool) {
 		{&s.changedSnapshotTable, stays},
 		{&s.divergenceTable, stays},
 		{&s.pointTable, stays},
+		{&s.ownerNoteTable, stays},
+		{&s.revokedTokenTable, stays},
 		{&s.doubtTable, stays},
 		{&s.nodeKeyTable, stays},
 		{&s.storeTable, stays},

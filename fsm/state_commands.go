@@ -240,6 +240,12 @@ var commands = [...]declaration{
 	217: bounded(theService[ClaimRollbacks]).since(8),
 	218: bounded(theService[RenewPoints]).since(8),
 	219: bounded(theService[ReportPointPace]).since(8),
+	220: bounded(aUser[DiscardHistory]).since(8),
+	221: grows(theService[RetainDisk]).since(8),
+	222: bounded(theService[ConfirmRetainedDisk]).since(8),
+	223: bounded(theService[MeasureRetained]).since(8),
+	224: bounded(aUser[DismissOwnerNote]).since(8),
+	225: bounded(aUser[RevokeTokens]).since(8),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

@@ -61,7 +61,8 @@ func (s *State) portionOf(r *record) portion {
 		return portion{}
 	}
 	more := r.rare()
-	if more.uncreated || more.role == RoleDisk { // Nova has a pool of its own
+	isDisk := more.lifecycle != nil && more.lifecycle.disk != nil
+	if more.uncreated || isDisk { // Nova has a pool of its own
 		return portion{}
 	}
 	growth, _ := s.growing.Get(r.id)

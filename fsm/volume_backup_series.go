@@ -22,6 +22,7 @@ type BackupSeries struct {
 	state    *State
 	schedule *BackupSchedule
 	volume   *Volume
+	location Location // of the volume
 	stores   []BackupStore
 	backups  []*VolumeBackup // the newest first, by log order, which no wrong clock can change; shared with the index
 	flawless bool            // see [volumeBackups]
@@ -33,24 +34,29 @@ type BackupSeries struct {
 
 // BackupSeries returns the series of a schedule and a volume. It is valid until the state or the volume changes.
 func (s *State) BackupSeries(schedule *BackupSchedule, v *Volume) BackupSeries {
-	return s.backupSeriesIn(s.BackupStores(), schedule, v)
+	return s.backupSeriesIn(s.BackupStores(), schedule, v, s.VolumeLocation(v))
 }
 
 // ScheduledSeries yields the series of each pair of [State.ScheduledVolumes]. Each is valid until the next one.
 func (s *State) ScheduledSeries() iter.Seq[BackupSeries] {
 	return func(yield func(BackupSeries) bool) {
 		stores := s.BackupStores()
+		locations := map[[2]string]Location{} // by cluster and site
 		for schedule, v := range s.ScheduledVolumes() {
-			if !yield(s.backupSeriesIn(stores, schedule, v)) {
+			storage := [2]string{v.ClusterName(), v.Site}
+			if _, isKnown := locations[storage]; !isKnown {
+				locations[storage] = s.VolumeLocation(v)
+			}
+			if !yield(s.backupSeriesIn(stores, schedule, v, locations[storage])) {
 				return
 			}
 		}
 	}
 }
 
-func (s *State) backupSeriesIn(stores []BackupStore, schedule *BackupSchedule, v *Volume) BackupSeries {
+func (s *State) backupSeriesIn(stores []BackupStore, schedule *BackupSchedule, v *Volume, at Location) BackupSeries {
 	own, _ := s.backupsOf.Get(v.ID)
-	series := BackupSeries{state: s, schedule: schedule, volume: v, stores: stores, flawless: own.flawless}
+	series := BackupSeries{state: s, schedule: schedule, volume: v, location: at, stores: stores, flawless: own.flawless}
 	add := func(alike []*VolumeBackup) {
 		switch b := alike[0]; {
 		case b.SuccessorID != "" && b.SuccessorID != v.ID:
@@ -140,7 +146,7 @@ func (r BackupSeries) newest(matches func(*VolumeBackup) bool) VolumeBackup {
 	return *r.backups[i]
 }
 
-func (r BackupSeries) isOffSite(b *VolumeBackup) bool { return b.Outlives(r.volume.Site, r.stores) }
+func (r BackupSeries) isOffSite(b *VolumeBackup) bool { return b.Outlives(r.location, r.stores) }
 
 // IsDue reports whether the present period still needs a backup. Missed periods are not made up for. An
 // on-site backup is enough only while the next one would be on-site too.
@@ -171,7 +177,7 @@ func (r BackupSeries) isNextOffSite() bool {
 	host := r.state.ownerFor(r.volume, "")
 	store, err := r.state.storeFor(r.volume, "", host)
 	_, isDown := r.state.StoreOutage(store.Name, host)
-	return err == nil && !isDown && store.Site != r.volume.Site
+	return err == nil && !isDown && !r.location.MayBe(store.Site)
 }
 
 // nextParent returns the backup on which the next one builds, or "" if that must be a full one.

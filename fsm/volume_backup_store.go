@@ -44,10 +44,10 @@ func (b *VolumeBackup) StoreAmong(stores []BackupStore) (BackupStore, bool) {
 	return BackupStore{}, false
 }
 
-// Outlives reports whether the backup is in one of the stores, and that store is not lost with a site.
-func (b *VolumeBackup) Outlives(site string, stores []BackupStore) bool {
+// Outlives reports whether the backup is in one of the stores, and that store is not lost with a location.
+func (b *VolumeBackup) Outlives(lost Location, stores []BackupStore) bool {
 	store, isKnown := b.StoreAmong(stores)
-	return isKnown && store.Site != site
+	return isKnown && !lost.MayBe(store.Site)
 }
 
 // ClusterReaching returns a cluster whose member can work on the store of a backup now, if there is one.
@@ -101,7 +101,8 @@ func (s *State) storeFor(v *Volume, zone, host string) (BackupStore, error) {
 	if zone != "" && len(inZone) > 0 {
 		stores = inZone
 	}
-	candidates := StoresForSite(stores, v.Site)
+	at := s.VolumeLocation(v)
+	candidates := StoresFor(stores, at)
 	if _, isDown := s.StoreOutage(candidates[0].Name, host); !isDown {
 		return candidates[0], nil
 	}
@@ -112,7 +113,7 @@ func (s *State) storeFor(v *Volume, zone, host string) (BackupStore, error) {
 		_, isDown := s.StoreOutage(st.Name, host)
 		switch {
 		case isDown:
-		case st.Site == v.Site:
+		case at.MayBe(st.Site):
 			onSite = append(onSite, st)
 		default:
 			offSite = append(offSite, st)
@@ -121,21 +122,26 @@ func (s *State) storeFor(v *Volume, zone, host string) (BackupStore, error) {
 	return slices.Concat(offSite, onSite, candidates)[0], nil
 }
 
-// StoresForSite returns the stores that take new backups from a site, in the order of preference: those that
-// name the site, and then those that name another. If none names any, it returns the first store.
-func StoresForSite(stores []BackupStore, site string) []BackupStore {
-	var matching, others []BackupStore
+// StoresFor returns the stores that take new backups from a location, in the order of preference: those that
+// name it, and then those that name another. If none names any, it returns the first store.
+func StoresFor(stores []BackupStore, at Location) []BackupStore {
+	var matching, beside, others []BackupStore
 	for _, st := range stores {
-		if slices.Contains(st.For, site) {
+		// By default a store takes every site but its own, and its node cannot know that "default" is its own too.
+		isBesideByDefault := at.MayBe(st.Site) && !slices.Contains(st.For, st.Site)
+		switch isNamed := slices.ContainsFunc(st.For, at.isCalled); {
+		case isNamed && isBesideByDefault:
+			beside = append(beside, st)
+		case isNamed:
 			matching = append(matching, st)
-		} else if len(st.For) > 0 {
+		case len(st.For) > 0:
 			others = append(others, st)
 		}
 	}
-	if len(matching)+len(others) == 0 {
-		return stores[:min(1, len(stores))]
+	if all := slices.Concat(matching, beside, others); len(all) > 0 {
+		return all
 	}
-	return append(matching, others...)
+	return stores[:min(1, len(stores))]
 }
 
 // storeOperation returns an operation that needs only the store of a backup. It prefers the cluster

@@ -103,6 +103,20 @@ func (s *State) refuseOverwritingIntact(cluster, site string) error {
 	return nil
 }
 
+// refuseDiscardingIntact is like [State.refuseOverwritingIntact] for the copies that a site has set aside. The log does
+// not know of which volumes those are, so each volume counts that a failover has blocked for the state of its replica.
+func (s *State) refuseDiscardingIntact(cluster, site string) error {
+	if !s.has(keepsIntactCopies) {
+		return nil
+	}
+	for d := range s.BlockedVolumes(cluster) {
+		if d.Site != site && d.Causes&^(CauseSuperseded|CauseRollback) != 0 { //mutant:intact-copy-discarded-with-others
+			return refuseField(ErrConflict, SiteHasIntactCopy, "backend_id", site, cluster, d.VolumeID)
+		}
+	}
+	return nil
+}
+
 // Recipient returns the project that has a blocked volume after [AcceptVolume], given its present one. It is
 // empty if the volume may have the data of two projects, and so cannot be accepted.
 func (d *Divergence) Recipient(present string) string {
@@ -182,13 +196,44 @@ func (s *State) returnVolume(v *Volume, d *Divergence, m Meta) {
 		if s.tookOverSnapshot(id, v, d) { //mutant:snapshots-stay-with-the-new-owner
 			s.giveSnapshot(id, to, m)
 			s.changeHands(id, to, m)
+			s.unlabelSnapshot(id, m)
 		}
 	}
+
+	// Each project is told, and sees only the name that it has given.
+	s.addOwnerNote(noteAbout(v, NoteTakenBack), m)
 	s.giveVolume(v, to)
+	s.relabel(v, d)
+	s.addOwnerNote(noteAbout(v, NoteGivenBack), m)
+
 	s.changeHands(v.ID, to, m)
 	s.tellOwner(v, m)
 	s.rekey(v, d.FormerKeyID, KeyTransferEnded, m)
 	s.noteNewOwner(v)
+}
+
+// relabel gives a volume that returns the texts of its former owner, or none if the log lacks those.
+func (s *State) relabel(v *Volume, d *Divergence) {
+	if !s.has(keepsRestrictions) { //mutant:returned-volume-keeps-its-labels
+		return
+	}
+	former := cmp.Or(d.FormerLabels, &VolumeLabels{})
+	v.Name = former.Name
+	v.Description = former.Description
+	v.Metadata = former.Metadata
+	v.ImageMetadata = former.ImageMetadata
+}
+
+// unlabelSnapshot removes the texts that a later owner may have given a snapshot.
+func (s *State) unlabelSnapshot(id string, m Meta) {
+	if !s.has(keepsRestrictions) {
+		return
+	}
+	sn, _ := deref(s.snapshots.Get(id))
+	sn.Name = ""
+	sn.Description = ""
+	sn.Metadata = nil
+	s.putSnapshot(&sn, m)
 }
 
 // tookOverSnapshot reports whether a later owner of a volume has received or taken a snapshot of the former owner's data.

@@ -279,9 +279,11 @@ func TestG26_ACopyFromBeforeTheFailoverMustNotContinue(t *testing.T) {
 func TestG26_AnAcceptedTransferReturnsToTheFormerOwner(t *testing.T) {
 	t.Parallel()
 	l := ownedByOld(t)
+	l.do(fsm.EditVolume{ID: "v", Edit: fsm.Edit{Name: new("of old")}})
 	l.transferV("second")
 	l.transferV("third")
-	l.done(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "later", VolumeID: "v", ProjectID: "third"}})
+	l.do(fsm.EditVolume{ID: "v", Edit: fsm.Edit{Name: new("of third")}})
+	l.done(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "later", VolumeID: "v", ProjectID: "third", Name: "of third"}})
 	l.failsOver("f", "site-b")
 	l.conflict(acceptV("third", "transfer"), fsm.BlockNotAsShown)
 	l.conflict(acceptV("second", "transfer"), fsm.BlockNotAsShown)
@@ -291,6 +293,8 @@ func TestG26_AnAcceptedTransferReturnsToTheFormerOwner(t *testing.T) {
 	equal(t, "volume", l.blockOf("v"), "available")
 	equal(t, "owners", l.owners(), owners{volume: "old", snapshot: "old"})
 	equal(t, "user", l.vol("v").UserID, "alice")
+	equal(t, "name", l.vol("v").Name, "of old")
+	equal(t, "name of the later snapshot", l.snap("later").Name, "")
 	equal(t, "owner of the later snapshot", l.snap("later").ProjectID, "old")
 	equal(t, "usage of the last owner", l.s.Usage("third"), fsm.Usage{})
 	equal(t, "divergences", len(l.s.DivergencesOf("v")), 0)
@@ -387,7 +391,10 @@ func TestG26_TheFormerPrimaryKeepsTheIntactCopy(t *testing.T) {
 	equal(t, "at a replaced site", l.blockOf("v"), "error transfer")
 
 	l = blocked()
-	l.done(acceptV("old", "transfer"), reprotect)
+	l.do(fsm.ReportSites{Host: n1, Sites: []fsm.SiteReport{{BackendID: "default", Identity: "A", Aside: fsm.Aside{Copies: 1, Mark: "shown"}}}})
+	discard := fsm.DiscardAside{Cluster: dev, BackendID: "default", Mark: "shown"}
+	l.conflict(discard, fsm.SiteHasIntactCopy)
+	l.done(acceptV("old", "transfer"), discard, reprotect)
 }
 
 func TestG26_ABlockOutlastsAFailbackAndARestore(t *testing.T) {

@@ -44,6 +44,9 @@ type DiskOwner struct {
 	Problem string    `cbor:"8,keyasint,omitempty" chars:"1024"` // cause and remedy
 
 	Recovery RecoveryChoice `cbor:"9,keyasint,omitempty" json:",omitempty" since:"7"` // the instance's property [RecoveryKey]
+
+	// Deselected says that the disks get no further points, and replicate only until their last one has expired.
+	Deselected bool `cbor:"10,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // InstanceDisk is the part of a volume record that only a disk of Nova has. It never changes in place.
@@ -92,7 +95,7 @@ func (s *State) DisksOf(instance string) (disks []Volume) {
 // AwaitsCheck reports whether a replicated disk has not been compared with Nova since the last switch.
 // The former primary may then have its only current data, so a resync must keep that copy (G17).
 func (s *State) AwaitsCheck(v *Volume) bool {
-	if v.Disk == nil || !v.Follows() {
+	if v.Role != RoleDisk || !v.Follows() {
 		return false
 	}
 	cl, _ := s.Cluster(v.ClusterName())
@@ -180,7 +183,7 @@ func (c RecordDisks) check(s *State) error {
 			return refuseField(ErrInvalid, VolumeSizeInvalid, "size", found.Size)
 		}
 		v, exists := s.stored(found.ID)
-		if exists && (v.Disk == nil || v.Disk.Owner.ID != c.Owner.ID) {
+		if exists && (v.Role != RoleDisk || v.Disk.Owner.ID != c.Owner.ID) {
 			return refuseField(ErrExists, VolumeExists, "id", found.ID)
 		}
 	}

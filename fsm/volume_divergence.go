@@ -31,6 +31,16 @@ type Divergence struct {
 
 	// IntactAt is the former primary of a blocked volume, while that site keeps the volume as it was before the failover.
 	IntactAt string `cbor:"9,keyasint,omitempty"`
+
+	FormerLabels *VolumeLabels `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // at that offer
+}
+
+// VolumeLabels are the texts that an owner gives a volume.
+type VolumeLabels struct {
+	Name          string     `cbor:"1,keyasint,omitempty"`
+	Description   string     `cbor:"2,keyasint,omitempty"`
+	Metadata      []KeyValue `cbor:"3,keyasint,omitempty"`
+	ImageMetadata []Property `cbor:"4,keyasint,omitempty"`
 }
 
 // DivergenceCauses is a set of the reasons for a [Divergence].
@@ -156,6 +166,9 @@ func (s *State) noteChange(v *Volume, causes DivergenceCauses, m Meta) {
 			d.FormerUserID = v.UserID
 			d.FormerKeyID = v.KeyID
 			d.OfferedIn = m.Index
+			if s.has(keepsRestrictions) {
+				d.FormerLabels = &VolumeLabels{Name: v.Name, Description: v.Description, Metadata: v.Metadata, ImageMetadata: v.ImageMetadata}
+			}
 		}
 		d.Causes |= causes
 		s.putDivergence(&d)

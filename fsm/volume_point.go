@@ -3,6 +3,7 @@ package fsm
 import (
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
@@ -17,7 +18,9 @@ import (
 //	volume_point_commands.go  a member takes and confirms points
 //	volume_point_renewal.go   a point stays current while its disks do not change
 //	volume_point_pace.go      how often the sets really get a point
-//	volume_point_thinning.go  which points stay
+//	volume_point_protection.go  which points must stay, whatever happens to their volumes
+//	volume_point_thinning.go  which points a history keeps
+//	volume_point_gap.go       where a history lacks points, and which point stands for a time
 //	volume_point_rollback.go  volumes return to a point, and new volumes are copied from one
 //	volume_point_claims.go    members share the rollbacks
 //	failover_points.go        what a failover does with points
@@ -30,6 +33,11 @@ type PointHistory struct {
 	Problem  string    `cbor:"4,keyasint,omitempty"` // why the last point has failed; empty once one is usable
 	Rollback *Rollback `cbor:"5,keyasint,omitempty"` // the last one
 	Ended    bool      `cbor:"6,keyasint,omitempty"` // the set wants no further points
+
+	Gaps []HistoryGap `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // that have ended, oldest first
+
+	// PausedUntil is the reading of the retention clock until which no point joins the history, see [DiscardHistory].
+	PausedUntil time.Duration `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // Point is a recovery point.
@@ -40,7 +48,7 @@ type Point struct {
 	Disks []PointDisk   `cbor:"4,keyasint,omitempty"` // by volume ID
 	Sites []string      `cbor:"5,keyasint,omitempty"` // at which it is usable, sorted; empty while it is being taken
 
-	// Transient keeps it out of the history, because that was on hold or the storage was short of space.
+	// Transient keeps it out of the history, as when the storage was short of space.
 	Transient bool `cbor:"6,keyasint,omitempty"`
 
 	// Kept says that it has the data from before a [Rollback]. It stays until an operator has Discarded it.
@@ -52,6 +60,9 @@ type Point struct {
 	RenewedAt Time          `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 	Unsaved   time.Duration `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
 	Abandoned bool          `cbor:"22,keyasint,omitempty" json:",omitempty" since:"8"`
+
+	JoinedOnHold bool `cbor:"23,keyasint,omitempty" json:",omitempty" since:"8"` // so that hold does not pin it
+	Unfit        bool `cbor:"24,keyasint,omitempty" json:",omitempty" since:"8"` // a target will never have it
 }
 
 // PointDisk is a volume, or a disk of Nova, as it was at a [Point].
@@ -96,6 +107,21 @@ func (p Point) outdated(isOutdated func(volume string) bool) Point {
 		d.Outdated = d.Outdated || isOutdated(d.VolumeID)
 	}
 	return p
+}
+
+// replaceDisk gives the snapshot of a volume to a successor, or forgets it.
+func (p *Point) replaceDisk(volume, successor string) {
+	d, covered := p.Disk(volume)
+	if !covered {
+		return
+	}
+	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(other PointDisk) bool { return other == d })
+	if successor != "" {
+		d.VolumeID = successor
+		d.Outdated = true
+		p.Disks = append(p.Disks, d)
+		slices.SortFunc(p.Disks, func(a, b PointDisk) int { return strings.Compare(a.VolumeID, b.VolumeID) })
+	}
 }
 
 // Point returns the point with an ID.
@@ -306,28 +332,6 @@ func (s *State) distrustPoints(cluster string, isLongLoss bool) {
 		next.Rollback = s.interruptedRollback(&h) //mutant:recovery-repeats-a-rollback
 		s.putPointHistory(next)
 	}
-}
-
-// refuseLosingPoints returns an error if a change that deletes the points of a volume would take kept writes with
-// it, or a history that an operator has locked or put on hold.
-func (s *State) refuseLosingPoints(volume string) error {
-	for _, h := range s.PointHistoriesOf(volume) {
-		policy := s.ClusterPoints(h.Cluster).Policy
-		isGuarded := policy.Hold || (policy.History > 0 && s.isRetentionLocked())
-		for _, p := range h.Points {
-			d, covered := p.Disk(volume)
-			if _, isStored := s.pointVolume(d); !covered || !isStored || p.Discarded {
-				continue
-			}
-			if p.Kept { //mutant:retype-deletes-kept-writes
-				return refuseField(ErrConflict, VolumeHasKeptWrites, "volume_id", volume, h.Set, p.ID)
-			}
-			if isGuarded {
-				return refuseField(ErrConflict, VolumeHasHeldPoints, "volume_id", volume, h.Cluster)
-			}
-		}
-	}
-	return nil
 }
 
 // forgetPoints forgets the points and the policy of a cluster.

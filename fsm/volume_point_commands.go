@@ -21,30 +21,57 @@ func (v *Volume) CanTakePoint() bool {
 // abandonedChecks is how often in an interval a member looks whether a crashed guest has started again.
 const abandonedChecks = 4
 
-// PointDueIn returns how long some volumes of a set can wait for their next point, or for a renewal. Any change of
-// the set's disks makes a point due within seconds. It reports false while earlier points have yet to arrive.
-func (s *State) PointDueIn(set *PointSet, volumes []string, interval time.Duration, now Time) (wait time.Duration, ok bool) {
+// NextPoint returns the volumes of a set's next point, and how long that or a renewal can wait. It returns no volumes
+// if the set needs no point now. Replicating are the volumes whose replicas a new point would reach.
+//
+// A failover needs a point of only those, and no further one while earlier points have yet to arrive. A history needs
+// a point of all disks, whatever the target does. If the two differ, they take turns.
+func (s *State) NextPoint(set *PointSet, replicating []string, interval time.Duration, now Time) (volumes []string, wait time.Duration) {
 	h := s.PointHistory(set.Cluster, set.ID)
-	if s.awaitedPoints(&h, set.Site) >= maxAwaitedPoints {
-		return 0, false
+	cannotTake := func(id string) bool {
+		v, _ := s.Volume(id)
+		return !v.CanTakePoint()
 	}
-	at := s.newestCurrent(&h)
+	forTarget := slices.DeleteFunc(slices.Clone(replicating), cannotTake)
+	forHistory := slices.DeleteFunc(slices.Clone(set.Volumes), cannotTake)
+
+	if s.ClusterPoints(set.Cluster).Policy.History == 0 { //mutant:history-waits-for-the-target
+		if len(forTarget) < 2 || s.awaitedPoints(&h, set.Site) >= maxAwaitedPoints {
+			return nil, 0
+		}
+		return forTarget, s.pointDueIn(&h, forTarget, interval, now)
+	}
+
+	if at := s.newestCurrent(&h); at >= 0 && len(forTarget) > 0 && len(forTarget) < len(forHistory) {
+		wait = s.pointDueIn(&h, forTarget, interval/2, now)
+		if s.hasPresentDisks(h.Cluster, &h.Points[at], forHistory) {
+			return forTarget, s.pointDueIn(&h, forHistory, interval/2, now)
+		}
+		return forHistory, wait
+	}
+	return forHistory, s.pointDueIn(&h, forHistory, interval, now)
+}
+
+// pointDueIn returns how long some volumes can wait for their next point. Any change of the disks makes a point due
+// within seconds.
+func (s *State) pointDueIn(h *PointHistory, volumes []string, interval time.Duration, now Time) time.Duration {
+	at := s.newestCurrent(h)
 	if at < 0 {
-		return -maxPointInterval, true
+		return -maxPointInterval
 	}
 
 	newest := &h.Points[at]
 	age := now.Sub(max(newest.At, newest.RenewedAt)).Abs() // a clock that was set back must not stop the points
 	switch {
-	case !s.hasPresentDisks(set.Cluster, newest, volumes): //mutant:detach-brings-no-point
+	case !s.hasPresentDisks(h.Cluster, newest, volumes): //mutant:detach-brings-no-point
 		if age >= MinPointInterval {
-			return -maxPointInterval, true // ahead of the sets that are merely overdue
+			return -maxPointInterval // ahead of the sets that are merely overdue
 		}
 		interval = MinPointInterval
 	case newest.Unsaved > 0:
 		interval = max(interval/abandonedChecks, MinPointInterval)
 	}
-	return interval - age, true
+	return interval - age
 }
 
 // isCurrentPoint reports whether a failover may return any disk to a point by itself, once it has arrived.
@@ -111,7 +138,7 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 	if err != nil {
 		return err
 	}
-	joinsHistory := s.notePointSpace(cl.Name, c.ShortOfSpace)
+	s.notePointSpace(cl.Name, c.ShortOfSpace)
 
 	for _, asked := range c.Points {
 		h := s.PointHistory(cl.Name, asked.Set)
@@ -127,20 +154,40 @@ func (c BeginPoints) apply(s *State, _ Meta) error {
 		for i := range next.Points {
 			next.Points[i].endAbandonment()
 		}
-		next.Points = append(next.Points, Point{ID: asked.ID, At: c.At, Clock: s.RetentionClock(), Disks: disks, Transient: !joinsHistory})
+		p := Point{ID: asked.ID, At: c.At, Clock: s.RetentionClock(), Disks: disks, Transient: true}
+		s.admitToHistory(next, &p)
+		next.Points = append(next.Points, p)
 		s.putPointHistory(next)
 	}
 	return nil
 }
 
-// notePointSpace records that a cluster has points, and whether its storage is short of space. It reports whether
-// a point may join the history now.
-func (s *State) notePointSpace(cluster string, isShort bool) (joinsHistory bool) {
+// notePointSpace records that a cluster has points, and whether its storage is short of space.
+func (s *State) notePointSpace(cluster string, isShort bool) {
 	record := s.ClusterPoints(cluster)
 	record.Used = true
 	record.ShortOfSpace = isShort
 	s.clusterPoints.Set(cluster, &record)
-	return !isShort && !record.Policy.Hold
+}
+
+// admitToHistory lets a transient point join the history, if any may now.
+func (s *State) admitToHistory(h *PointHistory, p *Point) {
+	record := s.ClusterPoints(h.Cluster)
+	if !p.Transient || record.ShortOfSpace {
+		return
+	}
+	if !s.has(protectsPoints) {
+		p.Transient = record.Policy.Hold
+		return
+	}
+
+	// A migration began with the consent to lose the history, and ends with the deletion of its source.
+	migrates := func(d PointDisk) bool {
+		mg, exists := s.migrations.Get(d.VolumeID)
+		return exists && !mg.Switched
+	}
+	p.Transient = s.RetentionClock() < h.PausedUntil || slices.ContainsFunc(p.Disks, migrates) //mutant:hold-ends-the-history
+	p.JoinedOnHold = record.Policy.Hold
 }
 
 // IsUntaken reports whether no site is known to have an ordinary point.
@@ -252,9 +299,17 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 	known := s.BackendIDs(h.Cluster)
 	sites := slices.DeleteFunc(slices.Clone(report.Sites), func(site string) bool { return !slices.Contains(known, site) })
 
+	if len(sites) == 0 && report.Problem != "" && !p.Kept {
+		p.Unfit = s.has(protectsPoints)
+	}
+
 	switch {
 	case len(sites) > 0:
+		isNew := p.IsUntaken()
 		p.Sites = sortedSet(append(sites, p.Sites...))
+		if isNew {
+			s.noteGapBefore(h, at)
+		}
 		if s.isAtAllSites(h.Cluster, p) && !p.Kept {
 			h.Problem = ""
 		}

@@ -55,7 +55,7 @@ type PointPolicy struct {
 	Interval time.Duration  `cbor:"2,keyasint,omitempty"` // 0: see [State.PointInterval]
 	History  time.Duration  `cbor:"3,keyasint,omitempty"` // how long older points stay; with any, every instance has points
 	Rate     int            `cbor:"4,keyasint,omitempty"` // the most snapshots per second; 0: [DefaultPointRate]
-	Hold     bool           `cbor:"5,keyasint,omitempty"` // no point of the history expires, and none joins it
+	Hold     bool           `cbor:"5,keyasint,omitempty"` // the points that existed when it began do not expire
 }
 
 // SnapshotRate returns the most snapshots that the cluster takes per second.
@@ -135,6 +135,9 @@ type SetPointPolicy struct {
 	Cluster     string      `cbor:"1,keyasint"`
 	Policy      PointPolicy `cbor:"2,keyasint,omitzero"`
 	RequestedBy string      `cbor:"3,keyasint,omitempty"`
+
+	// Pins extends a hold that has begun earlier to the points that have joined since.
+	Pins bool `cbor:"4,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 func (c SetPointPolicy) apply(s *State, m Meta) error {
@@ -156,7 +159,11 @@ func (c SetPointPolicy) apply(s *State, m Meta) error {
 	}
 	s.cancelChange(ChangeSetPoints, c.Cluster)
 	s.putPointPolicy(c.Cluster, c.Policy)
-	if present.Recovery == RecoverNewest && c.Policy.Recovery != RecoverNewest && s.TakesPoints(c.Cluster) {
+	if c.Pins && c.Policy.Hold {
+		s.pinPoints(c.Cluster)
+	}
+	wantsMore := (present.Recovery == RecoverNewest && c.Policy.Recovery != RecoverNewest) || (present.History == 0 && c.Policy.History > 0)
+	if wantsMore && s.TakesPoints(c.Cluster) {
 		s.notePointsWanted(c.Cluster, m)
 	}
 	return nil
@@ -164,6 +171,9 @@ func (c SetPointPolicy) apply(s *State, m Meta) error {
 
 func (s *State) putPointPolicy(cluster string, policy PointPolicy) {
 	record := s.ClusterPoints(cluster)
+	if policy.Hold && !record.Policy.Hold && s.has(protectsPoints) {
+		s.pinPoints(cluster)
+	}
 	record.Policy = policy
 	s.clusterPoints.Set(cluster, &record)
 }

@@ -69,7 +69,7 @@ func (c RenewPoints) apply(s *State, _ Meta) error {
 	if err != nil {
 		return err
 	}
-	joinsHistory := s.notePointSpace(cl.Name, c.ShortOfSpace)
+	s.notePointSpace(cl.Name, c.ShortOfSpace)
 
 	for _, renewal := range c.Renewals {
 		h := s.PointHistory(cl.Name, renewal.Set)
@@ -85,7 +85,10 @@ func (c RenewPoints) apply(s *State, _ Meta) error {
 
 		p.renew(renewal)
 		p.Clock = s.RetentionClock() // the history must keep the point for its full span after the next change
-		p.Transient = p.Transient && !joinsHistory
+		if p.Transient {
+			s.admitToHistory(next, p)
+			s.noteGapBefore(next, at)
+		}
 		if s.isAtAllSites(cl.Name, p) {
 			next.Problem = ""
 		}

@@ -100,8 +100,8 @@ func TestG27_AnyChangeOfTheDisksBringsAPoint(t *testing.T) {
 		l.takesPoint("p2", "default", "site-b", "site-c")
 		l.passes(time.Minute)
 		isDue := func() bool {
-			wait, ok := l.s.PointDueIn(l.db(), l.db().Volumes, time.Hour, l.now)
-			return ok && wait <= 0
+			volumes, wait := l.s.NextPoint(l.db(), l.db().Volumes, time.Hour, l.now)
+			return len(volumes) > 0 && wait <= 0
 		}
 		equal(t, "due before "+name, isDue(), false)
 		change(l)

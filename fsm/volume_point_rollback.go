@@ -45,6 +45,8 @@ type Rollback struct {
 
 	// Interrupted are the volumes that had yet to return when a part of the log was lost, see [State.distrustPoints].
 	Interrupted []string `cbor:"15,keyasint,omitempty" since:"8"`
+
+	AsOf Time `cbor:"16,keyasint,omitempty" since:"8"` // the moment to which the volumes return
 }
 
 // rollbackEnd is how the rollback of a set has ended.
@@ -92,7 +94,7 @@ func (c RequestRollback) apply(s *State, m Meta) error {
 			}
 		}
 	}
-	s.beginRollback(&h, r, m)
+	s.beginRollback(&h, r, 0, m.At, m)
 	return nil
 }
 
@@ -163,17 +165,24 @@ func (s *State) refuseReturn(p *Point, volume, set string) error {
 	return cmp.Or(s.RefuseUnconfirmed(volume), s.refuseMigratingTenantData(&v), s.refuseHeld("volume_id", volume))
 }
 
-// refuseMigratingTenantData is like [State.refuseMigrating], but accepts a disk of Nova, which never migrates.
+// refuseMigratingTenantData is like [State.refuseMigrating], but accepts a disk of Nova and a retained volume, which
+// never migrate.
 func (s *State) refuseMigratingTenantData(v *Volume) error {
-	if v.Disk != nil {
+	if v.Disk != nil || (v.Retained() && s.has(protectsPoints)) {
 		return nil
 	}
 	return s.refuseMigrating(v)
 }
 
-// beginRollback records a rollback with the point for its kept writes, and blocks its volumes.
-func (s *State) beginRollback(h *PointHistory, r *Rollback, m Meta) {
+// beginRollback records a rollback with the point for its kept writes, and blocks its volumes. Requested is
+// [RecoveryMoment].Before. The volumes have all writes from before dataAt, which is zero if that is unknown.
+func (s *State) beginRollback(h *PointHistory, r *Rollback, requested, dataAt Time, m Meta) {
 	kept := Point{ID: r.KeepAs, At: m.At, Clock: s.RetentionClock(), Kept: true}
+	if s.has(notesOutcomes) {
+		p, _ := h.Point(r.Point)
+		r.AsOf = p.AsOf(requested)
+		kept.At = max(dataAt, p.At) //mutant:kept-writes-dated-by-their-rollback
+	}
 	for _, id := range r.Volumes {
 		v, _ := s.Volume(id)
 		kept.Disks = append(kept.Disks, pointDiskOf(&v))
@@ -349,9 +358,20 @@ func (c ReportRollback) apply(s *State, m Meta) error {
 		}
 	}
 	next.forgetKeptWrites(c.Untouched)
+	c.tellOwners(s, &h, m)
 	s.countEnd(next, c.end(), m)
 	s.putPointHistory(s.finishRollback(next, c.Volumes, site))
 	return nil
+}
+
+// tellOwners gives each owner a note about an operator's rollback. A failover has written its notes in the switch.
+func (c ReportRollback) tellOwners(s *State, h *PointHistory, m Meta) {
+	switch {
+	case h.Rollback.Failover == "": //mutant:restore-leaves-no-message
+		s.noteReturn(h, c.Volumes, "", m)
+	case c.end() != rollbackReturned:
+		s.noteNoReturn(h.Rollback.CountsFor, c.Untouched)
+	}
 }
 
 func (c ReportRollback) end() rollbackEnd {

@@ -170,7 +170,7 @@ func (s *State) diskUses(attachments iter.Seq[Attachment], disks iter.Seq[Volume
 
 	for v := range disks {
 		// A reboot discards the swap space, and a guest never writes to its config drive.
-		if !strings.HasSuffix(v.Name, ".swap") && !strings.HasSuffix(v.Name, ".config") {
+		if !strings.HasSuffix(v.Name, ".swap") && !strings.HasSuffix(v.Name, ".config") && !v.Disk.Owner.Deselected {
 			add(diskUse{user: strings.ToLower(v.Disk.Owner.ID)}, &v)
 		}
 	}
@@ -263,6 +263,8 @@ type RecoveryMoment struct {
 	Choice RecoveryChoice `cbor:"1,keyasint,omitempty" json:"choice,omitempty"`
 	// Before returns each set to its last point up to this time. A set without one follows its choice.
 	Before Time `cbor:"2,keyasint,omitempty" json:"before,omitempty"`
+	// AllowGap is the consent to a time for which a set has only much older data, see [PointAtTime].
+	AllowGap bool `cbor:"3,keyasint,omitempty" json:"allow_gap,omitempty" since:"8"`
 }
 
 // PointGap is why a forced failover can leave the disks of a set at different moments, although no operator or owner chose that.
@@ -284,6 +286,7 @@ type PointCover struct {
 	History string   // the set under whose ID the point is recorded
 	Volumes []string // those of the set that return to the point
 	Earlier bool     // [RecoveryMoment].Before has selected the point
+	InGap   bool     // that time is in a gap of the history
 	Gap     PointGap // empty if the disks recover to one moment, or the newest writes were chosen
 }
 
@@ -300,8 +303,7 @@ func (s *State) PointCover(set *PointSet, target string, moment RecoveryMoment) 
 		}
 		h := s.PointHistory(set.Cluster, set.ID)
 		cover.History = h.Set
-		isUsable := func(p *Point) bool { return p.UsableAt(target) } //mutant:unconfirmed-point-is-used
-		cover.Point, cover.Volumes = h.newestWith(set, 2, isUsable, s.isCurrent)
+		cover.Point, cover.Volumes = s.newestUsable(&h, set, target)
 	}
 
 	switch {
@@ -320,19 +322,14 @@ func (s *State) PointCover(set *PointSet, target string, moment RecoveryMoment) 
 	return cover
 }
 
-// earlierCover returns the last point of a set up to a time. Of several histories, the one with most disks counts.
-func (s *State) earlierCover(set *PointSet, target string, before Time) (best PointCover) {
-	isEarlier := func(p *Point) bool { return p.At <= before && p.UsableAt(target) }
-	for _, h := range s.HistoriesOfSet(set) {
-		p, volumes := h.newestWith(set, 1, isEarlier, s.canReturn)
-		if p == nil {
-			continue
-		}
-		if len(volumes) > len(best.Volumes) || (len(volumes) == len(best.Volumes) && p.At > best.Point.At) {
-			best = PointCover{Point: p, History: h.Set, Volumes: volumes, Earlier: true}
-		}
+// earlierCover returns the point of a set that stands for a time.
+func (s *State) earlierCover(set *PointSet, target string, before Time) PointCover {
+	returnable := func(p *Point) int { return len(s.ReturnableVolumes(set, p)) }
+	found, exists := s.PointAt(s.HistoriesOfSet(set), target, before, returnable)
+	if !exists {
+		return PointCover{}
 	}
-	return best
+	return PointCover{Point: &found.Point, History: found.History, Volumes: s.ReturnableVolumes(set, &found.Point), Earlier: true, InGap: found.InGap}
 }
 
 // HistoriesOfSet returns the history of a set, and those that its disks have from a former ID, as after an instance
@@ -354,14 +351,14 @@ func (s *State) HistoriesOfSet(set *PointSet) []PointHistory {
 	return all
 }
 
-// newestWith returns the newest wanted point in which at least the given number of a set's disks pass a test, and
-// those disks. It skips kept writes, because only an operator may return disks to those.
-func (h *PointHistory) newestWith(set *PointSet, least int, wanted func(*Point) bool, passes func(PointDisk) bool) (*Point, []string) {
+// newestUsable returns the newest point at a site that has several current disks of a set, and those disks. It
+// skips kept writes, because only an operator may return disks to those.
+func (s *State) newestUsable(h *PointHistory, set *PointSet, site string) (*Point, []string) {
 	for _, p := range slices.Backward(h.Points) {
-		if p.Kept || !wanted(&p) {
+		if p.Kept || !p.UsableAt(site) { //mutant:unconfirmed-point-is-used
 			continue
 		}
-		if volumes := p.volumesOf(set, passes); len(volumes) >= least {
+		if volumes := p.volumesOf(set, s.isCurrent); len(volumes) > 1 {
 			return &p, volumes
 		}
 	}

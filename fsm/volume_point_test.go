@@ -149,6 +149,12 @@ func (g *generator) points(s *fsm.State) fsm.Command {
 		fsm.ReportPoints{Host: g.host(), Epoch: cl.Epoch, Reports: []fsm.PointReport{{Set: "db", ID: p.ID, Sites: pick(g, nil, s.BackendIDs(dev))}}},
 		fsm.RequestRollback{Cluster: dev, Set: "db", Point: p.ID, Volumes: h.Volumes(), KeepAs: keepAs},
 		fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: p.ID},
+		fsm.DiscardHistory{Cluster: dev, Set: "db"},
+		fsm.RetainDisk{Host: g.host(), Epoch: cl.Epoch, ID: volumes[0]},
+		fsm.ConfirmRetainedDisk{Host: g.host(), Epoch: cl.Epoch, ID: volumes[0]},
+		fsm.MeasureRetained{Host: g.host(), ID: volumes[0], Bytes: 1 << 20},
+		fsm.DismissOwnerNote{Number: s.Index()},
+		fsm.RevokeTokens{IDs: []string{pick(g, "0a", "0b")}},
 		fsm.RenewPoints{Host: g.host(), Epoch: cl.Epoch, Renewals: []fsm.PointRenewal{{Set: "db", ID: p.ID, At: p.At + second, Abandoned: pick(g, false, true)}}},
 		fsm.ReportPointPace{Host: g.host(), Epoch: cl.Epoch, Pace: fsm.PointPace{Snapshots: pick(g, 0, 10_000)}},
 	}
@@ -198,7 +204,7 @@ func TestG27_AFailoverUsesOnlyAPointThatItsTargetHas(t *testing.T) {
 	l.volume("third", true)
 	l.do(attachTo("db", "third"))
 	equal(t, "with a further volume", l.coverOfDB(fsm.RecoveryMoment{}), "p4[data log] partial")
-	wait, _ := l.s.PointDueIn(l.db(), l.db().Volumes, time.Hour, l.now)
+	_, wait := l.s.NextPoint(l.db(), l.db().Volumes, time.Hour, l.now)
 	if wait > fsm.MinPointInterval {
 		t.Errorf("the next point is due in %v", wait)
 	}
@@ -399,7 +405,7 @@ func TestG27_OnlyAnOperatorGivesUpKeptWrites(t *testing.T) {
 
 	l.do(fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: "kept-1"}, fsm.SetPointPolicy{Cluster: dev, Policy: fsm.PointPolicy{Hold: true}})
 	l.conflict(fsm.UnmanageVolume{ID: "log"}, fsm.VolumeHasHeldPoints)
-	l.do(keepHistory(time.Hour), fsm.UnmanageVolume{ID: "log"})
+	l.do(keepHistory(0), fsm.UnmanageVolume{ID: "log"})
 }
 
 func TestG27_KeptWritesThatTheTargetLacksStayInSight(t *testing.T) {
@@ -485,7 +491,7 @@ func TestAHistoryIsThinnedWithAge(t *testing.T) {
 	l.passes(8 * day)
 	l.takesPoint("h1", "default", "site-b", "site-c")
 	l.takesPoint("h2", "default", "site-b", "site-c")
-	equal(t, "points on hold", l.pointsOfDB(), held+" h2")
+	equal(t, "points on hold", l.pointsOfDB(), held+" h1 h2")
 }
 
 // BenchmarkAMonthOfPoints reports the size of the state with 10,000 instances of two disks, before the first point, after

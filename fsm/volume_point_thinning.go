@@ -10,6 +10,9 @@ import (
 // recentPoints is how many of the newest points a history keeps, whatever their distance.
 const recentPoints = 12
 
+// pointsPerPeriod bounds the points that a history keeps of one period in which the disks of its set have changed.
+const pointsPerPeriod = 6
+
 // pointSpacing returns the time between the points that a history keeps of an age. Each spacing is a multiple of
 // the one before, so a point that stays for long has been kept all along.
 func pointSpacing(age time.Duration) time.Duration {
@@ -26,7 +29,8 @@ func pointSpacing(age time.Duration) time.Duration {
 // HasSurplusPoints reports whether a [PointReport] would drop points of a history.
 func (s *State) HasSurplusPoints(h *PointHistory) bool { return len(s.neededPoints(h)) < len(h.Points) }
 
-// neededPoints returns the points of a history that stay. Without kept writes, that is fewer than 100.
+// neededPoints returns the points of a history that stay. Without kept writes and a hold, that is fewer than 100, unless
+// the set keeps changing its disks.
 func (s *State) neededPoints(h *PointHistory) (needed []Point) {
 	stays := make([]bool, len(h.Points))
 	s.markForFailovers(h, stays)
@@ -100,32 +104,70 @@ func (h *PointHistory) markBase(stays []bool) {
 	}
 }
 
-// markForHistory marks the points that the policy's history keeps: the recent ones, and the first of each
-// period of [pointSpacing].
+// markForHistory marks the points that the policy's history keeps: the pinned ones, the recent ones, and the first of
+// each period of [pointSpacing].
 func (s *State) markForHistory(h *PointHistory, stays []bool) {
 	policy := s.ClusterPoints(h.Cluster).Policy
 	now := s.RetentionClock()
 	var candidates []int
 	for i, p := range h.Points {
-		isYoung := policy.History > 0 && now-p.Clock <= policy.History+maxClockStep
-		if !p.Kept && !p.Transient && !p.IsUntaken() && (isYoung || policy.Hold) {
+		switch s.protectionOf(policy, &p) {
+		case ProtectedByHold:
+			stays[i] = true
+		case ProtectedByHistory:
 			candidates = append(candidates, i)
+		case Unprotected, ProtectedAsKept:
 		}
 	}
 
+	var periods [][]int
 	var last *Point
 	for n, i := range candidates {
 		p := &h.Points[i]
 		spacing := pointSpacing(now - p.Clock)
 		beginsPeriod := last == nil || p.Clock/spacing != last.Clock/spacing
-		if beginsPeriod || policy.Hold || len(candidates)-n <= recentPoints {
+		if beginsPeriod || len(candidates)-n <= recentPoints {
 			stays[i] = true
 			last = p
+			periods = append(periods, nil)
+		}
+		periods[len(periods)-1] = append(periods[len(periods)-1], i)
+	}
+	if s.has(protectsPoints) { //mutant:thinning-drops-a-disk
+		for _, period := range periods {
+			h.markOtherDisks(period, stays)
 		}
 	}
 
 	// The newest point tells when the next one is due, even if it does not join the history.
 	if newest := len(h.Points) - 1; newest >= 0 && policy.History > 0 && s.currentDisks(&h.Points[newest]) > 0 {
 		stays[newest] = true
+	}
+}
+
+// markOtherDisks marks further points of a period, until each of its disks has one. It prefers the points with most disks.
+func (h *PointHistory) markOtherDisks(period []int, stays []bool) {
+	if len(period) == 1 {
+		return
+	}
+	covered := map[string]bool{}
+	next := period[0]
+	for range pointsPerPeriod {
+		stays[next] = true
+		for _, d := range h.Points[next].Disks {
+			covered[d.VolumeID] = true
+		}
+
+		most := 0
+		for _, i := range period {
+			disks := h.Points[i].Disks
+			if len(disks) > most && slices.ContainsFunc(disks, func(d PointDisk) bool { return !covered[d.VolumeID] }) {
+				most = len(disks)
+				next = i
+			}
+		}
+		if most == 0 {
+			return
+		}
 	}
 }

@@ -127,7 +127,7 @@ type Volume struct {
 	// could not be read. See [State.PendingVolumes].
 	PendingAt string `cbor:"65,keyasint,omitempty" json:",omitempty" since:"6"`
 
-	Disk *InstanceDisk `cbor:"66,keyasint,omitempty" json:",omitempty" since:"6"` // with [RoleDisk], and only then
+	Disk *InstanceDisk `cbor:"66,keyasint,omitempty" json:",omitempty" since:"6"` // with [RoleDisk], and for a retained disk
 
 	Blocked DivergenceCauses `cbor:"-" json:",omitempty" since:"7"` // derived: why nothing may read it at its site, see volume_blocked.go
 }
@@ -290,6 +290,9 @@ func (s *State) indexVolume(v *Volume, r *record) {
 	switch {
 	case v.Retained():
 		s.retained.Set(v.expiryKey(), v.ID)
+		if v.Disk != nil {
+			s.retainedDisks.Set(tree.ChildKey(v.ClusterName(), v.ID), v.ID)
+		}
 	case v.Disk != nil:
 		s.disks.Set(v.diskKey(), v.ID)
 		add(s.disksIn, v.ClusterName(), 1)
@@ -361,8 +364,8 @@ func (s *State) removeVolume(v *Volume) {
 	s.internal.Delete(v.ID)
 	if v.Retained() {
 		s.retained.Delete(v.expiryKey())
-	}
-	if v.Disk != nil {
+		s.retainedDisks.Delete(tree.ChildKey(v.ClusterName(), v.ID))
+	} else if v.Disk != nil {
 		s.disks.Delete(v.diskKey())
 		add(s.disksIn, v.ClusterName(), -1)
 	}

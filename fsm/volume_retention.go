@@ -22,6 +22,9 @@ type VolumeRetention struct {
 
 	// ExpiresOnClock is the reading that the retention clock must have reached too, in case the date is wrong.
 	ExpiresOnClock time.Duration `cbor:"3,keyasint,omitempty" json:",omitempty" since:"6"`
+
+	// UsedKiB is one more than the space that its data take, or zero until a member has measured that.
+	UsedKiB int64 `cbor:"4,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // Retained reports whether a user has deleted the volume, and an operator can still recover it.
@@ -189,6 +192,10 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	v, err := s.editRetained(c.ID)
 	if err != nil {
 		return err
+	}
+
+	if v.Disk != nil {
+		return refuseField(ErrConflict, DiskNotUndeleted, "volume_id", v.ID, v.Disk.Owner.ID)
 	}
 
 	volumes := []string{v.ID}

@@ -8,7 +8,8 @@ import (
 // With [RetentionPolicy].WithinQuota, the retained volumes of a project take no more gigabytes than its
 // quota allows for live ones. A deletion that exceeds this limit purges the most recently created volumes,
 // and never one that was created before the deleted volume. So neither a pipeline's scratch volumes nor an
-// attacker's can displace a long-lived volume.
+// attacker's can displace a long-lived volume. Volumes with protected points do not count, because only an operator
+// may purge them.
 
 // limitRetained applies the limit after some volumes have been retained.
 func (s *State) limitRetained(deleted []string, m Meta) {
@@ -47,7 +48,7 @@ func (s *State) purgeBeyondQuota(deleted *Volume, volumeType string, m Meta) {
 
 	retained := slices.DeleteFunc(s.retainedVolumesOf(deleted.ProjectID), func(v Volume) bool {
 		isOtherType := volumeType != "" && v.VolumeType != volumeType
-		return isOtherType || v.busy() || s.hasExpired(&v, m.At)
+		return isOtherType || v.busy() || s.hasExpired(&v, m.At) || s.HasProtectedPoints(v.ID)
 	})
 	var total int64
 	for _, v := range retained {
@@ -57,7 +58,7 @@ func (s *State) purgeBeyondQuota(deleted *Volume, volumeType string, m Meta) {
 		if total <= limit || v.Index < deleted.Index { //mutant:scratch-volume-displaces-an-older-one
 			return
 		}
-		if v.Retention.ExpiresAt != 0 { // without an expiry, only an operator purges it
+		if v.Retention.ExpiresAt != 0 { // otherwise only an operator purges it early
 			total -= s.sizeWithSnapshots(&v)
 			s.purgeEarly(v.ID, m)
 		}
@@ -72,6 +73,7 @@ func (s *State) purgeEarly(id string, m Meta) {
 		s.delayChange(DelayedChange{Kind: ChangePurgeVolume, Subject: id}, m)
 		return
 	}
+	s.addOwnerNote(noteAbout(v, NotePurgedEarly), m)
 	s.setExpiry(v, m.At, m)
 }
 

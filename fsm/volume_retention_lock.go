@@ -138,13 +138,25 @@ func (s *State) makeChange(c *DelayedChange, n int, m Meta) error {
 	case ChangeUnfollowVolume:
 		s.unfollow(c.Subject)
 	case ChangePurgeVolume:
-		if v, err := s.editRetained(c.Subject); err == nil {
-			s.setExpiry(v, m.At, m) // the leader then plans the purge
-		}
+		s.makePurge(c, m)
 	case ChangePurgeBackup, ChangeForgetBackup:
 		return DeleteVolumeBackup{ID: c.Subject, Forget: c.Kind == ChangeForgetBackup}.destroy(s, n, m)
 	}
 	return nil
+}
+
+// makePurge ends the retention of a volume. The leader then plans the purge, unless points still protect the volume.
+func (s *State) makePurge(c *DelayedChange, m Meta) {
+	v, err := s.editRetained(c.Subject)
+	switch {
+	case err != nil:
+		return
+	case c.RequestedBy == "":
+		s.addOwnerNote(noteAbout(v, NotePurgedEarly), m)
+	case s.refusePurgingPoints(v.ID) == nil:
+		s.replaceInPoints(v.ID, "")
+	}
+	s.setExpiry(v, m.At, m)
 }
 
 // CancelDelayedChanges cancels every change that waits for the retention lock. Repeating it is harmless.

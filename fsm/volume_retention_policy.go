@@ -161,6 +161,10 @@ func (p RetentionPolicy) check() error {
 
 // retentionOf returns the times of a volume that is retained now.
 func (s *State) retentionOf(id string, m Meta) VolumeRetention {
+	if v, _ := s.stored(id); s.has(protectsPoints) && v.GroupID == "" && !s.policyRetains(id) { // only its points keep it
+		return VolumeRetention{DeletedAt: m.At, ExpiresAt: m.At}
+	}
+
 	policy := s.RetentionPolicy()
 	period := policy.Period
 	if v, _ := s.Volume(id); s.zoneChanged(&v) {
@@ -173,8 +177,12 @@ func (s *State) retentionOf(id string, m Meta) VolumeRetention {
 	return times
 }
 
-// shouldRetain reports whether the policy keeps a volume that is deleted now.
+// shouldRetain reports whether a volume that is deleted now stays: for the policy, or for its recovery points.
 func (s *State) shouldRetain(id string) bool {
+	return s.policyRetains(id) || s.HasProtectedPoints(id) //mutant:deletion-takes-the-history
+}
+
+func (s *State) policyRetains(id string) bool {
 	scope := s.RetentionPolicy().Scope
 	v, _ := s.Volume(id)
 	if scope == RetainNone || v.unmade() {

@@ -3,12 +3,16 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm/internal/tree"
 )
 
 // maxPurges bounds the expired volumes that a cluster deletes at once, so that users' operations need not wait.
 const maxPurges = 16
+
+// purgePostponement is when the leader looks again at an expired volume that has protected points.
+const purgePostponement = time.Hour
 
 // PurgeVolume deletes a retained volume and its snapshots from the storage, before the volume expires.
 // The retention lock delays that. Repeating the command while the deletion is under way is harmless.
@@ -23,20 +27,22 @@ func (c PurgeVolume) apply(s *State, m Meta) error {
 	if err != nil || v.busy() {
 		return err
 	}
-	if err := cmp.Or(s.checkPurge(v), s.RefuseUnconfirmed(v.ID)); err != nil {
+	if err := cmp.Or(s.checkPurge(v), s.RefuseUnconfirmed(v.ID), s.refusePurgingPoints(v.ID)); err != nil {
 		return err
 	}
-	if s.isRetentionLocked() && !s.hasExpired(v, m.At) { //mutant:locked-volume-purged
+	isEarly := !s.hasExpired(v, m.At) || s.HasProtectedPoints(v.ID)
+	if s.isRetentionLocked() && isEarly { //mutant:locked-volume-purged
 		s.delayChange(DelayedChange{Kind: ChangePurgeVolume, Subject: v.ID, RequestedBy: c.RequestedBy}, m)
 		return nil
 	}
+	s.replaceInPoints(v.ID, "")
 	s.setExpiry(v, m.At, m) // so the leader repeats a deletion that fails
 	s.beginPurge(v, 0, m)
 	return nil
 }
 
 // PurgeExpired deletes retained volumes whose retention period has ended. It skips a volume that was
-// undeleted since the leader looked.
+// undeleted since the leader looked, and extends the retention of one that has protected points.
 type PurgeExpired struct {
 	IDs []string `cbor:"1,keyasint"`
 }
@@ -44,10 +50,16 @@ type PurgeExpired struct {
 func (c PurgeExpired) apply(s *State, m Meta) error {
 	begun := 0
 	for _, id := range c.IDs {
-		if v, err := s.editRetained(id); err == nil && s.purgeIsDue(v, m.At) {
-			s.beginPurge(v, begun, m)
-			begun++
+		v, err := s.editRetained(id)
+		if err != nil || !s.purgeIsDue(v, m.At) {
+			continue
 		}
+		if s.HasProtectedPoints(id) { //mutant:expiry-takes-the-history
+			s.setExpiry(v, m.At.add(purgePostponement), m)
+		} else {
+			s.beginPurge(v, begun, m)
+		}
+		begun++
 	}
 	if begun == 0 {
 		return overtaken()
@@ -62,9 +74,17 @@ func (s *State) hasExpired(v *Volume, now Time) bool {
 	return v.Retention.expired(now) && v.Retention.ExpiresOnClock <= s.RetentionClock() //mutant:clock-jump-purges-a-volume
 }
 
-// ExpiryOf returns when a retained volume is expected to expire, or zero if only an operator purges it.
+// ExpiryOf returns when a retained volume is expected to expire, or zero if that is up to an operator.
 func (s *State) ExpiryOf(v *Volume, now Time) Time {
 	remaining := v.Retention.ExpiresOnClock - s.RetentionClock()
+	if s.HasProtectedPoints(v.ID) && !v.busy() {
+		last := s.ProtectedPointOf(v.ID)
+		if last.Protection > ProtectedByHistory || v.Retention.ExpiresAt == 0 {
+			return 0
+		}
+		remaining = max(remaining, last.Remaining)
+	}
+
 	if remaining <= 0 {
 		return v.Retention.ExpiresAt
 	}

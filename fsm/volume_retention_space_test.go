@@ -88,3 +88,16 @@ func TestG17_RetainedVolumesDoNotYieldToJournals(t *testing.T) {
 	isFullWithJournalsOf(5)
 	equal(t, "retained in a pool that is full without them", l.retainedAfter(time.Hour), "[db]")
 }
+
+func TestG17_AFullPoolPurgesOnlyVolumesThatFreeSpace(t *testing.T) {
+	t.Parallel()
+	l := withDeleted(t, 6, "full", "empty")
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Blocks: true}})
+	l.measures(5)
+	equal(t, "retained before the volumes are measured", l.retainedAfter(time.Hour), "[empty full]")
+
+	for _, v := range l.s.RetainedToMeasure(n1) {
+		l.do(fsm.MeasureRetained{Host: n1, ID: v.ID, DeletedAt: v.Retention.DeletedAt, Bytes: map[string]int64{"full": 2 << 30}[v.ID]})
+	}
+	equal(t, "retained afterwards", l.retainedAfter(time.Hour), "[empty]")
+}

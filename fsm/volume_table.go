@@ -11,21 +11,22 @@ import (
 )
 
 type volumeTable struct {
-	volumes      tree.Map[string, *record]
-	volumeOrder  tree.Map[uint64, string] // request index -> id, oldest first
-	byCluster    ordered[*record]         // the volumes again, by cluster and id
-	indexes      volumeIndexes
-	volumesIn    tree.Map[string, uint64]     // cluster -> number of volumes
-	disksIn      tree.Map[string, uint64]     // cluster -> how many of those are Nova's disks
-	boundVolumes tree.Map[string, struct{}]   // cluster/backend id/volume id of each volume that only one site stores
-	missed       tree.Map[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
-	adopting     tree.Map[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
-	renamed      tree.Map[string, string]     // name id/volume id -> volume id
-	internal     tree.Map[string, struct{}]   // the ids of the volumes with a role, except retained ones and disks
-	disks        tree.Map[string, string]     // instance/volume id -> volume id, for each volume with [RoleDisk]
-	retained     tree.Map[string, string]     // cluster/expiry/volume id -> volume id
-	allocated    tree.Map[string, Allocation] // by cluster/pool
-	growing      tree.Map[string, int64]      // volume id -> GiB by which it is being extended
+	volumes       tree.Map[string, *record]
+	volumeOrder   tree.Map[uint64, string] // request index -> id, oldest first
+	byCluster     ordered[*record]         // the volumes again, by cluster and id
+	indexes       volumeIndexes
+	volumesIn     tree.Map[string, uint64]     // cluster -> number of volumes
+	disksIn       tree.Map[string, uint64]     // cluster -> how many of those are Nova's disks
+	boundVolumes  tree.Map[string, struct{}]   // cluster/backend id/volume id of each volume that only one site stores
+	missed        tree.Map[string, string]     // cluster/volume id -> site, for each replicated volume that has missed a failover
+	adopting      tree.Map[string, string]     // volume id/adopter's id -> adopter's id; the adopter is the volume that takes over its file
+	renamed       tree.Map[string, string]     // name id/volume id -> volume id
+	internal      tree.Map[string, struct{}]   // the ids of the volumes with a role, except retained ones and disks
+	disks         tree.Map[string, string]     // instance/volume id -> volume id, for each volume with [RoleDisk]
+	retained      tree.Map[string, string]     // cluster/expiry/volume id -> volume id
+	retainedDisks tree.Map[string, string]     // cluster/volume id -> volume id, for those of them that were disks of Nova
+	allocated     tree.Map[string, Allocation] // by cluster/pool
+	growing       tree.Map[string, int64]      // volume id -> GiB by which it is being extended
 }
 
 // ordered is a tree of values that are their own keys. It is an interface for the same reason as [entries].
@@ -61,6 +62,7 @@ func (t *volumeTable) copyFrom(s *State) {
 	t.internal = tree.Copy(s.internal)
 	t.disks = tree.Copy(s.disks)
 	t.retained = tree.Copy(s.retained)
+	t.retainedDisks = tree.Copy(s.retainedDisks)
 	t.allocated = tree.Copy(s.allocated)
 	t.growing = tree.Copy(s.growing)
 }

@@ -37,6 +37,22 @@ func (c EndOperation) retryUnreplicated(s *State, op *Operation, cl *Cluster, m 
 	return true
 }
 
+// DefaultTypeIn returns the type for a project's volume that names only a zone. That is the default type, unless it is
+// the replicated copy of another and no cluster in the zone has a target. The volume then counts as unprotected.
+func (s *State) DefaultTypeIn(zone, project string, byDefault *VolumeType) VolumeType {
+	original, isCopy := s.originalOfType(byDefault.Name)
+	if zone == "" || !isCopy || original.Retained || !s.TypeOpenTo(&original, project) {
+		return *byDefault
+	}
+	for cl := range s.Clusters() {
+		isInZone := func(site string) bool { return s.Zone(cl.Name, site) == zone }
+		if len(s.Targets(cl.Name)) > 0 && slices.ContainsFunc(s.BackendIDs(cl.Name), isInZone) {
+			return *byDefault
+		}
+	}
+	return original
+}
+
 // originalOfType returns the type of which another is the replicated copy, while both are otherwise still alike.
 func (s *State) originalOfType(name string) (_ VolumeType, isCopy bool) {
 	replicated, _ := s.TypeNamed(name)

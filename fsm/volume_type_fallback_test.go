@@ -55,3 +55,15 @@ func TestAVolumeWithoutATypeIsUnreplicatedOnlyIfAFailedOverDriverCannotReplicate
 		equal(t, "after two failures", l.vol("w").Status, fsm.StatusError)
 	}
 }
+
+func TestAZoneWithoutReplicationKeepsItsDefaultType(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "ssd", Name: "ssd"}}, fsm.SetDeploymentDefault{TypeID: "ssd"}, fsm.ReplicateDefaultType{CopyID: "copy"},
+		fsm.RegisterService{Host: "edge@local", Node: "edge"},
+		fsm.ReportAbilities{Host: "edge@local", Abilities: fsm.Abilities{Zones: []fsm.KeyValue{{Key: "default", Value: "edge"}}}})
+	byDefault, _ := l.s.TypeNamed("ssd-replicated")
+	for zone, want := range map[string]string{"": "ssd-replicated", fsm.DefaultZone: "ssd-replicated", "edge": "ssd"} {
+		equal(t, "type in the zone "+zone, l.s.DefaultTypeIn(zone, "p", &byDefault).Name, want)
+	}
+}

@@ -16,9 +16,7 @@ func backups(b preflight.Backups, n Naming) Words {
 	site := n.SitePhrase(b.Site)
 	parts := []string{fmt.Sprintf("%d of %s would be out of reach without %s", b.Lost, Count(b.All, "backup"), site)}
 	for _, store := range b.Stores {
-		if store.Site == b.Site {
-			parts = append(parts, "store "+store.Name+" is at that site")
-		}
+		parts = append(parts, "store "+store.Name+" is at that site")
 	}
 
 	if b.Jobs > 0 {

@@ -26,6 +26,9 @@ func VolumeName(v *fsm.Volume) string {
 		return v.Name
 	}
 	owner := &v.Disk.Owner
+	if _, kind, _ := strings.Cut(v.Name, "_"); v.Retained() { // its name on the storage begins with another ID
+		return cmp.Or(owner.Name, owner.ID) + "_" + kind
+	}
 	return cmp.Or(owner.Name, owner.ID) + strings.TrimPrefix(v.Name, owner.ID)
 }
 

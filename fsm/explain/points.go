@@ -25,6 +25,9 @@ func PointGap(gap fsm.PointGap, site string, n Naming) string {
 	}[gap]
 }
 
+// HistoryGap says that the history of an instance has stopped.
+const HistoryGap = "no recovery point joins the history, so a restore to this time would give older data"
+
 // RollbackProblem says why the last try of a set's rollback has failed, or returns "".
 func RollbackProblem(set string, r *fsm.Rollback) string {
 	if len(r.Interrupted) > 0 {
@@ -62,6 +65,9 @@ func pointForecast(f preflight.PointForecast) Words {
 	if f.Partial > 0 {
 		parts = append(parts, fmt.Sprintf("%s %s a disk that the point lacks, which keeps its newest writes and will not match the others",
 			Count(f.Partial, "instance"), agree(f.Partial, "has", "have")))
+	}
+	if f.InGap > 0 {
+		parts = append(parts, fmt.Sprintf("%s %s a gap in the history at that time", Count(f.InGap, "instance"), agree(f.InGap, "has", "have")))
 	}
 	if f.NotEarlier > 0 {
 		parts = append(parts, fmt.Sprintf("%s %s no point from before %s, and %s with later data", Count(f.NotEarlier, "instance"),

@@ -439,9 +439,19 @@ var sentences = withJobs(map[fsm.Reason]string{
 		"to shorten the history, type: lockstep points set {1} --history DURATION",
 	fsm.PointInUse: "a rollback or a new volume needs the recovery point {value}; to see when that has ended, type: lockstep points list {1}",
 	fsm.VolumeHasKeptWrites: "that would delete writes of volume {value} which were kept when it returned to a recovery point; " +
-		"an operator can rescue them, and then type: lockstep points discard {1} {2}",
+		"an operator can rescue them, and then type: lockstep points discard {value} {1}",
 	fsm.VolumeHasHeldPoints: "that would delete the recovery points of volume {value}, which are locked or on hold; " +
 		"copy the volume instead, or ask an operator, who can type: lockstep points status {1}",
+	fsm.VolumeHasHistory: "that would delete the history of volume {value}, which an operator keeps; " +
+		"copy the volume instead, or ask an operator, who can type: lockstep points discard {value} --history",
+	fsm.HistoryHeld: "the history of {value} is locked or on hold; to see which, type: lockstep points status {1}",
+	fsm.HistoryNotAtTarget: "{value name} lacks {2} of the recovery points that must stay, and they would be lost; " +
+		"to see their progress, type: lockstep points status {1}",
+	fsm.NoEarlierPoint: "no instance of {1} has a recovery point from before that time at the target; " +
+		"omit --point to get the newest data, and then restore backups",
+	fsm.PointInGap: "that time is in a gap of the history of {1} instances, such as {2}, which would get much older data; " +
+		"choose another time from 'lockstep points list {2}', or pass --allow-gap",
+	fsm.DiskNotUndeleted:  "{value} was a disk of Nova, and only its recovery points are retained; type: lockstep points list {1}",
 	fsm.PointNeedsForce:   "only a forced failover can use recovery points, because a planned one loses no write",
 	fsm.RollbackUnderWay:  "{1} is still returning to the recovery point {value}; to see how far it is, type: lockstep points list {1}",
 	fsm.TooManyKeptPoints: "{1} has kept the writes from before {2} rollbacks; to give some up, type: lockstep points discard {1} POINT",

@@ -154,7 +154,7 @@ func BackupStatusOf(state *fsm.State, v *fsm.Volume) (status BackupStatus) {
 			hasRestorable = true
 			status.DataAt = b.DataAt
 		}
-		if b.Outlives(v.Site, stores) {
+		if b.Outlives(state.VolumeLocation(v), stores) {
 			status.OffSiteDataAt = b.DataAt
 			break
 		}

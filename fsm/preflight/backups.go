@@ -11,14 +11,14 @@ import (
 // Backups describes what the loss of the active site means for volume backups.
 type Backups struct {
 	Cluster, Site string
-	All           int        // usable backups of the deployment
-	Lost          int        // their store is at Site, or no member has it
-	Fallbacks     []Fallback // for the volumes that stay behind, as far as they have one
-	Rescued       []string   // volumes that stay behind, and that a rescue has created
-	Without       int        // volumes that stay behind, and have no reachable backup
-	Doubted       int        // fallbacks that are known to have a fault
-	Jobs          int        // unfinished jobs whose store is at Site
-	Stores        []fsm.BackupStore
+	All           int               // usable backups of the deployment
+	Lost          int               // their store is at Site, or no member has it
+	Fallbacks     []Fallback        // for the volumes that stay behind, as far as they have one
+	Rescued       []string          // volumes that stay behind, and that a rescue has created
+	Without       int               // volumes that stay behind, and have no reachable backup
+	Doubted       int               // fallbacks that are known to have a fault
+	Jobs          int               // unfinished jobs whose store is at Site
+	Stores        []fsm.BackupStore // those at Site
 }
 
 func (b Backups) warns() bool { return b.Lost+b.Without+b.Doubted+b.Jobs+len(b.Rescued) > 0 }
@@ -39,12 +39,13 @@ func (s subject) checkBackups() Finding {
 
 	found := Backups{Cluster: s.Cluster, Site: s.From}
 	finder := backupFinder{s.state, s.state.BackupStores()}
+	lost := s.state.LocationOf(s.Cluster, s.From)
 	for b := range s.state.StoredBackups() {
 		if !b.Usable() {
 			continue
 		}
 		found.All++
-		if !finder.outlives(b, s.From) {
+		if !b.Outlives(lost, finder.stores) {
 			found.Lost++
 		}
 	}
@@ -68,12 +69,12 @@ func (s subject) checkBackups() Finding {
 
 	for op := range s.state.Jobs() {
 		b, hasBackup := s.state.VolumeBackup(op.Job.BackupID)
-		if hasBackup && op.Cluster == s.Cluster && !finder.outlives(&b, s.From) {
+		if hasBackup && op.Cluster == s.Cluster && !b.Outlives(lost, finder.stores) {
 			found.Jobs++
 		}
 	}
 
-	found.Stores = finder.stores
+	found.Stores = slices.DeleteFunc(finder.stores, func(store fsm.BackupStore) bool { return !lost.MayBe(store.Site) })
 	return found
 }
 

@@ -284,6 +284,11 @@ func (c *Cover) exposure(v *fsm.Volume, to *coverTarget) Exposure {
 		e.Cause = cmp.Or(e.Cause, ReplicasMissing)
 	}
 
+	// A failover would block the volume until its replica is confirmed to have its last transfer, restore or revert (G26).
+	if _, diverges := c.state.Divergence(v.ID, to.ID); diverges && e.Cause == "" { //mutant:unconfirmed-replica-counts-as-protected
+		e.Cause = Unsynced
+	}
+
 	if e.Cause == NotReprotected || e.Cause == ReplicaFaulty || e.Cause == ReplicaDiffers {
 		e.RecoveryPoint = time.Time{} // whatever the driver has measured, the replica cannot be trusted
 	}

@@ -105,6 +105,7 @@ func presumeReach(r Request, active, target Site) error {
 type Loss struct {
 	Writes       time.Duration // negative if unknown
 	At           time.Time     // when Writes was measured
+	Newest       time.Duration // like Writes if no disk returned to a recovery point; 0 if that is the same, or unknown
 	SourceLost   bool          // Writes ends at the last contact; a site that is only cut off takes more
 	Unreplicated int           // as in [Volumes]
 	Uncopied     int           // as in [Volumes], but 0 while the target keeps catching up
@@ -120,6 +121,9 @@ func (o Outlook) Loss() Loss {
 	excluded := o.forced.excludedReplicas()
 	loss := Loss{SourceLost: replication.SourceLost, Excluded: len(excluded.Named) + excluded.Unnamed}
 	loss.Writes, loss.At = replication.Lacks()
+	if newest, _ := o.forced.newestReplication().Lacks(); newest >= 0 && newest < loss.Writes {
+		loss.Newest = max(newest, time.Millisecond)
+	}
 	loss.Newer, _ = o.forced.newerSite()
 	if !replication.stalled() {
 		loss.Unreplicated = o.forced.countLeftBehind()

@@ -82,6 +82,21 @@ func JudgeSet(state *fsm.State, set *fsm.PointSet, target string, now time.Time)
 	return c
 }
 
+// HasHistoryGap reports whether the history of a set has stopped, or has never begun.
+func HasHistoryGap(state *fsm.State, set *fsm.PointSet, now time.Time) bool {
+	if state.ClusterPoints(set.Cluster).Policy.History == 0 || len(set.Volumes) > fsm.MaxPointDisks {
+		return false
+	}
+	h := state.PointHistory(set.Cluster, set.ID)
+	if state.RetentionClock() < h.PausedUntil { // an operator has asked for that
+		return false
+	}
+	if gap, hasPoint := state.GapAfter(set.Cluster, h.Points); hasPoint {
+		return now.After(gap.From.Time())
+	}
+	return now.Sub(awaitedSince(state, set, &h, set.Site).Time()) > firstPointWait(state, set.Cluster)
+}
+
 // firstPointWait adds to the grace the time that the rate needs if all sets wait at once.
 func firstPointWait(state *fsm.State, cluster string) time.Duration {
 	return firstPointGrace + state.ClusterPoints(cluster).Policy.ShortestInterval(state.PointPaceOf(cluster, nil).Snapshots)
@@ -121,6 +136,7 @@ type PointForecast struct {
 	Returning  int // have a point to return to
 	NotEarlier int // lack a point from before the requested time
 	Partial    int // return to a point that lacks one of their disks
+	InGap      int // have only much older data for the requested time
 
 	// Loss is the span of writes that the failover loses, and NewestLoss that if no disk returned to a point.
 	// Each is negative if it is unknown.
@@ -130,7 +146,7 @@ type PointForecast struct {
 }
 
 func (f PointForecast) warns() bool {
-	return f.NotEarlier > 0 || f.Overdue || (f.Partial > 0 && f.Moment.Before != 0)
+	return f.NotEarlier+f.InGap > 0 || f.Overdue || (f.Partial > 0 && f.Moment.Before != 0)
 }
 
 func (f PointForecast) fingerprint() string { return strconv.FormatBool(f.Moment.Before != 0) }
@@ -175,6 +191,9 @@ func (s subject) forecastPoints() PointForecast {
 		found.Returning++
 		if cover.Gap == fsm.GapPartial {
 			found.Partial++
+		}
+		if cover.InGap {
+			found.InGap++
 		}
 	}
 

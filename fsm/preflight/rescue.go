@@ -123,13 +123,9 @@ type backupFinder struct {
 	stores []fsm.BackupStore
 }
 
-func (r backupFinder) outlives(b *fsm.VolumeBackup, site string) bool {
-	return b.Outlives(site, r.stores)
-}
-
 // checkReach rejects a candidate that is of no use even if it is undamaged.
 func (r backupFinder) checkReach(f *Fallback, b *fsm.VolumeBackup) error {
-	if !r.outlives(b, f.LostSite) {
+	if !b.Outlives(f.LostLocation(r.state), r.stores) {
 		return errors.New("the backup's store is at the lost site, or is not configured")
 	}
 	return f.CheckOwner(r.state, b)
@@ -230,4 +226,9 @@ func lastSwitch(state *fsm.State, v *fsm.Volume) fsm.Failover {
 		}
 	}
 	return fsm.Failover{}
+}
+
+// LostLocation returns the place whose stores cannot help.
+func (f *Fallback) LostLocation(state *fsm.State) fsm.Location {
+	return state.LocationOf(f.Volume.ClusterName(), f.LostSite)
 }

@@ -1,0 +1,95 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"time"
+)
+
+// A planned failover waits until its target has the protected points. It cannot wait for the newest ones too, because a
+// busy cluster always has some on their way. The driver copies those with the last writes.
+
+const (
+	// inFlightFor is for how long a point or a retained disk counts as being on its way.
+	inFlightFor = 10 * time.Minute
+
+	// maxAwaited bounds the work of counting.
+	maxAwaited = 10_000
+)
+
+// Awaited is what a planned failover waits for.
+type Awaited struct {
+	Count      int    // of points and retained disks, up to 10,000
+	Set, Point string // one of them
+}
+
+// AwaitedAt returns what a planned failover of a cluster, or of one of its groups, to a site must wait for.
+func (s *State) AwaitedAt(cluster, group, target string) (all Awaited) {
+	for set, point := range s.awaitedCopies(cluster, group, target) {
+		all = Awaited{Count: all.Count + 1, Set: set, Point: point}
+		if all.Count == maxAwaited {
+			break
+		}
+	}
+	return all
+}
+
+// awaitedCopies yields sets and points. A retained disk counts as its last point.
+func (s *State) awaitedCopies(cluster, group, target string) iter.Seq2[string, string] {
+	return func(yield func(set, point string) bool) {
+		policy := s.ClusterPoints(cluster).Policy
+		for h := range s.PointHistories(cluster) {
+			for _, p := range s.overduePoints(&h, policy, target) {
+				if s.movesWith(&p, group, target) && !yield(h.Set, p.ID) {
+					return
+				}
+			}
+		}
+
+		for v := range s.RetainedDisks(cluster) {
+			lacksReplica := v.Follows() && v.Site != target && v.Status == StatusAvailable && !v.hasDiskReplica()
+			if group != "" || !lacksReplica {
+				continue
+			}
+			last := s.ProtectedPointOf(v.ID)
+			isOverdue := last.Protection == ProtectedAsKept || policy.History-last.Remaining > inFlightFor
+			if last.Protection != Unprotected && isOverdue && !yield(last.Set, last.ID) {
+				return
+			}
+		}
+	}
+}
+
+// overduePoints returns the protected points of a history that a site lacks, and that are not just on their way.
+func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string) (overdue []Point) {
+	lastArrived := -1
+	for i, p := range h.Points {
+		if p.UsableAt(target) && !p.Kept {
+			lastArrived = i
+		}
+	}
+
+	// Points replicate in order. So the first current one after the last arrival is on its way, and all later ones are.
+	isOnItsWay := false
+	for i, p := range h.Points {
+		if p.UsableAt(target) || p.Unfit || s.protectionOf(policy, &p) == Unprotected {
+			continue
+		}
+		isOnItsWay = isOnItsWay || (i > lastArrived && s.isCurrentPoint(&p))
+		isRecent := s.RetentionClock()-p.Clock <= inFlightFor
+		if p.Kept || (!isOnItsWay && !isRecent) {
+			overdue = append(overdue, p)
+		}
+	}
+	return overdue
+}
+
+// movesWith reports whether the volumes of a point have it at their own site, and would all switch to another.
+func (s *State) movesWith(p *Point, group, target string) bool {
+	stored := s.StoredVolumes(p)
+	staysBehind := func(v Volume) bool {
+		isOutside := group != "" && v.ReplicaGroup != group
+		return isOutside || !v.Follows() || v.Site == target || !p.UsableAt(v.Site)
+	}
+	return len(stored) > 0 && !slices.ContainsFunc(stored, staysBehind)
+}
