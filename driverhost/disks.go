@@ -39,6 +39,16 @@ type DiskReplicator interface {
 	RemoveResizeSnapshot(ctx context.Context, req DisksRequest) (DisksResult, error)
 }
 
+// DiskRetainer is a [DiskReplicator] and [PointKeeper] that can keep the recovery points of a disk which Nova has deleted.
+type DiskRetainer interface {
+	// RetainDisk finds the data that a named disk had at any of req.Points, and returns the disk that has them. That is
+	// the named one, unless Nova has deleted or replaced it. With req.RetainAs, the driver then recovers the deleted disk
+	// with its points, as a disk of that instance, whose name begins with that ID. Otherwise it returns none.
+	//
+	// The agent passes a recovered disk to ReplicateDisks, and to DeleteVolume once its last point has expired.
+	RetainDisk(ctx context.Context, req DisksRequest) (DisksResult, error)
+}
+
 // DisksRequest are the parameters of the calls of a [DiskReplicator].
 type DisksRequest struct {
 	Token    Token
@@ -53,6 +63,9 @@ type DisksRequest struct {
 
 	// TargetFollows says that the other site needs no resync, so the driver may check and change it.
 	TargetFollows bool
+
+	Points   []string // for RetainDisk: IDs of recovery points
+	RetainAs string   // for RetainDisk: a UUID that no instance has
 }
 
 // DisksResult is the answer of a [DiskReplicator].

@@ -94,6 +94,9 @@ func (p *promotion) handOver(ctx context.Context) error {
 	if err == nil {
 		err = p.checkReplicas()
 	}
+	if err == nil {
+		err = p.copyPoints(ctx) //mutant:switchover-drops-the-last-points
+	}
 	if err == nil || ctx.Err() != nil {
 		return errors.Join(err, ctx.Err())
 	}

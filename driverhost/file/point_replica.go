@@ -269,3 +269,23 @@ func (d *Driver) pointFault(dst pointStore) error {
 	}
 	return nil
 }
+
+// copyPoints brings the target of a planned failover the points that it still lacks. The old site drops those once it follows.
+func (p *promotion) copyPoints(ctx context.Context) error {
+	from, errState := p.from.state()
+	volumes, errList := p.from.volumesWithPoints()
+	if err := errors.Join(errState, errList); err != nil {
+		return err
+	}
+	from.Token = p.req.Token
+
+	for _, volume := range volumes {
+		err := storePair{src: pointStore{p.from, volume}, dst: pointStore{p.target, volume}, from: from}.sync(ctx)
+		isBeyondRepair := errors.Is(err, errMap) || errors.Is(err, errPointDamaged)
+		if err != nil && !isBeyondRepair {
+			return fmt.Errorf("copy the recovery points of %s: %w", volume, err)
+		}
+		driverhost.ReportProgress(ctx)
+	}
+	return nil
+}

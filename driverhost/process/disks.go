@@ -51,6 +51,17 @@ func (r *remote) RemoveResizeSnapshot(ctx context.Context, req driverhost.DisksR
 	return disksResultOf(out), err
 }
 
+// RetainDisk implements [driverhost.DiskRetainer].
+func (r *remote) RetainDisk(ctx context.Context, req driverhost.DisksRequest) (driverhost.DisksResult, error) {
+	out, err := r.driver.RetainDisk(ctx, disksRequestToWire(req))
+	return disksResultOf(out), err
+}
+
+// RetainDisk implements [driverpb.DisksServer].
+func (s *server) RetainDisk(ctx context.Context, req *driverpb.DisksRequest) (*driverpb.DisksResponse, error) {
+	return disksResultToWire(optional(ctx, s.driver, driverhost.DiskRetainer.RetainDisk, disksRequestOf(req))), nil
+}
+
 // ListDisks implements [driverpb.DisksServer].
 func (s *server) ListDisks(ctx context.Context, req *driverpb.DisksRequest) (*driverpb.DisksResponse, error) {
 	return disksResultToWire(optional(ctx, s.driver, driverhost.DiskReplicator.ListDisks, disksRequestOf(req))), nil
@@ -90,6 +101,7 @@ func disksRequestToWire(req driverhost.DisksRequest) *driverpb.DisksRequest {
 	return &driverpb.DisksRequest{
 		Call: callWith(req.Token), Instance: utf8Of(req.Instance), Names: each(req.Names, utf8Of),
 		Label: utf8Of(req.Label), Rollback: utf8Of(req.Rollback), TargetFollows: req.TargetFollows,
+		Points: each(req.Points, utf8Of), RetainAs: utf8Of(req.RetainAs),
 	}
 }
 
@@ -97,6 +109,7 @@ func disksRequestOf(req *driverpb.DisksRequest) driverhost.DisksRequest {
 	return driverhost.DisksRequest{
 		Token: tokenIn(req), Instance: req.GetInstance(), Names: req.GetNames(),
 		Label: req.GetLabel(), Rollback: req.GetRollback(), TargetFollows: req.GetTargetFollows(),
+		Points: req.GetPoints(), RetainAs: req.GetRetainAs(),
 	}
 }
 

@@ -261,7 +261,7 @@ func (b *busyLab) isPrimary(site string, v *trackedVolume) (bool, error) {
 // switchSites fails over to the standby site with a single request, which must succeed.
 func (b *busyLab) switchSites(mode string) client.Failover {
 	b.Helper()
-	request := client.FailoverRequest{Cluster: clusterName, BackendID: b.standby, Mode: mode, Reason: "test"}
+	request := client.FailoverRequest{Cluster: clusterName, BackendID: b.standby, Mode: mode, AllowWorkingSite: true, Reason: "test"}
 	f, err := b.api.RequestFailover(b.Context(), request, "")
 	b.check(err)
 

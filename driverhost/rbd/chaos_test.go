@@ -190,7 +190,7 @@ func (n *nodes) failOverWith(site string, broken fault) (f client.Failover) {
 	defer func() { end() }()
 	begin, begun := time.Now(), false
 	for f.Phase != client.PhaseDone {
-		asked, err := n.api.RequestFailover(n.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: client.Forced, Reason: broken.name}, "")
+		asked, err := n.api.RequestFailover(n.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: client.Forced, AllowWorkingSite: true, Reason: broken.name}, "")
 		if err != nil {
 			n.Fatal(err)
 		}

@@ -65,10 +65,11 @@ func (c *diskCleanup) dropLeftSnapshots(ctx context.Context, p *pool) error {
 			return err
 		}
 
-		// Nova may have deleted the disk by mistake, so kept writes stay for as long as the disk must.
+		// The points stay for as long as the disk must, so that the agent can still retain it.
+		mustStay := time.Now().Before(entry.DefermentEndTime) || time.Since(entry.DeletionTime) < shortestTrashExpiry
 		keeps := false
 		err := p.dropSnapshotsByID(entry.Id, func(s rbd.SnapInfo) bool {
-			if isKept(s.Name) && time.Now().Before(entry.DefermentEndTime) {
+			if isPoint(s) && mustStay {
 				keeps = true
 				return false
 			}

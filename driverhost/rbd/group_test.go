@@ -168,7 +168,7 @@ func (n *nodes) createIn(group string, count int) (all []driverhost.Volume) {
 
 func (n *nodes) requestGroup(group, site, mode string) client.Failover {
 	n.Helper()
-	return n.follow(client.FailoverRequest{Cluster: clusterName, Group: group, BackendID: site, Mode: mode, Reason: "test"})
+	return n.follow(client.FailoverRequest{Cluster: clusterName, Group: group, BackendID: site, Mode: mode, AllowWorkingSite: true, Reason: "test"})
 }
 
 // moveGroup fails over a group, and checks that its backend stays at the primary.

@@ -192,7 +192,7 @@ func (n *nodes) switchOver(site string) {
 // requestFailover requests a failover, and returns it when it has ended.
 func (n *nodes) requestFailover(site, mode string) client.Failover {
 	n.Helper()
-	return n.follow(client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: mode, Reason: "test"})
+	return n.follow(client.FailoverRequest{Cluster: clusterName, BackendID: site, Mode: mode, AllowWorkingSite: true, Reason: "test"})
 }
 
 func (n *nodes) follow(req client.FailoverRequest) client.Failover {

@@ -429,6 +429,7 @@ func TestPointsAreHiddenAndGoWithTheirDisks(t *testing.T) {
 			p.Errorf("unreplicated images have the points %q", left)
 		}
 		p.must(ceph.RemoveImage(p.a, released.Name))
+		p.prune(nil) // the trash would keep them for an hour
 		p.deleteInstance()
 		p.prune(nil)
 

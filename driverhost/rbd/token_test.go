@@ -100,7 +100,7 @@ func storageAhead(t *testing.T, driver program) {
 	if _, err := n.api.CreateVolume(t.Context(), client.VolumeRequest{Name: "late", Size: 1, VolumeType: "replicated"}); err == nil {
 		t.Error("a volume was created although the storage is ahead of the log")
 	}
-	_, err := n.api.RequestFailover(t.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: target, Mode: client.Forced}, "")
+	_, err := n.api.RequestFailover(t.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: target, Mode: client.Forced, AllowWorkingSite: true}, "")
 	if refusal, ok := errors.AsType[*client.Error](err); !ok || refusal.Code != "storage_ahead" {
 		t.Errorf("got %v, want a refusal because the storage is ahead of the log", err)
 	}

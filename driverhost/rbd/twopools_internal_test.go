@@ -13,7 +13,7 @@ import (
 
 // onlyForVolumes are the methods that twoPools inherits from the driver of the volumes, because no disk of Nova's reaches them.
 const onlyForVolumes = `
-	About ChangedExtents CloneImage CloseBlocks CreateSnapshot CreateVolume CreateVolumeFrom DeleteSnapshot DeleteVolume
+	About ChangedExtents CloneImage CloseBlocks CreateSnapshot CreateVolume CreateVolumeFrom DeleteSnapshot
 	ExtendVolume Extents FlushBlocks Inherit InitializeConnection ManageSnapshot ManageVolume ManageableSnapshots
 	ManageableVolumes OpenBlocks PublishBlocks ReadBlocks ReadImage RecordOwner RetypeVolume RevertVolume
 	TerminateConnection UnmanageSnapshot UnmanageVolume WriteBlocks WriteImage ZeroBlocks`

@@ -180,11 +180,14 @@ func (f *pointFailover) count(s *fsm.State, sets []fsm.PointSet, plans []setPlan
 
 // begin commits the new rollbacks. From then on, every attempt ends on their points.
 func (f *pointFailover) begin(ctx context.Context, plans []setPlan) error {
+	replicatedAt := f.replicatedAt()
 	var rollbacks []fsm.SetRollback
 	for _, plan := range plans {
 		if plan.verdict == setReturns && len(plan.volumes) > 0 {
-			keepAs := driverhost.KeptPrefix + uuid.NewString()
-			rollbacks = append(rollbacks, fsm.SetRollback{Set: plan.cover.History, Point: plan.cover.Point.ID, KeepAs: keepAs, Volumes: plan.volumes})
+			rollbacks = append(rollbacks, fsm.SetRollback{
+				Set: plan.cover.History, Point: plan.cover.Point.ID, KeepAs: driverhost.KeptPrefix + uuid.NewString(),
+				Volumes: plan.volumes, ReplicatedAt: replicatedAt(plan.volumes),
+			})
 		}
 	}
 
@@ -192,6 +195,26 @@ func (f *pointFailover) begin(ctx context.Context, plans []setPlan) error {
 	return reportChunks(ctx, f.member, rollbacks, func(part []fsm.SetRollback) fsm.Command {
 		return fsm.BeginRollbacks{Failover: task.Failover, Attempt: task.Attempt, ClaimIndex: f.attempt.claimIndex, Rollbacks: part}
 	})
+}
+
+// replicatedAt returns a function for [fsm.SetRollback].ReplicatedAt.
+func (f *pointFailover) replicatedAt() func(volumes []string) fsm.Time {
+	s := f.cfg.State.Applied()
+	report := f.attempt.lastReport(s)
+	if report.Lag < 0 || s.Supports(fsm.BeginRollbacks{Rollbacks: []fsm.SetRollback{{ReplicatedAt: 1}}}) != nil {
+		return func([]string) fsm.Time { return 0 }
+	}
+	lookup := report.Lookup()
+	return func(volumes []string) fsm.Time {
+		hasProblem := func(id string) bool {
+			replica, _ := lookup(id)
+			return replica.Problem != ""
+		}
+		if slices.ContainsFunc(volumes, hasProblem) {
+			return 0
+		}
+		return fsm.TimeOf(report.At.Add(-report.Lag))
+	}
 }
 
 // countRollbacks counts all rollbacks that the log has for the promoted volumes.

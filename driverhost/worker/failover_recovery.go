@@ -25,14 +25,9 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 		recovery.Points = out.points.FailoverPoints
 	}
 
-	// The last contact describes the volumes at the cluster's active site, not a group at another site.
-	report := &preflight.ReplicaReport{Lag: -1}
-	cl, _ := s.Cluster(a.task.Cluster)
-	if a.contact != nil && a.task.From == cl.ActiveBackendID && a.contact.Replicas[a.task.Target] != nil {
-		report = a.contact.Replicas[a.task.Target].NewestWrites()
-	}
-
 	// List late and faulty volumes as exceptions. The recovery point covers all other volumes.
+	report := a.lastReport(s)
+	cl, _ := s.Cluster(a.task.Cluster)
 	lag := report.Lag
 	causes := map[string]fsm.RecoveryCause{}
 	late, othersLag := report.LateVolumes(cl.Promise.MaxLoss)
@@ -49,8 +44,11 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 	if lag >= 0 {
 		recovery.MeasuredAt = fsm.TimeOf(report.At)
 		recovery.RecoveryPoint = fsm.TimeOf(report.At.Add(-lag))
-		if oldest := out.points.oldestUsualAt; oldest != 0 {
-			recovery.RecoveryPoint = min(recovery.RecoveryPoint, oldest)
+		if oldest := out.points.oldestUsualAt; oldest != 0 && oldest < recovery.RecoveryPoint {
+			if o.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{ReplicatedAt: 1}}) {
+				recovery.ReplicatedAt = recovery.RecoveryPoint
+			}
+			recovery.RecoveryPoint = oldest
 		}
 	}
 
@@ -63,6 +61,16 @@ func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fs
 		return nil
 	}
 	return recovery
+}
+
+// lastReport returns the last measurement of the replicas at the target, without regard to recovery points. That
+// describes the volumes at the cluster's active site, not a group at another site.
+func (a claimedAttempt) lastReport(s *fsm.State) *preflight.ReplicaReport {
+	cl, _ := s.Cluster(a.task.Cluster)
+	if a.contact == nil || a.task.From != cl.ActiveBackendID || a.contact.Replicas[a.task.Target] == nil {
+		return &preflight.ReplicaReport{Lag: -1}
+	}
+	return a.contact.Replicas[a.task.Target].NewestWrites()
 }
 
 // recoveryExceptions returns the promoted volumes that the lag of a report does not cover, and those that

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,6 +27,7 @@ type pointChecker struct {
 	awaited  map[pointAtSite]*awaitedPoint
 	checks   backgroundCalls[checkResult]
 	checking map[setAtSite]bool
+	retryAt  map[setAtSite]time.Time // after an error, which the set's other points would get too
 
 	// From the last plan.
 	queue       []*awaitedPoint // the one that has been due for longest comes first
@@ -56,7 +58,7 @@ type checkResult struct {
 }
 
 func newPointChecker(session *pointSession) *pointChecker {
-	c := &pointChecker{pointSession: session, checking: map[setAtSite]bool{}}
+	c := &pointChecker{pointSession: session, checking: map[setAtSite]bool{}, retryAt: map[setAtSite]time.Time{}}
 	c.checks.owner = &session.goroutines
 	return c
 }
@@ -66,6 +68,7 @@ func (c *pointChecker) plan(s *fsm.State) {
 	earlier := c.awaited
 	c.awaited = map[pointAtSite]*awaitedPoint{}
 	c.queue = nil
+	maps.DeleteFunc(c.retryAt, func(_ setAtSite, at time.Time) bool { return !time.Now().Before(at) })
 	targets := s.PointTargets(c.cluster, "")
 	for h := range s.PointHistories(c.cluster) {
 		for _, target := range targets {
@@ -105,7 +108,8 @@ func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target strin
 		c.awaited[key] = awaited
 
 		// Every awaited point is recorded, but only the newest one that is due is checked.
-		if next != nil || c.checking[awaited.setAtSite] || awaited.hopeless || now.Before(awaited.dueAt) {
+		isSetBusy := c.checking[awaited.setAtSite] || !c.retryAt[awaited.setAtSite].IsZero()
+		if next != nil || isSetBusy || awaited.hopeless || now.Before(awaited.dueAt) {
 			continue
 		}
 		if req, ok := checkRequest(s, &p, target); ok {
@@ -168,6 +172,7 @@ func (c *pointChecker) finishChecks(ctx context.Context) error {
 		switch {
 		case errors.Is(o.err, errNotAdmitted):
 		case o.err != nil:
+			c.retryAt[p.setAtSite] = p.dueAt
 			failure = fmt.Errorf("check a recovery point at %s: %w", p.request.Target, o.err)
 		case o.Problem != "":
 			report.Problem = sanitizeText(o.Problem)

@@ -210,9 +210,8 @@ func (t *pointTaker) duePoints(s *fsm.State, sets []fsm.PointSet) (all []duePoin
 		if progress.isBusy || now.Before(progress.retryAt) {
 			continue
 		}
-		volumes := volumesForPoint(s, &set, replicas)
-		wait, ok := s.PointDueIn(&set, volumes, interval, fsm.TimeOf(now))
-		if !ok || wait > 0 || len(volumes) == 0 {
+		volumes, wait := s.NextPoint(&set, replicatingVolumes(s, &set, replicas), interval, fsm.TimeOf(now))
+		if wait > 0 || len(volumes) == 0 {
 			continue
 		}
 
@@ -226,20 +225,15 @@ func (t *pointTaker) duePoints(s *fsm.State, sets []fsm.PointSet) (all []duePoin
 	return all
 }
 
-// volumesForPoint returns the volumes of a set that get its next point, or none if that would be of no use. A replica
-// that is broken, or still in its first copy, would keep the point of the others from becoming usable.
-func volumesForPoint(s *fsm.State, set *fsm.PointSet, replicas recoveryPoints) (volumes []string) {
-	keepsHistory := s.ClusterPoints(set.Cluster).Policy.History > 0
+// replicatingVolumes returns the volumes of a set whose point would reach a target. A replica that is broken, or still
+// in its first copy, would keep the point of the others from becoming usable.
+func replicatingVolumes(s *fsm.State, set *fsm.PointSet, replicas recoveryPoints) (volumes []string) {
 	targets := s.PointTargets(set.Cluster, set.Site)
 	for _, id := range set.Volumes {
 		v, _ := s.Volume(id)
-		replicates := slices.ContainsFunc(targets, func(target string) bool { return !replicas.ofVolume(s, &v, target).IsZero() })
-		if v.CanTakePoint() && (replicates || (keepsHistory && len(targets) == 0)) {
+		if slices.ContainsFunc(targets, func(target string) bool { return !replicas.ofVolume(s, &v, target).IsZero() }) {
 			volumes = append(volumes, id)
 		}
-	}
-	if len(volumes) < 2 && !keepsHistory {
-		return nil
 	}
 	return volumes
 }

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -67,6 +68,17 @@ func (c ClusterDisks) QuarantineDisks(ctx context.Context, req driverhost.DisksR
 // RemoveResizeSnapshot implements [driverhost.DiskReplicator].
 func (c ClusterDisks) RemoveResizeSnapshot(ctx context.Context, req driverhost.DisksRequest) (driverhost.DisksResult, error) {
 	return c.query(ctx, req, driverhost.DiskReplicator.RemoveResizeSnapshot)
+}
+
+// RetainDisk implements [driverhost.DiskRetainer].
+func (c ClusterDisks) RetainDisk(ctx context.Context, req driverhost.DisksRequest) (driverhost.DisksResult, error) {
+	return c.query(ctx, req, func(driver driverhost.DiskReplicator, ctx context.Context, req driverhost.DisksRequest) (driverhost.DisksResult, error) {
+		retainer, ok := driver.(driverhost.DiskRetainer)
+		if !ok {
+			return driverhost.DisksResult{}, errors.ErrUnsupported
+		}
+		return retainer.RetainDisk(ctx, req)
+	})
 }
 
 // diskMethod is a method of [driverhost.DiskReplicator].

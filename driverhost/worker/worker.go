@@ -346,6 +346,7 @@ func (w *worker) serveDriver(ctx context.Context, driver driverhost.Process) err
 	wg.Go(func() { verifier.run(ctx) })
 	wg.Go(func() { confirmer.run(ctx) })
 	wg.Go(func() { points.run(ctx, driver) })
+	wg.Go(func() { w.measureRetained(ctx, driver) })
 	wg.Go(func() { (&rollbackSharer{member: w.member, status: w.status}).run(ctx, driver) })
 	wg.Go(func() { w.importChecker.run(ctx, driver) })
 	wg.Go(func() { w.requests.run(ctx, driver) })

@@ -1816,6 +1816,8 @@ type DisksRequest struct {
 	Label         string                 `protobuf:"bytes,4,opt,name=label,proto3" json:"label,omitempty"`                                       // for ReplicateDisks: a replica that has it also has all earlier writes
 	Rollback      string                 `protobuf:"bytes,5,opt,name=rollback,proto3" json:"rollback,omitempty"`                                 // for ReplicateDisks: changes whenever Nova has rolled the root disk back
 	TargetFollows bool                   `protobuf:"varint,6,opt,name=target_follows,json=targetFollows,proto3" json:"target_follows,omitempty"` // the other site needs no resync, so the driver may check and change it
+	Points        []string               `protobuf:"bytes,7,rep,name=points,proto3" json:"points,omitempty"`                                     // for RetainDisk
+	RetainAs      string                 `protobuf:"bytes,8,opt,name=retain_as,json=retainAs,proto3" json:"retain_as,omitempty"`                 // for RetainDisk: the instance under whose UUID to recover the disk; empty: do not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1890,6 +1892,20 @@ func (x *DisksRequest) GetTargetFollows() bool {
 		return x.TargetFollows
 	}
 	return false
+}
+
+func (x *DisksRequest) GetPoints() []string {
+	if x != nil {
+		return x.Points
+	}
+	return nil
+}
+
+func (x *DisksRequest) GetRetainAs() string {
+	if x != nil {
+		return x.RetainAs
+	}
+	return ""
 }
 
 type DisksResponse struct {
@@ -9366,14 +9382,16 @@ const file_driver_proto_rawDesc = "" +
 	"\aproblem\x18\a \x01(\tR\aproblem\"o\n" +
 	"\x14ConnectDrillResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12 \n" +
-	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xc7\x01\n" +
+	"\vconnections\x18\x02 \x03(\fR\vconnections\"\xfc\x01\n" +
 	"\fDisksRequest\x12,\n" +
 	"\x04call\x18\x01 \x01(\v2\x18.lockstep.driver.v1.CallR\x04call\x12\x1a\n" +
 	"\binstance\x18\x02 \x01(\tR\binstance\x12\x14\n" +
 	"\x05names\x18\x03 \x03(\tR\x05names\x12\x14\n" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1a\n" +
 	"\brollback\x18\x05 \x01(\tR\brollback\x12%\n" +
-	"\x0etarget_follows\x18\x06 \x01(\bR\rtargetFollows\"\xcc\x01\n" +
+	"\x0etarget_follows\x18\x06 \x01(\bR\rtargetFollows\x12\x16\n" +
+	"\x06points\x18\a \x03(\tR\x06points\x12\x1b\n" +
+	"\tretain_as\x18\b \x01(\tR\bretainAs\"\xcc\x01\n" +
 	"\rDisksResponse\x125\n" +
 	"\afailure\x18\x01 \x01(\v2\x1b.lockstep.driver.v1.FailureR\afailure\x12.\n" +
 	"\x05disks\x18\x02 \x03(\v2\x18.lockstep.driver.v1.DiskR\x05disks\x12\x18\n" +
@@ -10166,7 +10184,7 @@ const file_driver_proto_rawDesc = "" +
 	"\n" +
 	"BeginDrill\x12 .lockstep.driver.v1.DrillRequest\x1a&.lockstep.driver.v1.BeginDrillResponse\x12Z\n" +
 	"\fConnectDrill\x12 .lockstep.driver.v1.DrillRequest\x1a(.lockstep.driver.v1.ConnectDrillResponse\x12F\n" +
-	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2\xc8\x04\n" +
+	"\bEndDrill\x12 .lockstep.driver.v1.DrillRequest\x1a\x18.lockstep.driver.v1.Done2\x9b\x05\n" +
 	"\x05Disks\x12P\n" +
 	"\tListDisks\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12S\n" +
 	"\fInspectDisks\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12I\n" +
@@ -10174,7 +10192,9 @@ const file_driver_proto_rawDesc = "" +
 	"\x0eReplicateDisks\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12J\n" +
 	"\fReleaseDisks\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12M\n" +
 	"\x0fQuarantineDisks\x12 .lockstep.driver.v1.DisksRequest\x1a\x18.lockstep.driver.v1.Done\x12[\n" +
-	"\x14RemoveResizeSnapshot\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse2f\n" +
+	"\x14RemoveResizeSnapshot\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse\x12Q\n" +
+	"\n" +
+	"RetainDisk\x12 .lockstep.driver.v1.DisksRequest\x1a!.lockstep.driver.v1.DisksResponse2f\n" +
 	"\fVerification\x12V\n" +
 	"\rVerifyReplica\x12!.lockstep.driver.v1.VerifyRequest\x1a\".lockstep.driver.v1.VerifyResponse2\xd4\x04\n" +
 	"\x06Points\x12G\n" +
@@ -10593,108 +10613,110 @@ var file_driver_proto_depIdxs = []int32{
 	24,  // 235: lockstep.driver.v1.Disks.ReleaseDisks:input_type -> lockstep.driver.v1.DisksRequest
 	24,  // 236: lockstep.driver.v1.Disks.QuarantineDisks:input_type -> lockstep.driver.v1.DisksRequest
 	24,  // 237: lockstep.driver.v1.Disks.RemoveResizeSnapshot:input_type -> lockstep.driver.v1.DisksRequest
-	27,  // 238: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
-	29,  // 239: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 240: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 241: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 242: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
-	29,  // 243: lockstep.driver.v1.Points.EstimateReturn:input_type -> lockstep.driver.v1.PointRequest
-	35,  // 244: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
-	37,  // 245: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
-	71,  // 246: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
-	42,  // 247: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
-	45,  // 248: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
-	40,  // 249: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
-	38,  // 250: lockstep.driver.v1.Copies.TransferVolume:input_type -> lockstep.driver.v1.TransferRequest
-	46,  // 251: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
-	110, // 252: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	112, // 253: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
-	112, // 254: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
-	112, // 255: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	112, // 256: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	112, // 257: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	112, // 258: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
-	110, // 259: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	110, // 260: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
-	61,  // 261: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
-	69,  // 262: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
-	69,  // 263: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
-	69,  // 264: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
-	88,  // 265: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
-	67,  // 266: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
-	69,  // 267: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
-	97,  // 268: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
-	69,  // 269: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
-	69,  // 270: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
-	72,  // 271: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	69,  // 272: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
-	72,  // 273: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	76,  // 274: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
-	69,  // 275: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
-	106, // 276: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
-	69,  // 277: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
-	69,  // 278: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
-	72,  // 279: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
-	78,  // 280: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
-	69,  // 281: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
-	80,  // 282: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
-	72,  // 283: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	84,  // 284: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
-	69,  // 285: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
-	69,  // 286: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
-	86,  // 287: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
-	93,  // 288: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
-	69,  // 289: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
-	69,  // 290: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
-	69,  // 291: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
-	6,   // 292: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
-	72,  // 293: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
-	69,  // 294: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
-	72,  // 295: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
-	72,  // 296: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	10,  // 297: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
-	69,  // 298: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
-	12,  // 299: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
-	15,  // 300: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
-	69,  // 301: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
-	69,  // 302: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
-	17,  // 303: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
-	17,  // 304: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
-	21,  // 305: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
-	23,  // 306: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
-	69,  // 307: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
-	25,  // 308: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
-	25,  // 309: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
-	69,  // 310: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
-	25,  // 311: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
-	69,  // 312: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
-	69,  // 313: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
-	25,  // 314: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
-	28,  // 315: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
-	69,  // 316: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
-	30,  // 317: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
-	31,  // 318: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
-	69,  // 319: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
-	33,  // 320: lockstep.driver.v1.Points.EstimateReturn:output_type -> lockstep.driver.v1.EstimateReturnResponse
-	69,  // 321: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
-	72,  // 322: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
-	69,  // 323: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
-	43,  // 324: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
-	72,  // 325: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	69,  // 326: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
-	72,  // 327: lockstep.driver.v1.Copies.TransferVolume:output_type -> lockstep.driver.v1.VolumeResponse
-	47,  // 328: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
-	111, // 329: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
-	114, // 330: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
-	114, // 331: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
-	115, // 332: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
-	69,  // 333: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
-	69,  // 334: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
-	69,  // 335: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
-	69,  // 336: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
-	72,  // 337: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
-	261, // [261:338] is the sub-list for method output_type
-	184, // [184:261] is the sub-list for method input_type
+	24,  // 238: lockstep.driver.v1.Disks.RetainDisk:input_type -> lockstep.driver.v1.DisksRequest
+	27,  // 239: lockstep.driver.v1.Verification.VerifyReplica:input_type -> lockstep.driver.v1.VerifyRequest
+	29,  // 240: lockstep.driver.v1.Points.TakePoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 241: lockstep.driver.v1.Points.CheckPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 242: lockstep.driver.v1.Points.InspectPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 243: lockstep.driver.v1.Points.ReturnToPoint:input_type -> lockstep.driver.v1.PointRequest
+	29,  // 244: lockstep.driver.v1.Points.EstimateReturn:input_type -> lockstep.driver.v1.PointRequest
+	35,  // 245: lockstep.driver.v1.Points.PrunePoints:input_type -> lockstep.driver.v1.PruneRequest
+	37,  // 246: lockstep.driver.v1.Points.CopyPoint:input_type -> lockstep.driver.v1.CopyPointRequest
+	71,  // 247: lockstep.driver.v1.Copies.SettleVolume:input_type -> lockstep.driver.v1.VolumeRequest
+	42,  // 248: lockstep.driver.v1.Copies.LostWrites:input_type -> lockstep.driver.v1.LostWritesRequest
+	45,  // 249: lockstep.driver.v1.Copies.RescueVolume:input_type -> lockstep.driver.v1.RescueRequest
+	40,  // 250: lockstep.driver.v1.Copies.RecordOwner:input_type -> lockstep.driver.v1.OwnerRequest
+	38,  // 251: lockstep.driver.v1.Copies.TransferVolume:input_type -> lockstep.driver.v1.TransferRequest
+	46,  // 252: lockstep.driver.v1.Records.NextSave:input_type -> lockstep.driver.v1.NextSaveRequest
+	110, // 253: lockstep.driver.v1.Blocks.OpenBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	112, // 254: lockstep.driver.v1.Blocks.Extents:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 255: lockstep.driver.v1.Blocks.ChangedExtents:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 256: lockstep.driver.v1.Blocks.ReadBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 257: lockstep.driver.v1.Blocks.WriteBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 258: lockstep.driver.v1.Blocks.ZeroBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	112, // 259: lockstep.driver.v1.Blocks.FlushBlocks:input_type -> lockstep.driver.v1.BlocksRequest
+	110, // 260: lockstep.driver.v1.Blocks.CloseBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	110, // 261: lockstep.driver.v1.Blocks.PublishBlocks:input_type -> lockstep.driver.v1.BlocksJob
+	61,  // 262: lockstep.driver.v1.Driver.Open:output_type -> lockstep.driver.v1.OpenResponse
+	69,  // 263: lockstep.driver.v1.Driver.Renew:output_type -> lockstep.driver.v1.Done
+	69,  // 264: lockstep.driver.v1.Driver.Cancel:output_type -> lockstep.driver.v1.Done
+	69,  // 265: lockstep.driver.v1.Driver.Close:output_type -> lockstep.driver.v1.Done
+	88,  // 266: lockstep.driver.v1.Driver.Sites:output_type -> lockstep.driver.v1.SitesResponse
+	67,  // 267: lockstep.driver.v1.Driver.WantedLocks:output_type -> lockstep.driver.v1.WantedLocksResponse
+	69,  // 268: lockstep.driver.v1.Driver.GrantLock:output_type -> lockstep.driver.v1.Done
+	97,  // 269: lockstep.driver.v1.Driver.Stats:output_type -> lockstep.driver.v1.StatsResponse
+	69,  // 270: lockstep.driver.v1.Driver.FreezeBackend:output_type -> lockstep.driver.v1.Done
+	69,  // 271: lockstep.driver.v1.Driver.ThawBackend:output_type -> lockstep.driver.v1.Done
+	72,  // 272: lockstep.driver.v1.Driver.CreateVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 273: lockstep.driver.v1.Driver.DeleteVolume:output_type -> lockstep.driver.v1.Done
+	72,  // 274: lockstep.driver.v1.Driver.ExtendVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	76,  // 275: lockstep.driver.v1.Driver.CreateSnapshot:output_type -> lockstep.driver.v1.SnapshotResponse
+	69,  // 276: lockstep.driver.v1.Driver.DeleteSnapshot:output_type -> lockstep.driver.v1.Done
+	106, // 277: lockstep.driver.v1.Driver.Failover:output_type -> lockstep.driver.v1.FailoverResponse
+	69,  // 278: lockstep.driver.v1.Driver.FailoverCompleted:output_type -> lockstep.driver.v1.Done
+	69,  // 279: lockstep.driver.v1.Driver.Demote:output_type -> lockstep.driver.v1.Done
+	72,  // 280: lockstep.driver.v1.Driver.CreateVolumeFrom:output_type -> lockstep.driver.v1.VolumeResponse
+	78,  // 281: lockstep.driver.v1.Driver.ManageVolume:output_type -> lockstep.driver.v1.ManageVolumeResponse
+	69,  // 282: lockstep.driver.v1.Driver.UnmanageVolume:output_type -> lockstep.driver.v1.Done
+	80,  // 283: lockstep.driver.v1.Driver.ManageableVolumes:output_type -> lockstep.driver.v1.ManageableVolumesResponse
+	72,  // 284: lockstep.driver.v1.Driver.RetypeVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	84,  // 285: lockstep.driver.v1.Driver.InitializeConnection:output_type -> lockstep.driver.v1.ConnectionResponse
+	69,  // 286: lockstep.driver.v1.Driver.TerminateConnection:output_type -> lockstep.driver.v1.Done
+	69,  // 287: lockstep.driver.v1.Driver.CloseSite:output_type -> lockstep.driver.v1.Done
+	86,  // 288: lockstep.driver.v1.Driver.ResyncSite:output_type -> lockstep.driver.v1.ResyncResponse
+	93,  // 289: lockstep.driver.v1.Inventory.Find:output_type -> lockstep.driver.v1.FindResponse
+	69,  // 290: lockstep.driver.v1.Inventory.Discard:output_type -> lockstep.driver.v1.Done
+	69,  // 291: lockstep.driver.v1.Upkeep.Tend:output_type -> lockstep.driver.v1.Done
+	69,  // 292: lockstep.driver.v1.Upkeep.Prepare:output_type -> lockstep.driver.v1.Done
+	6,   // 293: lockstep.driver.v1.Groups.ChangeGroup:output_type -> lockstep.driver.v1.GroupResponse
+	72,  // 294: lockstep.driver.v1.Images.WriteImage:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 295: lockstep.driver.v1.Images.ReadImage:output_type -> lockstep.driver.v1.Done
+	72,  // 296: lockstep.driver.v1.Images.CloneImage:output_type -> lockstep.driver.v1.VolumeResponse
+	72,  // 297: lockstep.driver.v1.Snapshots.RevertVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	10,  // 298: lockstep.driver.v1.Snapshots.ManageSnapshot:output_type -> lockstep.driver.v1.ManageSnapshotResponse
+	69,  // 299: lockstep.driver.v1.Snapshots.UnmanageSnapshot:output_type -> lockstep.driver.v1.Done
+	12,  // 300: lockstep.driver.v1.Snapshots.ManageableSnapshots:output_type -> lockstep.driver.v1.ManageableSnapshotsResponse
+	15,  // 301: lockstep.driver.v1.Snapshots.CreateGroupSnapshot:output_type -> lockstep.driver.v1.GroupSnapshotResponse
+	69,  // 302: lockstep.driver.v1.Snapshots.DeleteGroupSnapshot:output_type -> lockstep.driver.v1.Done
+	69,  // 303: lockstep.driver.v1.Connections.DisconnectVolume:output_type -> lockstep.driver.v1.Done
+	17,  // 304: lockstep.driver.v1.Imports.Inherit:output_type -> lockstep.driver.v1.InheritResponse
+	17,  // 305: lockstep.driver.v1.Previews.Preview:output_type -> lockstep.driver.v1.InheritResponse
+	21,  // 306: lockstep.driver.v1.Drills.BeginDrill:output_type -> lockstep.driver.v1.BeginDrillResponse
+	23,  // 307: lockstep.driver.v1.Drills.ConnectDrill:output_type -> lockstep.driver.v1.ConnectDrillResponse
+	69,  // 308: lockstep.driver.v1.Drills.EndDrill:output_type -> lockstep.driver.v1.Done
+	25,  // 309: lockstep.driver.v1.Disks.ListDisks:output_type -> lockstep.driver.v1.DisksResponse
+	25,  // 310: lockstep.driver.v1.Disks.InspectDisks:output_type -> lockstep.driver.v1.DisksResponse
+	69,  // 311: lockstep.driver.v1.Disks.FlattenDisk:output_type -> lockstep.driver.v1.Done
+	25,  // 312: lockstep.driver.v1.Disks.ReplicateDisks:output_type -> lockstep.driver.v1.DisksResponse
+	69,  // 313: lockstep.driver.v1.Disks.ReleaseDisks:output_type -> lockstep.driver.v1.Done
+	69,  // 314: lockstep.driver.v1.Disks.QuarantineDisks:output_type -> lockstep.driver.v1.Done
+	25,  // 315: lockstep.driver.v1.Disks.RemoveResizeSnapshot:output_type -> lockstep.driver.v1.DisksResponse
+	25,  // 316: lockstep.driver.v1.Disks.RetainDisk:output_type -> lockstep.driver.v1.DisksResponse
+	28,  // 317: lockstep.driver.v1.Verification.VerifyReplica:output_type -> lockstep.driver.v1.VerifyResponse
+	69,  // 318: lockstep.driver.v1.Points.TakePoint:output_type -> lockstep.driver.v1.Done
+	30,  // 319: lockstep.driver.v1.Points.CheckPoint:output_type -> lockstep.driver.v1.CheckPointResponse
+	31,  // 320: lockstep.driver.v1.Points.InspectPoint:output_type -> lockstep.driver.v1.InspectPointResponse
+	69,  // 321: lockstep.driver.v1.Points.ReturnToPoint:output_type -> lockstep.driver.v1.Done
+	33,  // 322: lockstep.driver.v1.Points.EstimateReturn:output_type -> lockstep.driver.v1.EstimateReturnResponse
+	69,  // 323: lockstep.driver.v1.Points.PrunePoints:output_type -> lockstep.driver.v1.Done
+	72,  // 324: lockstep.driver.v1.Points.CopyPoint:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 325: lockstep.driver.v1.Copies.SettleVolume:output_type -> lockstep.driver.v1.Done
+	43,  // 326: lockstep.driver.v1.Copies.LostWrites:output_type -> lockstep.driver.v1.LostWritesResponse
+	72,  // 327: lockstep.driver.v1.Copies.RescueVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	69,  // 328: lockstep.driver.v1.Copies.RecordOwner:output_type -> lockstep.driver.v1.Done
+	72,  // 329: lockstep.driver.v1.Copies.TransferVolume:output_type -> lockstep.driver.v1.VolumeResponse
+	47,  // 330: lockstep.driver.v1.Records.NextSave:output_type -> lockstep.driver.v1.Save
+	111, // 331: lockstep.driver.v1.Blocks.OpenBlocks:output_type -> lockstep.driver.v1.OpenBlocksResponse
+	114, // 332: lockstep.driver.v1.Blocks.Extents:output_type -> lockstep.driver.v1.ExtentsResponse
+	114, // 333: lockstep.driver.v1.Blocks.ChangedExtents:output_type -> lockstep.driver.v1.ExtentsResponse
+	115, // 334: lockstep.driver.v1.Blocks.ReadBlocks:output_type -> lockstep.driver.v1.ReadBlocksResponse
+	69,  // 335: lockstep.driver.v1.Blocks.WriteBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 336: lockstep.driver.v1.Blocks.ZeroBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 337: lockstep.driver.v1.Blocks.FlushBlocks:output_type -> lockstep.driver.v1.Done
+	69,  // 338: lockstep.driver.v1.Blocks.CloseBlocks:output_type -> lockstep.driver.v1.Done
+	72,  // 339: lockstep.driver.v1.Blocks.PublishBlocks:output_type -> lockstep.driver.v1.VolumeResponse
+	262, // [262:340] is the sub-list for method output_type
+	184, // [184:262] is the sub-list for method input_type
 	184, // [184:184] is the sub-list for extension type_name
 	184, // [184:184] is the sub-list for extension extendee
 	0,   // [0:184] is the sub-list for field type_name

@@ -2832,6 +2832,7 @@ const (
 	Disks_ReleaseDisks_FullMethodName         = "/lockstep.driver.v1.Disks/ReleaseDisks"
 	Disks_QuarantineDisks_FullMethodName      = "/lockstep.driver.v1.Disks/QuarantineDisks"
 	Disks_RemoveResizeSnapshot_FullMethodName = "/lockstep.driver.v1.Disks/RemoveResizeSnapshot"
+	Disks_RetainDisk_FullMethodName           = "/lockstep.driver.v1.Disks/RetainDisk"
 )
 
 // DisksClient is the client API for Disks service.
@@ -2855,6 +2856,8 @@ type DisksClient interface {
 	QuarantineDisks(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*Done, error)
 	// RemoveResizeSnapshot removes the snapshot that Nova takes in a migration.
 	RemoveResizeSnapshot(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error)
+	// RetainDisk returns the disk that has the points of a named one, and recovers it if Nova has deleted it. It is optional.
+	RetainDisk(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error)
 }
 
 type disksClient struct {
@@ -2935,6 +2938,16 @@ func (c *disksClient) RemoveResizeSnapshot(ctx context.Context, in *DisksRequest
 	return out, nil
 }
 
+func (c *disksClient) RetainDisk(ctx context.Context, in *DisksRequest, opts ...grpc.CallOption) (*DisksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DisksResponse)
+	err := c.cc.Invoke(ctx, Disks_RetainDisk_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // DisksServer is the server API for Disks service.
 // All implementations must embed UnimplementedDisksServer
 // for forward compatibility.
@@ -2956,6 +2969,8 @@ type DisksServer interface {
 	QuarantineDisks(context.Context, *DisksRequest) (*Done, error)
 	// RemoveResizeSnapshot removes the snapshot that Nova takes in a migration.
 	RemoveResizeSnapshot(context.Context, *DisksRequest) (*DisksResponse, error)
+	// RetainDisk returns the disk that has the points of a named one, and recovers it if Nova has deleted it. It is optional.
+	RetainDisk(context.Context, *DisksRequest) (*DisksResponse, error)
 	mustEmbedUnimplementedDisksServer()
 }
 
@@ -2986,6 +3001,9 @@ func (UnimplementedDisksServer) QuarantineDisks(context.Context, *DisksRequest) 
 }
 func (UnimplementedDisksServer) RemoveResizeSnapshot(context.Context, *DisksRequest) (*DisksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveResizeSnapshot not implemented")
+}
+func (UnimplementedDisksServer) RetainDisk(context.Context, *DisksRequest) (*DisksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RetainDisk not implemented")
 }
 func (UnimplementedDisksServer) mustEmbedUnimplementedDisksServer() {}
 func (UnimplementedDisksServer) testEmbeddedByValue()               {}
@@ -3134,6 +3152,24 @@ func _Disks_RemoveResizeSnapshot_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Disks_RetainDisk_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DisksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DisksServer).RetainDisk(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Disks_RetainDisk_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DisksServer).RetainDisk(ctx, req.(*DisksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Disks_ServiceDesc is the grpc.ServiceDesc for Disks service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -3168,6 +3204,10 @@ var Disks_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemoveResizeSnapshot",
 			Handler:    _Disks_RemoveResizeSnapshot_Handler,
+		},
+		{
+			MethodName: "RetainDisk",
+			Handler:    _Disks_RetainDisk_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

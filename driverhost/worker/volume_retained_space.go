@@ -1,0 +1,82 @@
+package worker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/driverhost"
+	"github.com/lockstep-storage/lockstep/driverhost/internal/sleep"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// retainedMeter measures the data of deleted volumes while their pool is nearly full, so that the leader purges only
+// those that free space.
+type retainedMeter struct {
+	*member
+
+	driver driverhost.BlockDriver
+}
+
+// measureRetained works until ctx ends, if the driver can.
+func (m *member) measureRetained(ctx context.Context, driver driverhost.Driver) {
+	blocks, ok := driver.(driverhost.BlockDriver)
+	if !ok || !driver.Capabilities().Blocks {
+		return
+	}
+	meter := retainedMeter{member: m, driver: blocks}
+	for sleep.For(ctx, fsm.RetentionClockInterval) == nil {
+		for _, v := range m.cfg.State.Applied().RetainedToMeasure(m.svc.Host) {
+			if !meter.measure(ctx, v) {
+				break // the next round has the rest
+			}
+		}
+	}
+}
+
+// measure commits the space that a volume takes, and reports whether that has worked.
+func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
+	isRetained := func(s *fsm.State) bool {
+		now, _ := s.Volume(v.ID)
+		return now.Retention == v.Retention && now.Status == v.Status
+	}
+	admitted, token, leave, err := r.gate.enter(ctx, purpose{fsm.CallLook, isRetained})
+	if err != nil {
+		return false
+	}
+	bounded, cancel := driverhost.WithProgressTimeout(admitted, pointCallTimeout)
+	bytes, err := r.allocatedBytes(bounded, token, v)
+	wasCancelled := admitted.Err() != nil
+	cancel()
+	leave()
+
+	switch {
+	case wasCancelled:
+		return false
+	case err != nil: // a full pool must not keep a volume that it cannot measure
+		r.logger.Warn("deleted volume not measured", "volume", v.ID, "error", err)
+		bytes = v.Size << 30
+	}
+	return r.report(ctx, fsm.MeasureRetained{Host: r.svc.Host, ID: v.ID, DeletedAt: v.Retention.DeletedAt, Bytes: bytes}) == nil
+}
+
+func (r retainedMeter) allocatedBytes(ctx context.Context, token driverhost.Token, v fsm.Volume) (bytes int64, err error) {
+	job := driverhost.BlocksJob{Token: token, Job: uuid.NewString(), Volume: volumeOf(v)}
+	defer func() { err = errors.Join(err, r.driver.CloseBlocks(ctx, job)) }()
+	if _, err := r.driver.OpenBlocks(ctx, job); err != nil {
+		return 0, err
+	}
+
+	for part := range (driverhost.Extent{Length: v.Size << 30}).Split(driverhost.MaxSpan) {
+		extents, err := r.driver.Extents(ctx, driverhost.BlocksRequest{Extent: part, Token: token, Job: job.Job})
+		if err != nil {
+			return 0, err
+		}
+		for _, e := range extents {
+			bytes += e.Length
+		}
+		driverhost.ReportProgress(ctx)
+	}
+	return bytes, nil
+}
