@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -36,6 +37,8 @@ func collectPoints(out chan<- prometheus.Metric, state *fsm.State) {
 			achieved.Seconds(), "cluster", cl.Name)
 		gauge(out, "lockstep_points_too_rare", "1 if recovery points come less often than their interval, or too rarely for the RPO target.",
 			oneIf(status.Slowed != "" || status.Misses != ""), "cluster", cl.Name)
+		gauge(out, "lockstep_points_history_gaps", "Instances and consistent groups whose history of recovery points has stopped.",
+			float64(cmp.Or(status.HistoryGap, &client.PointGap{}).Count), "cluster", cl.Name)
 		for _, site := range status.Sites {
 			collectSiteCover(out, cl.Name, site)
 		}

@@ -291,7 +291,7 @@ func (d *deployment) checkAutoFailover(want effects) {
 
 func (d *deployment) checkPlanAndRequest(mode fsm.Mode, want preflight.Effect) {
 	c := apitest.NewClient(d.T, d.server)
-	body := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": mode, "allow_attached_volume": true}
+	body := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": mode, "allow_attached_volume": true, "allow_working_site": true}
 	if d.leaderless {
 		apitest.WantStatus(d.T, c.Do(http.MethodPost, "/v1/failovers", body), http.StatusServiceUnavailable)
 		return

@@ -425,9 +425,6 @@ func (cfg *Config) setDriverDefaults() {
 	if cfg.Space == nil {
 		cfg.Space = func(string) (total, free float64) { return -1, -1 }
 	}
-	if cfg.Reaches == nil {
-		cfg.Reaches = func(context.Context, string, string, string) error { return nil }
-	}
 }
 
 func (cfg *Config) serverHost(ctx context.Context, id string) (host, project string, err error) {

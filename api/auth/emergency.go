@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 )
 
 // emergencyUserPrefix marks the user of an emergency token in the audit log and in all records. It
@@ -39,7 +38,7 @@ func (k *Keystone) HasEmergencyAccess() bool {
 	}
 	for _, entry := range k.cfg.EmergencyTokens.current.Load().byID {
 		mayFailOver := slices.Contains(entry.Roles, RoleAdmin) || slices.Contains(entry.Roles, RoleOperator)
-		if mayFailOver && entry.isValidAt(time.Now()) {
+		if mayFailOver && k.cfg.EmergencyTokens.isUsable(entry) {
 			return true
 		}
 	}

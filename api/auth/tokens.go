@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -148,16 +149,24 @@ func ParseTokens(path string, content []byte) ([]Entry, error) {
 	return file.Tokens, nil
 }
 
+// RevocationLine returns the comment that replaces the entry of a revoked token in a file.
+func RevocationLine(id string) string { return "# revoked: " + id + "\n" }
+
+var revocationLine = regexp.MustCompile(`(?m)^\s*# revoked: ([0-9a-f]{16})\s*$`)
+
 // Tokens authenticates callers by the tokens in a file.
 type Tokens struct {
 	path    string
 	read    ReadFile
 	current atomic.Pointer[tokenSet]
 	checks  *checkLimiter // bounds concurrent hashes, which are expensive in memory and CPU time
+
+	isRevoked atomic.Pointer[func(id string) bool]
 }
 
 type tokenSet struct {
-	byID map[string]Entry
+	byID    map[string]Entry
+	revoked []string // by [RevocationLine]
 
 	mu     sync.Mutex
 	recent map[[sha256.Size]byte]string // IDs of tokens that passed the check, by the token's digest
@@ -185,8 +194,23 @@ func (t *Tokens) Load() error {
 	for _, e := range entries {
 		next.byID[e.ID] = e
 	}
+	for _, line := range revocationLine.FindAllSubmatch(content, maxTokens) {
+		next.revoked = append(next.revoked, string(line[1]))
+	}
 	t.current.Store(next)
 	return nil
+}
+
+// Revoked returns the IDs that the file names as revoked.
+func (t *Tokens) Revoked() []string { return slices.Clone(t.current.Load().revoked) }
+
+// ObeyRevocations makes the tokens invalid that were revoked elsewhere, even if the file has them.
+func (t *Tokens) ObeyRevocations(isRevoked func(id string) bool) { t.isRevoked.Store(&isRevoked) }
+
+// isUsable reports whether an entry of the file has neither expired nor been revoked.
+func (t *Tokens) isUsable(e Entry) bool {
+	isRevoked := t.isRevoked.Load()
+	return e.isValidAt(time.Now()) && (isRevoked == nil || !(*isRevoked)(e.ID)) //mutant:revoked-token-works-elsewhere
 }
 
 // Challenge implements [Authenticator].
@@ -198,7 +222,7 @@ func (t *Tokens) Authenticate(ctx context.Context, token string) (Caller, error)
 	set := t.current.Load()
 	id, ok := idOf(token)
 	e, known := set.byID[id]
-	if !ok || !known || !e.isValidAt(time.Now()) {
+	if !ok || !known || !t.isUsable(e) {
 		return Caller{}, ErrUnauthorized
 	}
 	if err := t.check(ctx, set, e, token); err != nil {

@@ -57,6 +57,13 @@ type Failover struct {
 	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
 	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
 
+	// Likewise for the snapshots that it has put into error, because their replicas had not been compared.
+	ClosedSnapshotCount uint64   `json:"closed_snapshot_count,omitempty"`
+	ClosedSnapshots     []string `json:"closed_snapshots,omitempty"`
+
+	// Returned has the first 50 instances that go back to a recovery point, the one with the oldest point first.
+	Returned []ReturnedInstance `json:"returned,omitempty"`
+
 	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
 
 	// Unverified has the first of [Client.UnverifiedVolumes]. Lists leave it out.
@@ -176,7 +183,7 @@ func (f Failover) Settled() bool { return f.Finished() && f.Returning.Count == f
 // Partial reports whether the failover is done but left behind or blocked a volume, could not return an instance to
 // its recovery point, or left behind a member that is up. A member that is down follows when it returns.
 func (f Failover) Partial() bool {
-	missedPoints := f.Returning.Stuck > 0 || (f.Recovery != nil && f.Recovery.Points.Abandoned > 0)
+	missedPoints := f.Returning.Stuck > 0 || (f.Recovery != nil && f.Recovery.Points.Abandoned+f.Recovery.Points.MissedTime() > 0)
 	volumesUnusable := f.Results.Failed > 0 || f.Blocked.Count > 0 || missedPoints
 	return f.Phase == PhaseDone && (volumesUnusable || slices.ContainsFunc(f.Members, FailoverMember.Stayed))
 }
@@ -269,6 +276,10 @@ type FailoverRequest struct {
 	// owners and of the cluster. Point returns each instance to its last recovery point up to that time.
 	Recovery string    `json:"recovery,omitempty"`
 	Point    time.Time `json:"point,omitzero"`
+	AllowGap bool      `json:"allow_gap,omitempty"` // even if Point is in a gap of an instance's history
+
+	// AllowWorkingSite lets a forced failover leave a site that works. A Situation that shows the site working does too.
+	AllowWorkingSite bool `json:"allow_working_site,omitempty"`
 }
 
 // Plan is what a failover would do.

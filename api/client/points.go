@@ -34,7 +34,7 @@ type PointPolicy struct {
 	Interval string `json:"interval,omitempty"` // from 5s to 1h, or [PointIntervalAuto]
 	History  string `json:"history,omitempty"`  // from 1m to 720h, or [PointHistoryOff]
 	Rate     int    `json:"rate,omitempty"`     // the most snapshots per second
-	Hold     *bool  `json:"hold,omitempty"`     // no point of the history expires, and none joins it
+	Hold     *bool  `json:"hold,omitempty"`     // true: no present point expires, until a change has false
 }
 
 // PointStatus tells how well recovery points cover the instances and the consistent groups of a cluster.
@@ -53,6 +53,8 @@ type PointStatus struct {
 	Sites      []SiteCover `json:"sites"`                 // to which a failover can go
 	Kept       KeptWrites  `json:"kept_writes,omitzero"`  // from before rollbacks
 	Open       []Rollback  `json:"rollbacks,omitempty"`   // the first 50 that have not ended
+
+	HistoryGap *PointGap `json:"history_gap,omitempty"` // the sets whose history has stopped
 }
 
 // SiteCover counts the sets of disks by what a forced failover to one site would do with them. A set is
@@ -65,13 +67,19 @@ type SiteCover struct {
 	Newest    int    `json:"newest"`    // the newest writes were chosen
 	Needless  int    `json:"needless"`  // they have one disk, or their storage replicates them as one
 
+	Awaited int `json:"awaited,omitempty"` // kept writes and points of the history for which a planned failover waits
+
+	// AwaitedSet and AwaitedPoint name one of them.
+	AwaitedSet   string `json:"awaited_set,omitempty"`
+	AwaitedPoint string `json:"awaited_point,omitempty"`
+
 	OldestAt time.Time  `json:"oldest_at,omitzero"` // of the points that the failover would use
 	Gaps     []PointGap `json:"gaps,omitempty"`     // why sets are uncovered, or their points are overdue
 }
 
 // PointGap is a cause that some sets of disks share.
 type PointGap struct {
-	Code    string   `json:"code"` // driver, split, too_many_disks, no_point, partial or overdue
+	Code    string   `json:"code"` // driver, split, too_many_disks, no_point, partial, overdue or history
 	Count   int      `json:"count"`
 	Sets    []string `json:"sets"` // the first 50
 	Message string   `json:"message"`
@@ -88,7 +96,7 @@ type KeptWrites struct {
 type KeptPoint struct {
 	Set string    `json:"set"`
 	ID  string    `json:"id"`
-	At  time.Time `json:"at"` // of the rollback
+	At  time.Time `json:"at"` // it has all writes from before this time
 }
 
 // PointHistories are the recovery points of an instance, a group or a volume.
@@ -109,6 +117,29 @@ type PointHistory struct {
 	Problem   string    `json:"problem,omitempty"`  // why the last point has failed
 	Points    []Point   `json:"points"`             // oldest first
 	Rollback  *Rollback `json:"rollback,omitempty"` // the last one
+
+	Disks []PointDisk  `json:"disks,omitempty"` // that its instances write to now, also unreplicated ones and those of other clusters
+	Gaps  []HistoryGap `json:"gaps,omitempty"`  // oldest first
+
+	// Selected is the point that stands for the time of [Client.PointsAt]. One history of each cluster may have one.
+	// InGap says that the point is much older than that time.
+	Selected string `json:"selected,omitempty"`
+	InGap    bool   `json:"in_gap,omitempty"`
+}
+
+// HistoryGap is a span for which a history has only much older data.
+type HistoryGap struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to,omitzero"` // zero while it lasts
+}
+
+// ReturnedInstance is the outcome of a forced failover for disks that go back to a recovery point.
+type ReturnedInstance struct {
+	Set       string    `json:"set"` // as in [PointHistory]
+	Name      string    `json:"name,omitempty"`
+	ProjectID string    `json:"project_id"`
+	AsOf      time.Time `json:"as_of"`
+	KeptAs    string    `json:"kept_as"` // the point with the later writes that had arrived
 }
 
 // Point is a recovery point: hidden snapshots of several disks from one moment.
@@ -127,7 +158,7 @@ type Point struct {
 	// Restores has the volumes that a restore would change. It lacks those that were detached, transferred
 	// or given another key since.
 	Restores []string `json:"restores"`
-	// Lacks has the present disks of the set that a restore would leave as they are.
+	// Lacks has the present disks of the instances that a restore would leave as they are.
 	Lacks []string `json:"lacks,omitempty"`
 }
 
@@ -143,8 +174,9 @@ func (p Point) Since() time.Time {
 type PointDisk struct {
 	VolumeID  string `json:"volume_id"`
 	Name      string `json:"name"`
-	ProjectID string `json:"project_id"` // at that time
-	Size      int64  `json:"size"`       // GiB
+	ProjectID string `json:"project_id"`         // at that time
+	Size      int64  `json:"size"`               // GiB
+	Retained  bool   `json:"retained,omitempty"` // it has been deleted, and stays for its points
 }
 
 // Rollback is the return of volumes to a recovery point.
@@ -155,6 +187,8 @@ type Rollback struct {
 	Remaining []string `json:"remaining"`          // volumes that have yet to return; empty once it has ended
 	Problem   string   `json:"problem,omitempty"`  // of the last try; after the end, why it was given up
 	Failover  string   `json:"failover,omitempty"` // that has begun it
+
+	AsOf time.Time `json:"as_of,omitzero"` // the moment to which the volumes return
 }
 
 // Returning counts the sets whose volumes a failover has left blocked until they have returned to their points.
@@ -183,6 +217,14 @@ type FailoverPoints struct {
 
 	Before     time.Time `json:"before,omitzero"`       // as requested in [FailoverRequest].Point
 	NotEarlier uint64    `json:"not_earlier,omitempty"` // they had no point from before that time, and count above too
+}
+
+// MissedTime counts the sets that have not gone back with all their disks, although the request named a time.
+func (p FailoverPoints) MissedTime() uint64 {
+	if p.Before.IsZero() {
+		return 0
+	}
+	return max(p.NotEarlier, p.Uncovered)
 }
 
 // ParseMoment reads a time such as "2027-01-05 11:40:05Z", which is in UTC unless it names a zone, or
@@ -237,6 +279,18 @@ func (c *Client) SetPointPolicy(ctx context.Context, cluster string, change Poin
 // Points returns the recovery points of an instance, a group or a volume, given its ID, the start of that, or its name.
 func (c *Client) Points(ctx context.Context, subject string) (PointHistories, error) {
 	return ask[PointHistories](ctx, c, request{method: http.MethodGet, path: "/v1/points", query: given("subject", subject), needs: PointsTime})
+}
+
+// PointsAt is like [Client.Points], and also selects the points that stand for a time.
+func (c *Client) PointsAt(ctx context.Context, subject string, at time.Time) (PointHistories, error) {
+	query := given("subject", subject)
+	query.Set("at", at.UTC().Format(time.RFC3339Nano))
+	return ask[PointHistories](ctx, c, request{method: http.MethodGet, path: "/v1/points", query: query, needs: PointsTime})
+}
+
+// DiscardHistory destroys the history of a set, and lets no point join it for an hour. Kept writes stay.
+func (c *Client) DiscardHistory(ctx context.Context, h PointHistory) error {
+	return c.do(ctx, request{method: http.MethodDelete, path: h.path() + "/history"}, nil)
 }
 
 // RestorePoint locks the stopped instances of a set in Nova, and begins to return their volumes to a point.

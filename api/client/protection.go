@@ -75,6 +75,7 @@ const (
 	CausePointsNoPoint      = "points_no_point"       // the instance has several disks, and the target has no usable recovery point of them
 	CausePointsPartial      = "points_partial"        // the newest usable recovery point lacks one of the instance's disks
 	CausePointsWaiting      = "points_waiting"        // the instance's disks have just changed, and their recovery point is on its way; the verdict is unknown
+	CausePointsHistoryGap   = "points_history_gap"    // no recovery point joins the history of the instance
 	CauseOldConnection      = "old_connection"        // the instance is still connected to the former primary
 	CauseComputeHostDown    = "compute_host_down"     // Nova reports the instance's compute host down, which alone starts no failover
 	CauseDeleted            = "deleted"               // recovery would delete the instance to release its volumes

@@ -53,6 +53,10 @@ type FailoverRecovery struct {
 	InconsistentGroups  uint64 `json:"inconsistent_groups"` // only those whose type demands consistent replication
 
 	Points FailoverPoints `json:"points,omitzero"` // RecoveryPoint covers them too
+
+	// These two are like RecoveryPoint and Lag for the volumes that return to no point. They are zero if that is the same.
+	ReplicatedAt   time.Time `json:"replicated_at,omitzero"`
+	ReplicationLag string    `json:"replication_lag,omitempty"`
 }
 
 // RecoveryException is a promoted volume that may have lost more writes than the others.
@@ -100,6 +104,14 @@ func (f Failover) LostWrites() (lag string, measuredAt time.Time) {
 		return f.Recovery.Lag, f.Recovery.MeasuredAt
 	}
 	return f.Contact.Lag, f.Contact.At
+}
+
+// UnreplicatedWrites is like [Failover.LostWrites], without the writes that a return to a recovery point has undone and kept.
+func (f Failover) UnreplicatedWrites() (lag string, measuredAt time.Time) {
+	if f.Recovery != nil && f.Recovery.ReplicationLag != "" {
+		return f.Recovery.ReplicationLag, f.Recovery.MeasuredAt
+	}
+	return f.LostWrites()
 }
 
 // RecoveryPointOf returns a time before which a forced failover has lost no write to a volume that it

@@ -9,7 +9,7 @@ paths:
       summary: Start a failover, or show what it would do
       query: [dry_run, situation]
       description: The body names either a `cluster` or a `host`. With `group`, only that replication group fails over. By default, a failover to `default` is planned and any other is forced. A planned failover is rejected with `conflict` while no member can reach the target, or while a server that is to follow cannot.
-      body: {record: {cluster?: short_text, host?: short_text, group?: short_text, recovery?: {is: short_text, description: "Only if forced: `consistent`, `point` or `newest`, in place of the choices of owners and of the cluster."}, point?: {is: short_text, description: "Only if forced: a time in RFC 3339. Each instance returns to its last recovery point up to then."}, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached, or if a planned failover has attached clients that it does not stop."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, servers?: {type: [boolean, "null"], description: "The servers of Nova follow."}, enable?: {type: [boolean, "null"], description: "Enable the cluster at the end."}, lost_hosts?: {is: name_list, description: "Compute hosts that are surely powered off. Their servers are evacuated."}, hosts_off?: {type: [boolean, "null"], description: "All compute hosts of the site that is left are surely powered off."}, old_disks_removed?: {type: [boolean, "null"], description: "No site still has disks that Nova left there in earlier runs."}, with?: {is: name_list, description: "The other clusters that leave the site now, each by a request of its own."}, leave?: {is: name_list, description: "IDs or names of servers that must not be touched."}, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
+      body: {record: {cluster?: short_text, host?: short_text, group?: short_text, recovery?: {is: short_text, description: "Only if forced: `consistent`, `point` or `newest`, in place of the choices of owners and of the cluster."}, point?: {is: short_text, description: "Only if forced: a time in RFC 3339. Each instance returns to its last recovery point up to then."}, allow_gap?: {type: [boolean, "null"], description: "Accept much older data where `point` is in a gap of a history."}, allow_working_site?: {type: [boolean, "null"], description: "Force the failover even if the active site works."}, allow_attached_volume?: {type: [boolean, "null"], description: "Fail over even if volumes of the group are attached, or if a planned failover has attached clients that it does not stop."}, backend_id?: short_text, mode?: {anyOf: [mode, nothing, {const: ""}]}, reason?: short_text, servers?: {type: [boolean, "null"], description: "The servers of Nova follow."}, enable?: {type: [boolean, "null"], description: "Enable the cluster at the end."}, lost_hosts?: {is: name_list, description: "Compute hosts that are surely powered off. Their servers are evacuated."}, hosts_off?: {type: [boolean, "null"], description: "All compute hosts of the site that is left are surely powered off."}, old_disks_removed?: {type: [boolean, "null"], description: "No site still has disks that Nova left there in earlier runs."}, with?: {is: name_list, description: "The other clusters that leave the site now, each by a request of its own."}, leave?: {is: name_list, description: "IDs or names of servers that must not be touched."}, plan_version?: {type: [string, "null"], maxLength: 255, description: "Reject the request with `stale` if the plan has another version by now."}}}
       responses:
         "200": {description: The plan. Only with `dry_run`., content: {application/json: {schema: plan}}}
         "202": &begun
@@ -115,6 +115,8 @@ components:
             inconsistent_servers: {is: number, description: "Servers whose volumes replicate separately, and could be `lag` apart at the measurement."}
             inconsistent_groups: {is: number, description: The same for groups whose type demands consistent replication.}
             points?: failover_points
+            replicated_at?: {type: string, format: date-time, description: "Like `recovery_point`, for the volumes that return to no point."}
+            replication_lag?: {is: duration, description: "Like `lag`, for those volumes."}
         blocked?:
           is: {record: {count: number, volumes: [{record: {id: text, causes: [text]}}]}}
           description: Volumes that the switch has promoted, and blocked until an operator accepts them. It names the first 50.
@@ -125,6 +127,9 @@ components:
             stuck: {is: number, description: Those whose tries keep failing.}
             unattended?: {const: true, description: No member works on them now.}
             rollbacks: {is: [rollback], description: "The first 50, the stuck ones before the others."}
+        closed_snapshot_count?: {is: number, description: "Snapshots that the switch has put into error, because their replicas had not been compared."}
+        closed_snapshots?: {is: [text], description: The first of them.}
+        returned?: {is: [returned_instance], description: "The first 50, the one with the oldest point first."}
         changed_snapshot_count?: {is: number, description: Snapshots that the switch has promoted with other bytes.}
         changed_snapshots?: {is: [text], description: The IDs of the first 20.}
         damage_risk?: damage_risk

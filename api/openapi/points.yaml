@@ -4,7 +4,7 @@ paths:
     get:
       summary: List the recovery points of an instance, a group or a volume
       description: A name takes longer than an ID, because the node asks Nova.
-      query: [points_subject, consistency]
+      query: [points_subject, points_at, consistency]
       answers: {200: {record: {subject: text, histories: [point_history]}}}
   /v1/clusters/{name}/points:
     get:
@@ -41,11 +41,17 @@ paths:
     delete:
       summary: Discard the writes that a rollback has kept
       answers: {204: }
+  /v1/clusters/{name}/points/{set}/history:
+    delete:
+      summary: Discard the history of a set of disks
+      description: No point joins it for an hour, in which its volumes can migrate or stop replicating. Kept writes stay. A hold and the retention lock refuse it.
+      answers: {204: }
 components:
   parameters:
     path_set: {in: path, name: set, required: true, description: The `set` of a history of recovery points., schema: {type: string}}
     path_point: {in: path, name: point, required: true, schema: {type: string}}
     points_subject: {name: subject, in: query, required: true, description: "An ID, its first 4 or more characters, or a name.", schema: {type: string}}
+    points_at: {name: at, in: query, description: Selects the point that stands for this time., schema: {type: string, format: date-time}}
   schemas:
     point_status:
       record:
@@ -57,7 +63,7 @@ components:
             interval: {is: text, description: "A duration, or `auto`."}
             history: {is: text, description: "A duration, or `off`."}
             rate: {is: number, description: The most snapshots per second.}
-            hold: {is: boolean, description: "No point of the history expires, and none joins it."}
+            hold: {is: boolean, description: The points from before the hold do not expire.}
         interval: {is: duration, description: The interval that follows from the policy.}
         no_points?: {is: text, description: Why the cluster takes no points.}
         slowed_to?: {is: duration, description: "The interval that is achieved, if that is longer."}
@@ -72,6 +78,7 @@ components:
             count: number
             points: [{record: {set: text, id: text, at: {type: string, format: date-time}}}]
         rollbacks?: {is: [rollback], description: The first 50 that have not ended.}
+        history_gap?: point_gap
     site_cover:
       description: Counts the sets of disks by what a forced failover to one site would do. Instances and consistent groups that share a volume are one set.
       record:
@@ -83,9 +90,12 @@ components:
         needless: {is: number, description: "They have one disk, or their storage replicates them as one."}
         oldest_at?: {type: string, format: date-time, description: Of the points that the failover would use.}
         gaps?: [point_gap]
+        awaited?: {is: number, description: The kept writes and points of the history for which a planned failover waits.}
+        awaited_set?: {is: text, description: The instance or group of one of them.}
+        awaited_point?: text
     point_gap:
       record:
-        code: {type: string, enum: [driver, split, too_many_disks, no_point, partial, overdue]}
+        code: {type: string, enum: [driver, split, too_many_disks, no_point, partial, overdue, history]}
         count: number
         sets: {is: [text], description: The first 50.}
         message: text
@@ -101,6 +111,27 @@ components:
         problem?: {is: text, description: Why the last point has failed.}
         points: {is: [point], description: The oldest comes first.}
         rollback?: rollback
+        disks?: {is: [point_disk], description: "All that its instances write to now, also those without points."}
+        gaps?:
+          description: The spans for which it has only much older data. One that lasts has no `to`.
+          is: [{record: {from: {type: string, format: date-time}, "to?": {type: string, format: date-time}}}]
+        selected?: {is: text, description: The point that stands for the time `at`.}
+        in_gap?: {const: true, description: That point is much older than the time.}
+    point_disk:
+      record:
+        volume_id: text
+        name: text
+        project_id: text
+        size: number
+        retained?: {const: true, description: "It has been deleted, and stays for its points."}
+    returned_instance:
+      description: Disks that a forced failover takes back to a recovery point.
+      record:
+        set: text
+        name?: text
+        project_id: text
+        as_of: {type: string, format: date-time}
+        kept_as: {is: text, description: The point with the later writes that had arrived.}
     point:
       record:
         id: text
@@ -109,7 +140,7 @@ components:
         taken_at?: {type: string, format: date-time, description: "When it was taken, if that was earlier. The disks had its data from then on."}
         abandoned?: {const: true, description: "The disks have changed, but their guest has crashed. The point lacks the guest's last writes."}
         kept?: {const: true, description: It has the data from before a rollback.}
-        disks: [{record: {volume_id: text, name: text, project_id: text, size: number}}]
+        disks: [point_disk]
         restores: {is: [text], description: The volumes that a rollback would change.}
         lacks?: {is: [text], description: The present disks that it would leave as they are.}
     rollback:
@@ -120,6 +151,7 @@ components:
         remaining: {is: [text], description: The volumes that have yet to return. Empty once it has ended.}
         problem?: {is: text, description: "Of the last try; after the end, why it was given up."}
         failover?: {is: text, description: The failover that has begun it.}
+        as_of?: {type: string, format: date-time, description: The moment to which the volumes return.}
     failover_points:
       description: Counts the sets of disks that belong together, by what the failover has done with them.
       record:

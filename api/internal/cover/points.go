@@ -40,12 +40,37 @@ func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time
 		addPace(&status, state, &cl, sets)
 	}
 	for _, site := range state.Standbys(&cl) {
-		status.Sites = append(status.Sites, siteCover(state, sets, site, now))
+		cover := siteCover(state, sets, site, now)
+		awaited := state.AwaitedAt(cluster, "", site)
+		cover.Awaited = awaited.Count
+		cover.AwaitedSet = awaited.Set
+		cover.AwaitedPoint = awaited.Point
+		status.Sites = append(status.Sites, cover)
 	}
+	status.HistoryGap = historyGap(state, sets, now)
 	for h := range state.PointHistories(cluster) {
 		addRollbacks(&status, &h)
 	}
 	return status
+}
+
+// historyGap counts the sets whose history has stopped. It returns nil without any.
+func historyGap(state *fsm.State, sets []fsm.PointSet, now time.Time) *client.PointGap {
+	gap := client.PointGap{Code: "history", Message: explain.HistoryGap}
+	for i := range sets {
+		if !preflight.HasHistoryGap(state, &sets[i], now) {
+			continue
+		}
+		gap.Count++
+		gap.Detail = cmp.Or(gap.Detail, state.PointHistory(sets[i].Cluster, sets[i].ID).Problem)
+		if gap.Count <= maxNamedSets {
+			gap.Sets = append(gap.Sets, sets[i].ID)
+		}
+	}
+	if gap.Count == 0 {
+		return nil
+	}
+	return &gap
 }
 
 // addPace says whether the points come less often than the policy or the RPO target needs.
@@ -141,6 +166,7 @@ func RollbackOf(h *fsm.PointHistory) client.Rollback {
 	r := h.Rollback
 	return client.Rollback{
 		Set: h.Set, Point: r.Point, KeptAs: r.KeepAs, Remaining: append([]string{}, r.Volumes...), Problem: explain.RollbackProblem(h.Set, r), Failover: r.Failover,
+		AsOf: r.AsOf.Time(),
 	}
 }
 
@@ -187,7 +213,13 @@ func (c *Census) pointCauses(t serverMove, ofDisks []client.Cause) []client.Caus
 	followsFromDisks := len(ofDisks) > 0 && (judged.Gap == fsm.GapNoPoint || judged.Gap == fsm.GapPartial)
 	naming := explain.NamingOf(c.State, t.cluster)
 	cause := client.Cause{Cluster: t.cluster, Site: t.target}
+	hasHistoryGap := preflight.HasHistoryGap(c.State, set, time.Now())
 	switch {
+	case hasHistoryGap && (followsFromDisks || !judged.AtRisk()):
+		cause.Code = client.CausePointsHistoryGap
+		cause.Verdict = client.Unprotected
+		cause.Message = explain.HistoryGap
+		cause.Detail = c.State.PointHistory(set.Cluster, set.ID).Problem
 	case followsFromDisks:
 		return nil
 	case judged.Waiting: // like a volume in its first copy

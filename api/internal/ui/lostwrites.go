@@ -33,6 +33,9 @@ type lostList struct {
 	Due     int // that one request for all of them would rescue
 }
 
+// Unrescued counts the copies that a discard would destroy.
+func (list lostList) Unrescued() int { return list.Total - list.Rescued }
+
 // Ownerless reports whether an administrator must name the project of a copy.
 func (list lostList) Ownerless() bool {
 	return slices.ContainsFunc(list.Shown, func(c client.LostCopy) bool { return c.ProjectID == "" })

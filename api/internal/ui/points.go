@@ -11,10 +11,13 @@ import (
 )
 
 // momentFields are the fields of a forced failover's form that choose recovery points, as typed.
-type momentFields struct{ Recovery, Point string }
+type momentFields struct {
+	Recovery, Point string
+	AllowGap        bool
+}
 
 func momentFieldsOf(form url.Values) momentFields {
-	return momentFields{Recovery: form.Get("recovery"), Point: strings.TrimSpace(form.Get("point"))}
+	return momentFields{Recovery: form.Get("recovery"), Point: strings.TrimSpace(form.Get("point")), AllowGap: form.Has("allow_gap")}
 }
 
 // read returns the fields for a request. A planned failover hides them, so they must not count there.
@@ -29,4 +32,9 @@ func (m momentFields) read(mode string) (recovery string, point time.Time, err e
 		return "", time.Time{}, objection(http.StatusBadRequest, "The recovery point %q %s.", web.Cut(m.Point), err)
 	}
 	return m.Recovery, point, nil
+}
+
+// allowsGap reports whether a request may use a time in a gap of the history.
+func (m momentFields) allowsGap(mode string) bool {
+	return m.AllowGap && m.Point != "" && mode != client.Planned
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -68,6 +69,14 @@ func sendReprotect(ctx context.Context, c *client.Client, e *entry) (string, err
 	r := client.DiscardRequest{Cluster: cl.Name, Site: site, Mark: e.Values.Get("mark"), Situation: e.Situation}
 	if err := advice.CheckDiscard(r, cl); err != nil {
 		return "", err
+	}
+
+	// A volume that rescued a copy may have been deleted since the form was shown.
+	if shown, err := strconv.Atoi(e.Values.Get("unrescued")); err == nil {
+		copies, _ := listLost(ctx, c, cl.Name, []string{cl.SiteLabel(site)}, "") // without a list, the consent stands
+		if advice.Unrescued(copies) > shown {
+			return "", outdatedObjection("More copies than this form has shown are not rescued; read the plan again.")
+		}
 	}
 	_, err := c.Discard(ctx, r, e.Key)
 	return e.Back(), err

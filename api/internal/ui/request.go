@@ -74,6 +74,7 @@ func (h *Handlers) askRequest(x *web.Exchange, r request, status int) error {
 		r.Asked.Enable = needed.Enable
 	}
 
+	r.Asked.AllowGap = r.Moment.allowsGap(r.Asked.Mode)
 	r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode)
 	if err == nil {
 		r.Plan, err = h.plan(x, l, r.Asked)
@@ -202,6 +203,7 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	}
 
 	var f client.Failover
+	r.Asked.AllowGap = r.Moment.allowsGap(r.Asked.Mode)
 	r.Asked.Recovery, r.Asked.Point, err = r.Moment.read(r.Asked.Mode)
 	if err == nil && isDestructive {
 		err = r.checkUnseen(x.Context(), c, r.Asked.Cluster)

@@ -137,6 +137,7 @@ func (h *Handlers) askSite(x *web.Exchange, f *siteFailoverForm, status int) err
 	}
 
 	// Plan the failovers. If that fails, the form shows the error in place of the plan.
+	f.Asked.AllowGap = f.Moment.allowsGap(f.Asked.Mode)
 	f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode)
 	if err == nil {
 		f.Moves, err = f.Asked.Moves(x.Context(), l.api, l.clusters)
@@ -266,6 +267,7 @@ func (h *Handlers) sendSite(x *web.Exchange, form url.Values) error {
 
 // verifyConsent finds the moves, and makes sure that they are the ones that the user has seen and confirmed.
 func (f *siteFailoverForm) verifyConsent(ctx context.Context, c *client.Client, form url.Values) (err error) {
+	f.Asked.AllowGap = f.Moment.allowsGap(f.Asked.Mode)
 	f.Asked.Recovery, f.Asked.Point, err = f.Moment.read(f.Asked.Mode)
 	if err != nil {
 		return err

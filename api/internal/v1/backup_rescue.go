@@ -181,7 +181,7 @@ func (h *Handlers) chooseByCheck(r *backupRescue, f *preflight.Fallback, rescues
 			return errors.New(fault)
 		case err == nil:
 			return nil
-		case ctx.Err() != nil && store.Site != f.LostSite && !state.BackupInDoubt(b.ID):
+		case ctx.Err() != nil && !f.LostLocation(state).MayBe(store.Site) && !state.BackupInDoubt(b.ID):
 			return nil // a long chain is no reason to restore older data, and the restore repeats the check
 		}
 		outages[b.Store] = fmt.Errorf("the backup could not be checked: %s", explain.Error(err))

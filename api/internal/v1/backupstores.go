@@ -75,7 +75,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 // isAtVolumeSite reports whether the loss of one site would take both a backup and its volume.
 func isAtVolumeSite(state *fsm.State, b *fsm.VolumeBackup, store fsm.BackupStore) bool {
 	v, exists := state.Volume(b.VolumeID)
-	return exists && v.Site == store.Site
+	return exists && state.VolumeLocation(&v).MayBe(store.Site)
 }
 
 // describeStore names a store with its location, which only operators may see.

@@ -52,7 +52,9 @@ func TestPlannedFailoverToASiteThatIsOutOfReach(t *testing.T) {
 			var asked []string
 			c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
 				cfg.Reaches = func(_ context.Context, _, from, to string) error {
-					asked = append(asked, from+"->"+to)
+					if from != "" { // else the question is whether the site in use still works
+						asked = append(asked, from+"->"+to)
+					}
 					return errors.New("far: no route to it")
 				}
 			}))
@@ -193,5 +195,30 @@ func TestClusterTruth(t *testing.T) {
 	if rows.At(t, "services", 0, "replication_status") != "error" || rows.At(t, "services", 0, "status") != "disabled" ||
 		rows.At(t, "services", 0, "disabled_reason") != "no route to the array" {
 		t.Errorf("got %s", rows.Body)
+	}
+}
+
+func TestLeavingAWorkingSiteByForceNeedsConsent(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		unreached error
+		consents  bool
+		status    int
+	}{
+		"it works":                         {status: http.StatusConflict},
+		"with consent":                     {consents: true, status: http.StatusAccepted},
+		"it is lost since the last report": {unreached: errors.New("no route"), status: http.StatusAccepted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t), func(cfg *api.Config) {
+				cfg.Reaches = func(context.Context, string, string, string) error { return tc.unreached }
+			}))
+			got := c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "allow_working_site": tc.consents})
+			apitest.WantStatus(t, got, tc.status)
+			if tc.status == http.StatusConflict {
+				wantPhrases(t, string(got.Body), "lockstep switchover "+apitest.ClusterAA+" site-b", "--allow-working-site")
+			}
+		})
 	}
 }

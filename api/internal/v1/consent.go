@@ -51,6 +51,28 @@ func (h *Handlers) checkConsent(x *web.Exchange, cluster string, route advice.Ro
 	return nil
 }
 
+// refuseLeavingWorkingSite refuses a forced failover from a site that works, unless its user has seen that it does.
+func (h *Handlers) refuseLeavingWorkingSite(x *web.Exchange, before *web.Preflight) error {
+	r := before.Request()
+	cl, _ := x.State.Cluster(r.Cluster)
+	leavesSite := r.Mode == fsm.Forced && r.Starts() && r.From != r.To && !cl.Held
+	if !leavesSite || advice.ShowsWorking(x.Request.Header.Get(client.HeaderSituation), r.From) {
+		return nil
+	}
+
+	// The members' last reports decide at once in an outage. They can be seconds old, so a member looks again.
+	_, sites := h.applied(x).currentSites(x, r.Cluster)
+	if !advice.ShowsWorking(situationOf(&cl, sites), r.From) || !before.SourceAnswers() {
+		return nil
+	}
+	naming := web.NamingOf(x.State, cl.Name)
+	return &web.Fault{
+		Code: fsm.ErrConflict, Field: "allow_working_site", Value: "false",
+		Message: fmt.Sprintf("%s works, and a forced failover would lose writes that it has acknowledged; to lose none, type: "+
+			"lockstep switchover %s %s; to force it, pass --allow-working-site", naming.SitePhrase(r.From), cl.Name, naming.SiteLabel(r.To)),
+	}
+}
+
 // consentEpoch returns the epoch in which [Handlers.checkConsent] judges a request. It is zero if the request
 // names no situation, or if the log's format cannot hold an epoch.
 func consentEpoch(x *web.Exchange, cluster string) uint64 {

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // listDeletedVolumes answers GET /v1/deleted-volumes. Pages are sorted by ID, so a marker stays valid after its
@@ -50,8 +51,8 @@ func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
 	v, _ := x.State.Volume(id)
 	row := client.DeletedVolume{
 		ID:        v.ID,
-		Name:      v.Name,
-		Project:   v.ProjectID,
+		Name:      explain.VolumeName(&v),
+		Project:   v.OwningProject(),
 		Cluster:   v.ClusterName(),
 		Site:      v.Site,
 		Type:      v.VolumeType,

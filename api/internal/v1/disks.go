@@ -3,6 +3,7 @@ package v1
 import (
 	"cmp"
 	"net/http"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
@@ -84,6 +85,6 @@ const (
 	configDriveSuffix = "_disk.config"
 )
 
-func isRootDisk(v *fsm.Volume) bool { return v.Name == v.Disk.Owner.ID+rootDiskSuffix }
+func isRootDisk(v *fsm.Volume) bool { return strings.HasSuffix(v.Name, rootDiskSuffix) }
 
 func isConfigDrive(v *fsm.Volume) bool { return v.Name == v.Disk.Owner.ID+configDriveSuffix }

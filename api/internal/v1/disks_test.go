@@ -351,6 +351,9 @@ func TestCindersAPIShowsNothingOfADisk(t *testing.T) {
 			}
 			got := ask(with)
 			want := ask(without)
+			if isMessage := strings.Contains(string(got.Body), `"resource_type":"INSTANCE"`); isMessage && !strings.Contains(string(got.Body), webDiskID) {
+				continue // the owner is told about the instance
+			}
 			isAnswered := got.Status == http.StatusOK || path == "volumes/"+webDiskID
 			if !isAnswered || got.Status != want.Status || string(got.Body) != string(want.Body) {
 				t.Errorf("%s, %s: got %d %s, want %d %s", when, path, got.Status, got.Body, want.Status, want.Body)

@@ -84,6 +84,11 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 	if err := h.checkConsent(x, cmd.Cluster, route); err != nil {
 		return err
 	}
+	if !asked.AllowWorkingSite { //mutant:yes-leaves-a-working-site
+		if err := h.refuseLeavingWorkingSite(x, before); err != nil {
+			return err
+		}
+	}
 	if err := h.samePlan(x, before, asked.Plan); err != nil {
 		return err
 	}
@@ -111,6 +116,8 @@ type failoverRequest struct {
 	Plan                 string `json:"plan_version"`
 	Recovery             fsm.RecoveryChoice
 	Point                string
+	AllowGap             bool `json:"allow_gap"`
+	AllowWorkingSite     bool `json:"allow_working_site"`
 }
 
 // mode makes a failback planned unless the request says otherwise, because both sites should be up.
@@ -193,6 +200,7 @@ func (r *failoverRequest) recoveryMoment(state *fsm.State) (fsm.RecoveryMoment, 
 	}
 
 	moment := fsm.RecoveryMoment{Choice: r.Recovery, Before: before}
+	moment.AllowGap = r.AllowGap && before != 0 && state.Supports(fsm.DiscardHistory{}) == nil // an older log format knows no gaps
 	wantsNewest := moment == fsm.RecoveryMoment{Choice: fsm.RecoverNewest}
 	if wantsNewest && !preflight.HasPoints(state) {
 		moment = fsm.RecoveryMoment{} // an older log format does just that

@@ -55,6 +55,7 @@ func TestTheDryRunCountsTheCapacityOfReturns(t *testing.T) {
 
 	earlier := forced
 	earlier.Point = time.Now()
+	earlier.AllowGap = true
 	want(earlier, "warning", "choose a later --point")
 	newest := forced
 	newest.Recovery = client.RecoverNewest

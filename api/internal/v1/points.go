@@ -31,6 +31,7 @@ func (h *Handlers) pointRoutes() []web.Route {
 		{Method: post, Path: cluster + "/:set/unlock", Access: mayRestore, Waits: true, Done: done, Handle: h.unlockRestored},
 		{Method: post, Path: cluster + "/:set/copies", Access: web.Needs("lockstep:points:copy"), Handle: h.copyPoint},
 		{Method: http.MethodDelete, Path: cluster + "/:set/kept/:point", Access: web.Needs("lockstep:points:discard"), Done: done, Handle: discardKeptWrites},
+		{Method: http.MethodDelete, Path: cluster + "/:set/history", Access: web.Needs("lockstep:points:discard"), Done: done, Handle: discardHistory},
 	}
 }
 
@@ -68,7 +69,10 @@ func (h *Handlers) setPointPolicy(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := x.Commit(cluster, fsm.SetPointPolicy{Cluster: cluster, Policy: policy, RequestedBy: x.Requester()}); err != nil {
+
+	cmd := fsm.SetPointPolicy{Cluster: cluster, Policy: policy, RequestedBy: x.Requester()}
+	cmd.Pins = asked.Hold != nil && *asked.Hold && x.State.Supports(fsm.SetPointPolicy{Pins: true}) == nil
+	if err := x.Commit(cluster, cmd); err != nil {
 		return err
 	}
 	return x.Show(showPointStatus)
@@ -156,10 +160,6 @@ func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) 
 	}
 
 	original, _ := x.State.Volume(d.VolumeID)
-	if original.Retained() {
-		return fsm.Volume{}, web.NewFault(http.StatusConflict,
-			"volume %[1]s is deleted, but still retained with its points; first type: lockstep volume undelete %[1]s", original.ID)
-	}
 	name := explain.VolumeName(&original)
 	switch {
 	case original.Disk != nil:
@@ -190,6 +190,16 @@ func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) 
 func discardKeptWrites(x *web.Exchange) error {
 	cmd := fsm.DiscardKeptWrites{Cluster: x.Param("name"), Set: x.Param("set"), Point: x.Param("point")}
 	if err := x.Commit(cmd.Point, cmd); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// discardHistory answers DELETE /v1/clusters/{name}/points/{set}/history.
+func discardHistory(x *web.Exchange) error {
+	cmd := fsm.DiscardHistory{Cluster: x.Param("name"), Set: x.Param("set")}
+	if err := x.Commit(cmd.Set, cmd); err != nil {
 		return err
 	}
 	x.WriteHeader(http.StatusNoContent)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
@@ -13,10 +14,14 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
+	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 // shortestID is the fewest characters that count as the start of an ID.
 const shortestID = 4
+
+// localDisksWithin is how long a list of points waits for Nova, which may be lost with a site.
+const localDisksWithin = 3 * time.Second
 
 // historyKey names a [fsm.PointHistory].
 type historyKey struct{ cluster, set string }
@@ -99,6 +104,10 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 	if typed == "" {
 		return nil, web.FieldFault("subject", "", "subject must be the ID or the name of an instance, a group or a volume.")
 	}
+	at, err := momentOf(x.Query.Get("at"))
+	if err != nil {
+		return nil, err
+	}
 	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
 		return nil, err
 	}
@@ -110,9 +119,89 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 
 	found := client.PointHistories{Subject: id}
 	for _, key := range index.histories[id] {
-		found.Histories = append(found.Histories, historyView(x.State, x.State.PointHistory(key.cluster, key.set), index.sets[key]))
+		set := index.sets[key]
+		disks := append(presentDisks(x.State, set), h.unreplicatedDisks(x, set)...)
+		found.Histories = append(found.Histories, historyView(x.State, x.State.PointHistory(key.cluster, key.set), set, disks))
+	}
+	if at != 0 {
+		selectPoints(x.State, &found, at)
 	}
 	return found, nil
+}
+
+// selectPoints marks the point that stands for a time, among the histories of each cluster.
+func selectPoints(state *fsm.State, found *client.PointHistories, at fsm.Time) {
+	_, isVolume := state.Volume(found.Subject)
+	for i := range found.Histories {
+		view := &found.Histories[i]
+		var histories []fsm.PointHistory
+		for _, other := range found.Histories {
+			if other.Cluster == view.Cluster {
+				histories = append(histories, state.PointHistory(other.Cluster, other.Set))
+			}
+		}
+
+		// Any data are worth something, and each disk that an instance still has adds to that.
+		worth := func(p *fsm.Point) (count int) {
+			if _, covered := p.Disk(found.Subject); isVolume && !covered {
+				return 0
+			}
+			for _, v := range state.StoredVolumes(p) {
+				count = max(count, 1)
+				if slices.ContainsFunc(view.Disks, func(d client.PointDisk) bool { return d.VolumeID == v.ID }) {
+					count++
+				}
+			}
+			return count
+		}
+		if chosen, exists := state.PointAt(histories, view.Site, at, worth); exists && chosen.History == view.Set {
+			view.Selected = chosen.Point.ID
+			view.InGap = chosen.InGap
+		}
+	}
+}
+
+// presentDisks returns the disks that the log knows the users of a set to write to, whether they get points or not.
+// The set may be nil.
+func presentDisks(state *fsm.State, set *fsm.PointSet) (disks []client.PointDisk) {
+	if set == nil {
+		return nil
+	}
+	ids := slices.Clone(set.Volumes)
+	for _, instance := range set.Instances {
+		for a := range state.InstanceAttachments(instance, 0) {
+			if a.Mode != fsm.ModeReadOnly { //mutant:restore-overlooks-a-disk
+				ids = append(ids, a.VolumeID)
+			}
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		v, _ := state.Volume(id)
+		disks = append(disks, client.PointDisk{VolumeID: id, Name: explain.VolumeName(&v), ProjectID: v.OwningProject(), Size: v.Size})
+	}
+	return disks
+}
+
+// unreplicatedDisks returns one entry for the disks that Nova keeps for an instance of a set without replication.
+// The set may be nil.
+func (h *Handlers) unreplicatedDisks(x *web.Exchange, set *fsm.PointSet) (disks []client.PointDisk) {
+	if set == nil || h.Compute == nil {
+		return nil
+	}
+	for _, instance := range set.Instances {
+		isReplicated := slices.ContainsFunc(x.State.DisksOf(instance), func(v fsm.Volume) bool { return slices.Contains(set.Volumes, v.ID) })
+		if isReplicated {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(x.Context(), localDisksWithin)
+		server, err := h.Compute.Server(ctx, instance)
+		cancel()
+		if err == nil && server.LocalDisk { // a restore cannot lock an instance either if Nova does not answer
+			disks = append(disks, client.PointDisk{VolumeID: instance + rootDiskSuffix, Name: "Nova's own disks of " + server.Name, ProjectID: server.Project})
+		}
+	}
+	return disks
 }
 
 // findSubject returns the ID that a user means: a whole one, or else that of a name, or else one that starts so.
@@ -166,28 +255,38 @@ func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []strin
 }
 
 // historyView returns a history as /v1 shows it. The set is nil if no instance or group has the disks any more.
-func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet) client.PointHistory {
+func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet, disks []client.PointDisk) client.PointHistory {
 	cl, _ := state.Cluster(h.Cluster)
+	gaps := h.Gaps
+	if set != nil && set.ID == h.Set && preflight.HasHistoryGap(state, set, time.Now()) {
+		if open, hasPoint := state.GapAfter(h.Cluster, h.Points); hasPoint {
+			gaps = append(slices.Clone(gaps), open)
+		}
+	}
 	if set == nil {
 		set = &fsm.PointSet{Site: cl.ActiveBackendID}
 	}
 	view := client.PointHistory{
 		Cluster: h.Cluster, Set: h.Set, Instances: append([]string{}, set.Instances...), Site: set.Site,
-		Recovery: string(set.Choice), Problem: h.Problem, Points: []client.Point{}, Naming: web.NamingOf(state, h.Cluster),
+		Recovery: string(set.Choice), Problem: h.Problem, Points: []client.Point{}, Naming: web.NamingOf(state, h.Cluster), Disks: disks,
 	}
+	for _, gap := range gaps {
+		view.Gaps = append(view.Gaps, client.HistoryGap{From: gap.From.Time(), To: gap.To.Time()})
+	}
+
 	// An interrupted rollback has nothing to tell once its volumes are accepted.
 	if r := h.Rollback; r != nil && (len(r.Interrupted) == 0 || len(state.InterruptedVolumes(&h)) > 0) {
 		view.Rollback = new(cover.RollbackOf(&h))
 	}
 	for _, p := range h.Points {
 		if h.IsListed(&p) {
-			view.Points = append(view.Points, pointView(state, &p, set))
+			view.Points = append(view.Points, pointView(state, &p, set, disks))
 		}
 	}
 	return view
 }
 
-func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet) client.Point {
+func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet, present []client.PointDisk) client.Point {
 	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: append([]string{}, p.Sites...), Kept: p.Kept, Disks: []client.PointDisk{}}
 	view.Abandoned = p.Abandoned
 	if p.DataAt() > p.At {
@@ -195,10 +294,20 @@ func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet) client.Point {
 		view.At = p.DataAt().Time()
 	}
 	view.Restores = append([]string{}, state.ReturnableVolumes(set, p)...)
-	view.Lacks = slices.DeleteFunc(slices.Clone(set.Volumes), func(id string) bool { return slices.Contains(view.Restores, id) })
+	for _, d := range present {
+		if !slices.Contains(view.Restores, d.VolumeID) {
+			view.Lacks = append(view.Lacks, d.VolumeID)
+		}
+	}
+
 	for _, v := range state.StoredVolumes(p) {
 		d, _ := p.Disk(v.ID)
-		view.Disks = append(view.Disks, client.PointDisk{VolumeID: v.ID, Name: explain.VolumeName(&v), ProjectID: d.ProjectID, Size: d.Size})
+		view.Disks = append(view.Disks, client.PointDisk{
+			VolumeID: v.ID, Name: explain.VolumeName(&v), ProjectID: d.ProjectID, Size: d.Size, Retained: v.Retained(),
+		})
+		if isBeingCopied := v.Retained() && v.Disk != nil && v.Disk.Owner.Stage != fsm.DisksReplicated; isBeingCopied {
+			view.Sites = slices.DeleteFunc(view.Sites, func(site string) bool { return site != v.Site })
+		}
 	}
 	return view
 }

@@ -43,7 +43,8 @@ func TestPlannedFailoverIsPreparedBeforeTheGatesClose(t *testing.T) {
 					}
 				}
 			}))
-			got := c.Do(http.MethodPost, "/v1/failovers"+tc.query, obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": tc.mode, "enable": tc.enable})
+			body := obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": tc.mode, "enable": tc.enable, "allow_working_site": true}
+			got := c.Do(http.MethodPost, "/v1/failovers"+tc.query, body)
 			if got.Status != tc.status || (id != "") != tc.prepared {
 				t.Fatalf("got %d %s, and prepared %q", got.Status, got.Body, id)
 			}

@@ -80,6 +80,10 @@ type failoverView struct {
 
 	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
 	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
+	ClosedSnapshotCount  uint64   `json:"closed_snapshot_count,omitempty"`
+	ClosedSnapshots      []string `json:"closed_snapshots,omitempty"`
+
+	Returned []client.ReturnedInstance `json:"returned,omitempty"`
 
 	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
 
@@ -113,6 +117,7 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes, AttachedClients: f.AttachedClients,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
+		ClosedSnapshotCount: f.ClosedSnapshotCount, ClosedSnapshots: f.ClosedSnapshots,
 		Naming: naming,
 	}
 
@@ -175,6 +180,7 @@ func (t viewContext) withRecord(f *fsm.Failover) (v failoverView, err error) {
 	v = t.failover(f)
 	v.Now = t.moment(f)
 	v.Returning = returningAfter(t.State, f)
+	v.Returned = returnedIn(t.State, f, t.sees)
 	v.Unverified, _ = unverifiedVolumes(t.State, f, t.sees, "", maxNamedUnverified)
 	if v.Runs, err = runsOf(t.State, f.ID); err != nil {
 		return v, err

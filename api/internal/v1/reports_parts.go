@@ -90,7 +90,7 @@ func (r *reporter) backups(v *fsm.Volume) (newest []client.BackupSummary, count 
 		store, _ := b.StoreAmong(stores)
 		newest = append(newest, client.BackupSummary{
 			ID: b.ID, Name: b.Name, Status: string(b.Status), DataAt: b.DataAt.Time(), Store: cmp.Or(store.Name, b.Store), Schedule: b.Schedule,
-			Restorable: state.Restorable(&b), OffSite: b.Outlives(v.Site, stores),
+			Restorable: state.Restorable(&b), OffSite: b.Outlives(state.VolumeLocation(v), stores),
 			Problem: tell(r.x, state.BackupFault(b.ID), sharedNaming(state)),
 		})
 	}
@@ -177,7 +177,7 @@ func (r *reporter) points(volumes []string) []client.PointHistory {
 		key := historyKey{h.Cluster, h.Set}
 		if !added[key] && (len(h.Points) > 0 || h.Problem != "") {
 			added[key] = true
-			all = append(all, historyView(state, h, set))
+			all = append(all, historyView(state, h, set, presentDisks(state, set)))
 		}
 	}
 

@@ -197,7 +197,7 @@ func isImpersonal(name string) bool {
 // namesARecord reports whether a field outside a row refers to a project, or to something that a project owns.
 func namesARecord(name string) bool {
 	switch name {
-	case "projects", "servers", "leave", "unknown_leave", "others", "set", "sets", "remaining", "changed_snapshots":
+	case "projects", "servers", "leave", "unknown_leave", "others", "set", "sets", "remaining", "changed_snapshots", "closed_snapshots":
 		return true
 	}
 	return false

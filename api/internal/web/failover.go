@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -48,9 +49,24 @@ func (x *Exchange) RequestFailover(on string, cmd fsm.RequestFailover) error {
 func (p *Preflight) Request() preflight.Request { return p.request }
 
 func (p *Preflight) askMembers() {
-	if closes, target, ok := p.request.Question(); ok && !p.asked {
+	if closes, target, ok := p.request.Question(); ok && !p.asked && p.x.mw.Reaches != nil {
 		p.asked, p.evidence.Unreached = true, p.x.mw.Reaches(p.x.Context(), p.request.Cluster, closes, target)
 	}
+}
+
+// sourceWithin is how long a forced failover waits for a sign of life from the site that it leaves.
+const sourceWithin = 2 * time.Second
+
+// SourceAnswers reports whether a member reaches the site that the failover would leave, right now.
+func (p *Preflight) SourceAnswers() bool {
+	if p.x.mw.Reaches == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(p.x.Context(), sourceWithin)
+	defer cancel()
+	err := p.x.mw.Reaches(ctx, p.request.Cluster, "", p.request.From)
+	partly, isExplained := errors.AsType[*preflight.ReachError](err)
+	return err == nil || (isExplained && partly.Gap == preflight.Strands)
 }
 
 // keysWithin is how long a plan waits for Barbican, which may be lost with the site.

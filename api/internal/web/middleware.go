@@ -30,7 +30,7 @@ type Config struct {
 	// VolumeKeys finds out within some time which keys a failover would lack. It may be nil.
 	VolumeKeys func(ctx context.Context, cluster, group, target string, within time.Duration) preflight.KeyReport
 
-	// Reaches returns nil if a planned failover of the cluster between the sites can succeed.
+	// Reaches returns nil if a planned failover of the cluster between the sites can succeed. It may be nil.
 	Reaches func(ctx context.Context, cluster, from, to string) error
 
 	// Prepare lets a driver work for a planned failover before the gates close. It may be nil.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -48,8 +49,29 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 		v.Lag = explain.LagBound(v.MeasuredAt.Sub(v.RecoveryPoint))
 	}
 
+	if r.ReplicatedAt != 0 {
+		v.ReplicatedAt = r.ReplicatedAt.Time()
+		v.ReplicationLag = explain.LagBound(v.MeasuredAt.Sub(v.ReplicatedAt))
+	}
+
 	for _, e := range r.Exceptions {
 		v.Exceptions = append(v.Exceptions, client.RecoveryException{ID: e.VolumeID, Cause: string(e.Cause), RecoveryPoint: e.RecoveryPoint.Time()})
 	}
 	return v
+}
+
+// MomentOf returns the moment from which a forced failover has brought a volume back: its own recovery point, or else
+// what had replicated. It reports false if that is unknown.
+func MomentOf(state *fsm.State, f *fsm.Failover, volume string) (moment time.Time, isKnown bool) {
+	if n, _ := state.NoteOfFailover(f.ID, volume); n.AsOf != 0 {
+		return n.AsOf.Time(), true
+	}
+
+	// The record's recovery point also covers the volumes that have returned to a point, and is far too early for others.
+	recovery := *cmp.Or(f.Recovery, &fsm.FailoverRecovery{})
+	if recovery.ReplicatedAt != 0 && !f.Completes && state.HasAllNotesSince(f.RequestedIn) { //mutant:owner-told-the-worst-moment
+		recovery.RecoveryPoint = recovery.ReplicatedAt
+	}
+	measured := fsm.Failover{Contact: f.Contact, Recovery: &recovery}
+	return client.Failover{Recovery: RecoveryOf(&measured)}.RecoveryPointOf(volume)
 }

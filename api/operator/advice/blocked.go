@@ -26,6 +26,9 @@ func Blocked(cl client.Cluster) (steps []Step) {
 			step.Action = "restore that point again, or accept the volume"
 			step.Command = "lockstep points list " + v.ID
 		}
+		if slices.Contains(v.Causes, "superseded") {
+			step.Action = "only it has the writes from after its last backup, so accept it, and compare it with the rescued volume"
+		}
 		steps = append(steps, step)
 	}
 	if more := cl.Blocked.Count - uint64(len(named)); more > 0 {

@@ -28,6 +28,11 @@ func Strays(cl client.Cluster) []Step {
 // IsRescued reports whether a copy needs no further rescue, because one has finished or is under way.
 func IsRescued(c client.LostCopy) bool { return c.RescuedID != "" || c.RescuingID != "" }
 
+// Unrescued counts the copies that no complete volume has.
+func Unrescued(copies []client.LostCopy) int {
+	return len(filter(copies, func(c client.LostCopy) bool { return c.RescuedID == "" }))
+}
+
 // AlreadyRescued says why a rescue has made no volume.
 func AlreadyRescued(outcome client.RescueOutcome) string {
 	return "this copy is already rescued as " + cmp.Or(outcome.Name, outcome.VolumeID) + ", so no volume was made"

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -114,6 +115,15 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 			Action:  "add capacity, or shorten the history",
 			Command: "lockstep points set " + s.Cluster + " --history DURATION",
 		})
+	} else if gap := s.HistoryGap; gap != nil {
+		steps = append(steps, PointGapStep(s.Cluster, *gap))
+	}
+	if s.Policy.Hold != nil && *s.Policy.Hold {
+		steps = append(steps, Step{
+			Problem: "the history of " + s.Cluster + " is on hold, so its pinned recovery points take ever more space",
+			Action:  "end the hold once the incident is over",
+			Command: "lockstep points set " + s.Cluster + " --hold=false",
+		})
 	}
 	return steps
 }
@@ -167,13 +177,20 @@ func RollbackProgress(r client.Rollback) string {
 	case len(r.Remaining) == 0 && r.Problem != "":
 		return fmt.Sprintf("%s has not returned to the recovery point: %s", r.Set, r.Problem)
 	case len(r.Remaining) == 0:
-		return r.Set + " has returned to the recovery point"
+		return r.Set + " has returned to the recovery point" + ofMoment(r.AsOf)
 	}
 	text := fmt.Sprintf("%s of %s returning to the recovery point %.13s", explain.Count(len(r.Remaining), "disk"), r.Set, r.Point)
 	if r.Problem != "" {
 		text += "; the last try has failed, and is repeated: " + r.Problem
 	}
 	return text
+}
+
+func ofMoment(at time.Time) string {
+	if at.IsZero() {
+		return ""
+	}
+	return " of " + explain.Clock(at)
 }
 
 // PointStakes returns what the options of a forced failover mean, for the confirmation prompt.
@@ -264,6 +281,13 @@ func pointNotes(f client.Failover) (notes []string) {
 	note(p.Returned, "returned to a recovery point, the oldest from %s; the writes after it are kept: list them with '%s', "+
 		"rescue them with 'lockstep points copy INSTANCE POINT', and then use 'lockstep points discard INSTANCE POINT'",
 		explain.Clock(p.OldestAt), status)
+	for _, returned := range f.Returned {
+		notes = append(notes, fmt.Sprintf("instance %s is from %s, and its later writes are kept as %.13s",
+			cmp.Or(returned.Name, returned.Set), explain.Clock(returned.AsOf), returned.KeptAs))
+	}
+	if named := uint64(len(f.Returned)); named > 0 && p.Returned > named {
+		notes = append(notes, "for the moment of any other instance, type: lockstep points list INSTANCE")
+	}
 	if f.Returning.Count == 0 {
 		note(p.Unfinished, "had yet to return to a recovery point after the switch; to check, type: %s", status)
 	}

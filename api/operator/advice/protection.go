@@ -208,6 +208,7 @@ func serverRemedy(c client.Cause) Step {
 		client.CausePointsSplit:        pointGapRemedy(fsm.GapSplit, c.Cluster, "INSTANCE"),
 		client.CausePointsTooManyDisks: pointGapRemedy(fsm.GapTooMany, c.Cluster, "INSTANCE"),
 		client.CausePointsNoPoint:      pointGapRemedy(fsm.GapNoPoint, c.Cluster, "INSTANCE"),
+		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Command: "lockstep points status " + c.Cluster},
 		client.CausePointsWaiting:      {Action: "wait for the recovery point", Command: "lockstep points list INSTANCE"},
 		client.CausePointsPartial:      pointGapRemedy(fsm.GapPartial, c.Cluster, "INSTANCE"),
 

@@ -80,6 +80,12 @@ func parseSituation(text string) (s situation, ok bool) {
 	return s, err == nil && s.Epoch != 0
 }
 
+// ShowsWorking reports whether a site is known to work in a situation.
+func ShowsWorking(situation, site string) bool {
+	s, _ := parseSituation(situation)
+	return slices.Contains(s.Working, site)
+}
+
 // ActiveSiteWorks reports whether the active site of a cluster is known to work.
 func ActiveSiteWorks(cl client.Cluster) bool {
 	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == cl.ActiveBackendID })

@@ -148,13 +148,18 @@ func sufficientRate(v client.Verification) int64 {
 	return int64(2*float64(v.AllocatedBytes>>20)/period.Seconds()) + 1
 }
 
-// changedSnapshotNotes names the snapshots that a failover has promoted with other bytes.
+// changedSnapshotNotes names the snapshots that a failover has promoted with other bytes, or has put into error.
 func changedSnapshotNotes(f client.Failover) (notes []string) {
 	for _, id := range f.ChangedSnapshots {
 		notes = append(notes, "snapshot "+id+" has changed, because replication had damaged its replica")
 	}
 	if named := uint64(len(f.ChangedSnapshots)); f.ChangedSnapshotCount > named {
 		notes = append(notes, "replication had also damaged "+explain.Count(f.ChangedSnapshotCount-named, "further snapshot"))
+	}
+	if f.ClosedSnapshotCount > 0 {
+		notes = append(notes, fmt.Sprintf("%s had not been compared with the replica, and got the status error: %s; "+
+			"check the data, and then type: openstack volume snapshot set --state available SNAPSHOT",
+			explain.Count(f.ClosedSnapshotCount, "snapshot"), someSets(f.ClosedSnapshots, f.ClosedSnapshotCount)))
 	}
 	return notes
 }

@@ -41,6 +41,8 @@ func (moves Moves) Consent(shown map[string]string, now []client.Cluster) error 
 			return advice.Outdated(m.Subject() + ": " + why)
 		}
 
+		m.sawWorkingSite = m.Group != "" && advice.ShowsWorking(seen, m.From)
+
 		// The failover of a cluster's first group changes the situation of its other groups.
 		if moves.predecessor(i) == nil {
 			m.situation = seen

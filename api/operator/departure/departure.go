@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -34,6 +35,8 @@ type Order struct {
 
 	Recovery string    // as in [client.FailoverRequest]
 	Point    time.Time // likewise
+
+	AllowGap, AllowWorkingSite bool // likewise
 
 	// Key identifies one confirmation. An order that is sent again with it repeats no failover,
 	// not even one that has failed. It may be empty.
@@ -84,11 +87,35 @@ func (o Order) Moves(ctx context.Context, c *client.Client, clusters []client.Cl
 	moves.linkRuns()
 
 	// Add the groups, and put the clusters with priority first.
-	moves = append(moves, o.groupMoves(clusters, moves)...)
+	moves = slices.Concat(moves, o.groupMoves(clusters, moves), o.unplacedMoves(clusters))
 	slices.SortStableFunc(moves, func(x, y *Move) int {
 		return positionIn(o.Priority, x.Cluster) - positionIn(o.Priority, y.Cluster)
 	})
 	return moves, nil
+}
+
+// unplacedMoves returns a refused move for each cluster that may be at the site, although its primary site lacks the name.
+func (o Order) unplacedMoves(clusters []client.Cluster) (moves Moves) {
+	for _, cl := range clusters {
+		isUnnamed := cl.PrimaryName == "" && cl.ActiveBackendID == fsm.DefaultBackendID
+		isFailback := o.Mode != client.Forced && o.Target == fsm.DefaultBackendID                         // the cluster is there already
+		if !isUnnamed || isFailback || advice.HasSite(cl, o.Site) || slices.Contains(o.Except, cl.Name) { //mutant:site-failover-skips-an-unnamed-cluster
+			continue
+		}
+
+		// Only a primary site has a name, and the nodes may tell that this one is elsewhere.
+		namesPrimary := slices.ContainsFunc(clusters, func(other client.Cluster) bool { return other.PrimaryName == o.Site })
+		isElsewhere := slices.ContainsFunc(cl.Outlook, func(site client.Outlook) bool {
+			return site.InUse && !slices.Contains([]string{"", fsm.DefaultBackendID, o.Site}, site.Location)
+		})
+		if !namesPrimary || isElsewhere || len(cl.Targets) == 0 {
+			continue
+		}
+		why := fmt.Sprintf("its primary site has no name, and may be %[2]s; if so, type 'lockstep cluster site name %[1]s %[2]s', "+
+			"and repeat this command; otherwise pass --except %[1]s", cl.Name, o.Site)
+		moves = append(moves, &Move{Cluster: cl.Name, From: fsm.DefaultBackendID, Mode: o.Mode, Before: cl, Err: RefusedError(why), order: o})
+	}
+	return moves
 }
 
 // mayConcern reports whether a cluster is active at the site, or may still be leaving it.

@@ -92,8 +92,8 @@ func (m *Move) findings() (all []advice.Sentence) {
 	}
 
 	for _, c := range m.Checked.Checks {
-		// This check says what a forced failover would lose, so it is shown even if it has passed.
-		showsLoss := c.Name == "replication" && m.Mode == client.Forced
+		// These checks say what a forced failover would lose, so they are shown even if they have passed.
+		showsLoss := (c.Name == "replication" || c.Name == "points") && m.Mode == client.Forced //mutant:site-plan-hides-a-loss
 		switch {
 		case c.Result == checkFailed:
 			all = append(all, finding(advice.Bad, "it would be refused: %s", c.Message))

@@ -27,9 +27,10 @@ type Move struct {
 	Begun   client.Failover   `json:"-"` // without an ID if none has begun
 	Err     error             `json:"-"` // why none has begun
 
-	order       Order
-	situation   string // see [Moves.Consent]
-	serversOnly bool   // the cluster has left the site, and only its instances remain to be recovered
+	order          Order
+	situation      string // see [Moves.Consent]
+	sawWorkingSite bool   // the operator knew that From works
+	serversOnly    bool   // the cluster has left the site, and only its instances remain to be recovered
 }
 
 // RefusedError says why a failover was not even requested.
@@ -127,7 +128,11 @@ func (m *Move) runRequest() client.RunRequest {
 		AllowAttached: m.order.AllowAttached || (m.Group != "" && m.Mode == client.Forced),
 		Recovery:      m.order.Recovery,
 		Point:         m.order.Point,
+		AllowGap:      m.order.AllowGap,
 		Situation:     m.situation,
+
+		// The consent of a cluster's first group covers its further ones.
+		AllowWorkingSite: m.order.AllowWorkingSite || m.sawWorkingSite,
 	}
 }
 

@@ -24,11 +24,11 @@ func TestANameMovesOnlyTheClustersAtThatPlace(t *testing.T) {
 		order departure.Order
 		want  string
 	}{
-		{departure.Order{Site: "fra1"}, "a default>ams2, c fra1>default"},
-		{departure.Order{Site: "fra1", Target: "ams2"}, "a default>ams2, c fra1>default"},
+		{departure.Order{Site: "fra1"}, "a default>ams2, c fra1>default, unnamed default>"},
+		{departure.Order{Site: "fra1", Target: "ams2", Except: []string{"unnamed"}}, "a default>ams2, c fra1>default"},
 		{departure.Order{Site: "ams2"}, "b default>fra1"},
 		{departure.Order{Site: "fra1", Target: "default"}, "c fra1>default"}, // a failback
-		{departure.Order{Site: "fra1", Target: "default", Mode: client.Forced}, "a default>, c fra1>default"},
+		{departure.Order{Site: "fra1", Target: "default", Mode: client.Forced}, "a default>, c fra1>default, unnamed default>"},
 		{departure.Order{Site: "default", Except: []string{"b"}}, "a default>ams2, unnamed default>ams2"},
 		{departure.Order{Site: "default"}, `site "default": must be a name, because the clusters that are not excepted have different primary sites, one of ams2, fra1`},
 	} {

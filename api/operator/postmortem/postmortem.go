@@ -121,7 +121,7 @@ func (r record) unneeded() bool {
 // lost returns what the failover has cost: data, and time without service.
 func (r record) lost(servers []client.RunServer) []string {
 	var lost []string
-	lag, measuredAt := r.LostWrites()
+	lag, measuredAt := r.UnreplicatedWrites()
 	switch {
 	case r.unneeded():
 		return []string{fmt.Sprintf("This request switched no site, so it does not show what an earlier failover to %s has lost. "+

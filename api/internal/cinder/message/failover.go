@@ -1,13 +1,11 @@
 package message
 
 import (
-	"cmp"
 	"fmt"
 	"iter"
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -45,7 +43,7 @@ type failoverOutcome struct {
 	unverified *fsm.UnverifiedChanges // nil if replication cannot have damaged the volume
 }
 
-func (o *failoverOutcome) event(volume string) (id, text string) {
+func (o *failoverOutcome) event(state *fsm.State, volume string) (id, text string) {
 	const (
 		action = "fail over volume:"
 		remedy = " Its data stays at the former site, and it is unusable until the storage returns there." +
@@ -64,10 +62,7 @@ func (o *failoverOutcome) event(volume string) (id, text string) {
 		return leftBehindEvent, action + "The volume did not fail over, because it is not replicated." + remedy
 	}
 
-	loss := "Its recovery point is unknown, so earlier writes may be lost."
-	if point, known := recoveryPoint(o.failover, volume); known {
-		loss = fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
-	}
+	loss := lossText(state, o.failover, volume)
 	switch {
 	case o.isReturning:
 		loss += " It is returning to a recovery point of its instance, and has the status error until then."
@@ -97,17 +92,20 @@ func blockedText(causes fsm.DivergenceCauses) string {
 	case causes.Has(fsm.CauseTransfer):
 		return text + " An operator can recover it from the former site, or return it to its former owner if you have not used it."
 	case causes.Has(fsm.CauseSuperseded):
-		return text + " Use the rescued volume. Delete this one, or ask an operator to accept it if you need its last writes."
+		return text + " Use the rescued volume. Only this one has the writes from after its last backup: ask an operator to accept it if you need them."
 	case causes == fsm.CauseOffer:
 		return text + " Delete the transfer, check your data, and offer the volume again."
 	}
 	return text + " Restore a backup into a new volume, or ask an operator to accept the volume as it is."
 }
 
-// recoveryPoint returns the same time that operators are shown.
-func recoveryPoint(f *fsm.Failover, volume string) (point time.Time, known bool) {
-	measured := fsm.Failover{Contact: f.Contact, Recovery: cmp.Or(f.Recovery, &fsm.FailoverRecovery{})}
-	return client.Failover{Recovery: web.RecoveryOf(&measured)}.RecoveryPointOf(volume)
+// lossText says from which moment a forced failover has brought a disk back.
+func lossText(state *fsm.State, f *fsm.Failover, volume string) string {
+	point, isKnown := web.MomentOf(state, f, volume)
+	if !isKnown {
+		return "Its recovery point is unknown, so earlier writes may be lost."
+	}
+	return fmt.Sprintf("Its recovery point is %s: writes between then and the failover may be lost.", point.Format(time.RFC3339))
 }
 
 // switchHistory derives the messages about failovers, which the state does not store.
@@ -224,6 +222,7 @@ func (h switchHistory) messageAbout(i int, v *fsm.Volume) (message, bool) {
 		Number: f.MessageNumber(), VolumeID: v.ID, At: f.SwitchedAt,
 		project: v.ProjectID,
 		outcome: outcome,
+		state:   h.state,
 	}, true
 }
 

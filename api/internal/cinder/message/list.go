@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// listedMessages returns the source of a list's rows: failures, warnings about groups, and the outcomes
+// listedMessages returns the source of a list's rows: failures, notes, warnings about groups, and the outcomes
 // of failovers, newest first. Messages about retained volumes precede them.
 func listedMessages(x *kit.Exchange, p kit.Page) func(before uint64) iter.Seq[message] {
 	return func(before uint64) iter.Seq[message] {
@@ -19,7 +19,8 @@ func listedMessages(x *kit.Exchange, p kit.Page) func(before uint64) iter.Seq[me
 		warnings := slices.Concat(retentionMessages(x.State, p.Filters["project_id"]), groupMessages(x.State))
 		warnings = slices.DeleteFunc(warnings, func(m message) bool { return before != 0 && m.Number >= before })
 		outcomes := newSwitchHistory(x.State).messagesAfter(marker, candidateVolumes(x, p))
-		return mergeNewestFirst(outcomes, mergeNewestFirst(failureMessages(x.State, before), slices.Values(warnings)))
+		stored := mergeNewestFirst(failureMessages(x.State, before), noteMessages(x.State, before))
+		return mergeNewestFirst(outcomes, mergeNewestFirst(stored, slices.Values(warnings)))
 	}
 }
 

@@ -28,10 +28,13 @@ type message struct {
 
 	outcome   *failoverOutcome // set for a message about a failover, whose Failure also has the volume
 	retention *retentionNotice // likewise for a message about a retained volume
+	note      *fsm.OwnerNote   // likewise
+
+	state *fsm.State // for the text of an outcome or a note
 }
 
 func (m message) level() string {
-	if m.group != "" || m.retention != nil || (m.outcome != nil && !m.outcome.leftBehind) {
+	if m.group != "" || m.retention != nil || m.note != nil || (m.outcome != nil && !m.outcome.leftBehind) {
 		return "WARNING"
 	}
 	return "ERROR"
@@ -41,6 +44,9 @@ func (m message) level() string {
 func (m message) dismissal() fsm.Command {
 	if m.group != "" {
 		return fsm.EditGroup{ID: m.group, DismissWarning: true}
+	}
+	if m.note != nil {
+		return fsm.DismissOwnerNote{Number: m.Number}
 	}
 	if m.outcome != nil || m.retention != nil { // both are derived, and share one time of dismissal
 		return fsm.DismissFailoverMessages{VolumeID: m.VolumeID, SwitchedAt: m.At}
@@ -55,7 +61,10 @@ func (m message) event() (id, text string) {
 		return inconsistentEvent, inconsistentText
 	}
 	if m.outcome != nil {
-		return m.outcome.event(m.VolumeID)
+		return m.outcome.event(m.state, m.VolumeID)
+	}
+	if m.note != nil {
+		return noteEvent(m.state, m.note)
 	}
 	if m.retention != nil {
 		return retainedEvent, m.retention.text()
@@ -140,6 +149,9 @@ func (m message) resource() (kind, id string) {
 	if m.group != "" {
 		return "GROUP", m.group
 	}
+	if m.note != nil && m.note.Instance != "" {
+		return "INSTANCE", m.note.Instance
+	}
 	if m.SnapshotID != "" {
 		return "VOLUME_SNAPSHOT", m.SnapshotID
 	}
@@ -185,6 +197,11 @@ func messageWith(state *fsm.State, id string) (message, bool) {
 	if m := messageOf(state, f); ok && m.id() == id {
 		return m, isShown(state, &f)
 	}
+	if n, exists := state.OwnerNote(key); exists {
+		if m, isShown := noteMessage(state, &n); m.id() == id {
+			return m, isShown
+		}
+	}
 	warnings := groupMessages(state)
 	if key >= retainedNumberBase {
 		warnings = append(warnings, retentionMessages(state, "")...)
@@ -216,7 +233,7 @@ func (m message) guaranteedUntil() fsm.Time {
 	if m.retention != nil {
 		return max(m.At, m.retention.expiresAt)
 	}
-	if m.outcome == nil || m.outcome.leftBehind {
+	if m.note == nil && (m.outcome == nil || m.outcome.leftBehind) {
 		return m.At
 	}
 	return fsm.TimeOf(m.At.Time().Add(recoveredLifetime))

@@ -36,13 +36,13 @@ func retentionMessages(state *fsm.State, project string) []message {
 	for v := range state.RetainedVolumes() {
 		dismissed := v.MessagesAfter >= v.Retention.DeletedAt
 		foreign := project != "" && v.ProjectID != project
-		if dismissed || foreign || v.Status == fsm.StatusDeleting {
+		if dismissed || foreign || v.Disk != nil || v.Status == fsm.StatusDeleting {
 			continue
 		}
 		all = append(all, message{
 			Number: retainedNumberBase + v.Index, VolumeID: v.ID, At: v.Retention.DeletedAt,
 			project:   v.ProjectID,
-			retention: &retentionNotice{name: cmp.Or(v.Name, v.ID), expiresAt: v.Retention.ExpiresAt},
+			retention: &retentionNotice{name: cmp.Or(v.Name, v.ID), expiresAt: state.ExpiryOf(&v, fsm.TimeOf(time.Now()))},
 		})
 	}
 	slices.SortFunc(all, func(a, b message) int { return cmp.Compare(b.Number, a.Number) })

@@ -131,6 +131,9 @@ func (o *order) begin(x *kit.Exchange) error {
 		return err
 	}
 	o.untyped = named == ""
+	if o.untyped && v.GroupID == "" {
+		t = x.State.DefaultTypeIn(o.zone, x.Project, &t)
+	}
 	if err := checkConversion(x, v, &t, &inherited); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package volume
 import (
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit/metadata"
@@ -79,7 +80,7 @@ func deleteVolume(x *kit.Exchange) error {
 func DeletionFault(x *kit.Exchange, err error, v *fsm.Volume, busy string) error {
 	r, ok := web.RefusedFor(err, fsm.ErrConflict)
 	isBeingRead := ok && (r.Reason == fsm.SourceBeingCopied || r.Reason == fsm.ScheduledBackupRunning)
-	isProtected := ok && (r.Reason == fsm.VolumeUnconfirmed || r.Reason == fsm.VolumeHasKeptWrites || r.Reason == fsm.VolumeHasHeldPoints)
+	isProtected := ok && slices.Contains([]fsm.Reason{fsm.VolumeUnconfirmed, fsm.VolumeHasKeptWrites, fsm.VolumeHasHeldPoints, fsm.VolumeHasHistory}, r.Reason)
 	if ok && (r.Field == "site" || isBeingRead || isProtected || r.Reason == fsm.SnapshotOfAnotherProject) {
 		return web.BadRequest("Invalid volume: %s", explain.Refusal(r))
 	}

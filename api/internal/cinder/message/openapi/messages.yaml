@@ -26,7 +26,7 @@ components:
         event_id: {is: text, description: "Cinder's number for the event. A failure that Cinder lacks ends in `FAILED`."}
         user_message: text
         message_level: {type: string, enum: [ERROR, WARNING]}
-        resource_type: {type: string, enum: [VOLUME, VOLUME_SNAPSHOT, GROUP]}
+        resource_type: {type: string, enum: [VOLUME, VOLUME_SNAPSHOT, GROUP, INSTANCE]}
         resource_uuid: uuid
         created_at: nullable_stamp
         guaranteed_until: {is: nullable_stamp, description: "30 days after `created_at` for a message about lost writes, and the end of retention for one about a deleted volume. Otherwise equal to `created_at`, because the message ends with its problem."}

@@ -10,3 +10,4 @@
 - {request: "POST /v1/clusters/mycluster@aa/points/{instance}/unlock"}
 - {request: "GET /v1/clusters/mycluster@aa/points"}
 - {request: "DELETE /v1/clusters/mycluster@aa/points/{instance}/kept/{kept}"}
+- {request: "DELETE /v1/clusters/mycluster@aa/points/{instance}/history"}
