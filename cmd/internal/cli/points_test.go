@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,11 +25,17 @@ func TestATimeSelectsTheLastPointUpToIt(t *testing.T) {
 	renewed := pointAt("bbbbbbbb-1", first.Add(5*time.Hour))
 	renewed.TakenAt = first.Add(time.Hour)
 	ended := client.Rollback{Set: "i1", KeptAs: "kept-dddddddd-1"}
+	selected := map[string]string{
+		"2026-01-31T14:05:00Z": "aaaaaaaa-1", "2026-01-31T14:30:00Z": "aaaaaaaa-1", "2026-01-31T15:00:00Z": "aaaaaaaa-1", "2026-01-31T15:10:00Z": "bbbbbbbb-1",
+	}
 	s := newScreens(t, jsonObject{}, jsonObject{
-		"/v1/points": client.PointHistories{Subject: "i1", Histories: []client.PointHistory{{
-			Cluster: "c", Set: "i1", Site: "default",
-			Points: []client.Point{pointAt("aaaaaaaa-1", first), kept, renewed},
-		}}},
+		"/v1/points": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			at := strings.Replace(r.URL.Query().Get("at"), ".999Z", "Z", 1) // a time means the end of its second
+			_ = json.NewEncoder(w).Encode(client.PointHistories{Subject: "i1", Histories: []client.PointHistory{{
+				Cluster: "c", Set: "i1", Site: "default", Selected: selected[at], InGap: at == "2026-01-31T14:30:00Z",
+				Points: []client.Point{pointAt("aaaaaaaa-1", first), kept, renewed},
+			}}})
+		}),
 		path + "/rollback": ended,
 		path + "/unlock":   jsonObject{},
 	})
@@ -40,6 +47,8 @@ func TestATimeSelectsTheLastPointUpToIt(t *testing.T) {
 		s.expect("points restore db --yes "+typed, 0, map[string]int{"recovery point " + want: 1, "points discard i1 kept-dddddddd": 1})
 	}
 	s.expect("points restore db --yes 2026-01-31T14:04:59", term.ExitRefused, map[string]int{"lockstep points list db": 1})
+	s.expect("points restore db --yes 2026-01-31T14:30", term.ExitRefused, map[string]int{"--allow-gap": 1, "has returned": 0})
+	s.expect("points restore db --yes --allow-gap 2026-01-31T14:30", 0, map[string]int{"recovery point aaaaaaaa": 1})
 	s.expect("points restore db aaaaaaaa", term.ExitUsage, map[string]int{"has returned": 0})
 	s.expect("points restore db --yes 2200-01-01T00:00", term.ExitUsage, map[string]int{"in the future": 1})
 	s.expect("points restore db --yes 14:05", term.ExitUsage, map[string]int{"must be a time in UTC": 1})
@@ -52,7 +61,7 @@ func TestARestoreOfAVolumeChangesNoFormerInstance(t *testing.T) {
 		Disks: []client.PointDisk{{VolumeID: "stayed"}, {VolumeID: "moved"}}, Restores: []string{"stayed"},
 	}
 	s := newScreens(t, jsonObject{}, jsonObject{"/v1/points": client.PointHistories{
-		Subject: "moved", Histories: []client.PointHistory{{Cluster: "c", Set: "i1", Site: "default", Points: []client.Point{point}}},
+		Subject: "moved", Histories: []client.PointHistory{{Cluster: "c", Set: "i1", Site: "default", Selected: point.ID, Points: []client.Point{point}}},
 	}})
 	for _, typed := range []string{"1m", "aaaaaaaa"} {
 		s.expect("points restore moved --yes "+typed, term.ExitRefused, map[string]int{"lockstep points copy moved aaaaaaaa --volume moved": 1})

@@ -33,6 +33,10 @@ func newScreens(t *testing.T, fields jsonObject, answers map[string]any) screens
 	maps.Copy(all, answers)
 	mux := cannedAPI{http.NewServeMux()}
 	for route, answer := range all {
+		if handler, isComputed := answer.(http.Handler); isComputed {
+			mux.Handle(route, handler)
+			continue
+		}
 		mux.says(route, http.StatusOK, answer)
 	}
 	server := httptest.NewServer(mux)

@@ -47,7 +47,7 @@ func TestAVolumeThatStaysBehindComesBackFromItsBackups(t *testing.T) {
 	holds("site-a", idOf("volume backup restore tuesday --type replicated --name copy --wait"), "tuesday")
 	says("checked 1 backup of 1 GiB: "+newest, "drill prod@files --backups 3 --yes --wait")
 	says("logs stays, and has backup "+newest, "failover prod@files site-b --dry-run")
-	if _, _, stderr := run(t, n.addr, "failover", "prod@files", "site-b", "--yes", "--wait"); !strings.Contains(stderr, "lockstep volume backup rescue prod@files") {
+	if _, _, stderr := run(t, n.addr, "failover", "prod@files", "site-b", "--allow-working-site", "--yes", "--wait"); !strings.Contains(stderr, "lockstep volume backup rescue prod@files") {
 		t.Errorf("the failover does not lead to the backups:\n%s", stderr)
 	}
 	says("lockstep volume backup rescue prod@files --wait", "status")

@@ -78,7 +78,7 @@ func (c Config) sameSiteWarnings(sites []string) []string {
 	for _, s := range c.VolumeBackups.Stores {
 		offered = append(offered, s.Offer())
 	}
-	candidates := fsm.StoresForSite(offered, fsm.DefaultBackendID)
+	candidates := fsm.StoresFor(offered, fsm.Location{BackendID: fsm.DefaultBackendID})
 	if len(sites) < 2 || len(candidates) == 0 || candidates[0].Site != fsm.DefaultBackendID {
 		return nil
 	}

@@ -27,8 +27,8 @@ func restoreCommand(a *term.App) *cobra.Command {
 		Use: "restore FILE [CONFIG]", Short: "Restore the deployment from a state backup", Args: term.Arguments("FILE", "[CONFIG]"),
 		Long: `Restore a state backup into the running deployment, on all nodes at once. Requires the admin
 role. The command first shows what has changed since the backup. Volume records are restored,
-but volume data is not. Newer volumes, owners and attachments stay. A failed restore changes
-nothing, and is safe to retry.
+but volume data is not. Newer volumes, owners and attachments stay, and so do read-only flags
+and revoked access to types. A failed restore changes nothing, and is safe to retry.
 
 If all data directories are lost, pass CONFIG to bootstrap the deployment again on that
 node. Its agent must be stopped, and its data directory must be empty. The other nodes
@@ -219,6 +219,9 @@ func compareStates(w *term.Screen, about fsm.Backup, then *fsm.State, current fs
 	if some := volumesOnlyIn(now, then); some != "" {
 		notes = append(notes, fmt.Sprintf("Created since: %s. They stay, with their snapshots and attachments.", some))
 	}
+	if some := volumesClosedSince(then, now); some != "" && now.RestoreKeepsRestrictions() {
+		notes = append(notes, fmt.Sprintf("Read-only since: %s. They stay so.", some))
+	}
 	for _, name := range outdated {
 		notes = append(notes, fmt.Sprintf("%s has switched sites since. It will serve nothing before you type: lockstep cluster adopt %s", name, name))
 	}
@@ -243,11 +246,27 @@ func failoversSince(s *fsm.State, cluster string, index uint64) (n int) {
 // volumesOnlyIn describes the volumes of one state that the other one does not have. It is
 // empty if each is in both.
 func volumesOnlyIn(one, other *fsm.State) string {
+	return describeVolumes(one, func(v *fsm.Volume) bool {
+		_, isInOther := other.Volume(v.ID)
+		return !isInOther
+	})
+}
+
+// volumesClosedSince describes the volumes that have become read-only since a backup.
+func volumesClosedSince(then, now *fsm.State) string {
+	return describeVolumes(now, func(v *fsm.Volume) bool {
+		saved, isSaved := then.Volume(v.ID)
+		return isSaved && v.ReadOnly() && !saved.ReadOnly()
+	})
+}
+
+// describeVolumes counts the volumes that pass a test, and names some. It is empty if none does.
+func describeVolumes(s *fsm.State, passes func(*fsm.Volume) bool) string {
 	const shown = 10
 	n := 0
 	var names []string
-	for v := range one.Volumes(0) {
-		if _, ok := other.Volume(v.ID); ok {
+	for v := range s.Volumes(0) {
+		if !passes(&v) {
 			continue
 		}
 		n++

@@ -24,6 +24,8 @@ if there is only one target.
 
 A forced failover assumes that the active site is lost, and loses writes that were not
 yet replicated. If both sites work, use 'lockstep switchover', which loses no data.
+Leaving a site that works needs your consent: at the prompt, or with
+--allow-working-site. --yes does not give it.
 
 An instance with several disks returns to its newest recovery point, and its later
 writes are kept. That follows the switch, and --wait ends only once the volumes are
@@ -75,6 +77,7 @@ reflects the worst result.`,
 	s.register(cmd)
 	cmd.Flags().StringVar(&f.recovery, "recovery", "", "override which data instances get: consistent, point or newest")
 	cmd.Flags().StringVar(&point, "point", "", "return instances to their last recovery point up to a time in UTC, or a duration ago")
+	cmd.Flags().BoolVar(&f.allowGap, "allow-gap", false, "with --point: accept much older data where the history has a gap")
 	return cmd
 }
 

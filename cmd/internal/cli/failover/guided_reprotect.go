@@ -164,5 +164,14 @@ func (g *guidedFailback) confirmDiscard(cluster string, discard advice.Discard, 
 		warning = append(warning, advice.Rescued(copies), "To rescue more first, press Ctrl-C.")
 	}
 	g.Err.Blank()
-	return g.Confirm(term.Consent{}, cluster, "discarding unreplicated writes", warning...)
+	if err := g.Confirm(term.Consent{}, cluster, "discarding unreplicated writes", warning...); err != nil || len(copies) == 0 {
+		return err
+	}
+
+	// A volume that rescued a copy may have been deleted while the question was open.
+	now, _ := g.lostCopies(cluster) // without a list, the consent stands
+	if advice.Unrescued(now) > advice.Unrescued(copies) {
+		return advice.Outdated("more copies than were shown are not rescued")
+	}
+	return nil
 }

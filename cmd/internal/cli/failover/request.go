@@ -24,6 +24,8 @@ type failoverFlags struct {
 	recovery string
 	point    time.Time
 
+	allowGap, allowWorkingSite bool
+
 	plan        bool
 	planVersion string
 
@@ -41,6 +43,7 @@ func (f *failoverFlags) request(cluster, host string) client.RunRequest {
 		RunOptions: f.run,
 		Cluster:    cluster, Host: host, Group: f.group, AllowAttached: f.attached, BackendID: f.target, Mode: f.mode, Reason: f.reason,
 		PlanVersion: f.planVersion, Recovery: f.recovery, Point: f.point, Situation: f.situation,
+		AllowGap: f.allowGap, AllowWorkingSite: f.allowWorkingSite,
 	}
 }
 
@@ -65,6 +68,7 @@ func (f *failoverFlags) asks(a *term.App) bool { return isAsked(a, f.consent) }
 
 func (f *failoverFlags) registerMode(cmd *cobra.Command, mode string) {
 	cmd.Flags().StringVar(&f.mode, "mode", mode, "forced: assume the active site is lost; planned: switchover without data loss")
+	cmd.Flags().BoolVar(&f.allowWorkingSite, "allow-working-site", false, "force the failover even if the active site works, and lose its last writes")
 }
 
 // register adds the flags. The present value of wait is its default.
@@ -131,6 +135,9 @@ func requestFailover(a *term.App, cmd *cobra.Command, name string, f failoverFla
 	}
 	if f.plan {
 		return planFailover(a, cmd, name, f)
+	}
+	if err := f.awaitHistory(a, cmd, func(cl client.Cluster) bool { return term.Names(name, cl) }); err != nil {
+		return err
 	}
 	return untilCurrent(a, f.consent, func() error { return confirmAndRequest(a, cmd, name, f) })
 }

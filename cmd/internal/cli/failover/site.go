@@ -72,6 +72,9 @@ func failoverSite(a *term.App, cmd *cobra.Command, s siteFlags, f failoverFlags)
 	if err := f.validate(); err != nil {
 		return err
 	}
+	if err := f.awaitHistory(a, cmd, s.selects); err != nil {
+		return err
+	}
 	return untilCurrent(a, f.consent, func() error { return confirmAndLeaveSite(a, cmd, s, f) })
 }
 
@@ -80,6 +83,8 @@ func confirmAndLeaveSite(a *term.App, cmd *cobra.Command, s siteFlags, f failove
 	order := departure.Order{Site: s.site, Target: f.target, Mode: f.mode, Reason: f.reason, RunOptions: f.run, Priority: s.priority, Except: s.except}
 	order.Recovery = f.recovery
 	order.Point = f.point
+	order.AllowGap = f.allowGap
+	order.AllowWorkingSite = f.allowWorkingSite
 	order.AllowAttached = f.mode == client.Planned // so the plan only warns of attached clients
 	plan, err := planSite(a, cmd, order, f.callLimit())
 	if err != nil {

@@ -104,7 +104,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 
 // printLoss says which writes a forced failover has lost, because a user who passes --yes has seen no dry run.
 func printLoss(w *term.Screen, f client.Failover) {
-	lag, measuredAt := f.LostWrites()
+	lag, measuredAt := f.UnreplicatedWrites()
 	switch {
 	case !leavesWrites(f):
 	case lag == "":
@@ -152,6 +152,9 @@ func laggards(f client.Failover, volumesNote string) string {
 	}
 	if missed := advice.MissedPoints(f); missed != "" {
 		parts = append(parts, missed)
+	}
+	if f.Recovery != nil && f.Recovery.Points.MissedTime() > 0 {
+		parts = append(parts, explain.Count(f.Recovery.Points.MissedTime(), "instance")+" with later data than requested")
 	}
 	for _, m := range f.Members {
 		if m.Stayed() {

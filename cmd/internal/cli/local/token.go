@@ -110,14 +110,16 @@ func tokenListCommand(a *term.App) *cobra.Command {
 
 func tokenRevokeCommand(a *term.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke FILE ID", Short: "Remove a token from a token file", Args: term.Arguments("FILE", "ID"),
-		Long: `Remove a token from a token file. Do so on every node: each reads its file again within
-five seconds, and then rejects the token. 'lockstep security token list FILE' shows the IDs.`,
+		Use: "revoke FILE ID", Short: "Revoke a token on all nodes", Args: term.Arguments("FILE", "ID"),
+		Long: `Revoke a token in the token file of a node. The node reads its file again within five
+seconds, and commits the revocation. All nodes then reject the token for ever, also those
+that join later. Without a quorum, run the command on every node.
+'lockstep security token list FILE' shows the IDs.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := revoke(args[0], args[1]); err != nil {
 				return err
 			}
-			return a.Done("removed token %s from %s: do the same on the other nodes", args[1], args[0])
+			return a.Done("removed token %s from %s; a node with this file revokes it on all nodes, once it has a leader", args[1], args[0])
 		},
 	}
 }
@@ -133,7 +135,7 @@ func readTokens(path string) (content []byte, entries []auth.Entry, err error) {
 	return content, entries, err
 }
 
-// revoke removes the line of a token, and keeps everything else, such as comments.
+// revoke replaces the line of a token by its revocation, and keeps everything else, such as comments.
 func revoke(path, id string) error {
 	content, entries, err := readTokens(path)
 	if err != nil {
@@ -156,6 +158,8 @@ func revoke(path, id string) error {
 	for line := range strings.Lines(string(content)) {
 		if !strings.HasPrefix(strings.TrimSpace(line), "- {") || !strings.Contains(strings.ToLower(line), id) {
 			kept.WriteString(line)
+		} else {
+			kept.WriteString(auth.RevocationLine(id))
 		}
 	}
 

@@ -70,6 +70,12 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 		w.Blank()
 		w.Table(t)
 	}
+	for _, site := range s.Sites {
+		if site.Awaited > 0 {
+			w.Printf("%s has yet to receive %s, for which a planned failover waits\n", s.SiteName(site.BackendID), explain.Count(site.Awaited, "older point"))
+			w.Printf("  such as %s of %s; if it never arrives, give it up with 'lockstep points discard'\n", shortPointID(site.AwaitedPoint), site.AwaitedSet)
+		}
+	}
 
 	for _, site := range s.Sites {
 		for _, gap := range site.Gaps {
@@ -120,7 +126,7 @@ func printPointPolicy(w *term.Screen, s client.PointStatus) {
 		history = explain.RetentionPeriod(span)
 	}
 	if isOnHold(s.Policy) {
-		history += ", on hold: no point expires, and none joins"
+		history += ", on hold: the points from before the hold do not expire"
 	}
 
 	var t term.Table
@@ -181,7 +187,7 @@ is too low for the interval, 'lockstep points status' names the rate that is nee
 
 Without a history, only instances with several disks get points, and only the newest stay.
 With one, every instance gets points, which are thinned with age. During an incident, --hold
-keeps the history as it is. A shorter history and the end of a hold wait for the retention lock.`,
+pins the present points. A shorter history and the end of a hold wait for the retention lock.`,
 		Example: "  lockstep points set prod@ceph --history 7d\n  lockstep points set prod@ceph --recovery newest",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("hold") {
@@ -206,7 +212,7 @@ keeps the history as it is. A shorter history and the end of a hold wait for the
 	flags.StringVar(&change.Interval, "interval", "", "time between two points, from 5s to 1h, or auto")
 	flags.StringVar(&change.History, "history", "", "how long older points stay, from 1m to 30d, or off")
 	flags.IntVar(&change.Rate, "rate", 0, "the most snapshots per second; a disk takes three with Ceph snapshot mirroring")
-	flags.BoolVar(&hold, "hold", false, "let no point of the history expire; --hold=false ends that")
+	flags.BoolVar(&hold, "hold", false, "let none of the present points expire; --hold=false ends that")
 	consent.Register(cmd)
 	return a.DefaultToOnlyCluster(a.TakesReason(cmd))
 }

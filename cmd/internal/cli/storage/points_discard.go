@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,13 +18,17 @@ const discardNewsEvery = 500
 
 func pointsDiscardCommand(a *term.App) *cobra.Command {
 	var cluster string
+	var history bool
 	var consent term.Consent
 	cmd := &cobra.Command{
-		Use: "discard INSTANCE POINT", Short: "Destroy the writes that a rollback has kept",
-		Example: "  lockstep points discard db kept-5c1f02ab\n  lockstep points discard --all-in prod@ceph",
+		Use: "discard INSTANCE POINT", Short: "Destroy the writes that a rollback has kept, or the history of an instance",
+		Example: "  lockstep points discard db kept-5c1f02ab\n  lockstep points discard --all-in prod@ceph\n  lockstep points discard db --history",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cluster != "" {
 				return term.Arguments()(cmd, args)
+			}
+			if history {
+				return term.Arguments("INSTANCE")(cmd, args)
 			}
 			return term.Arguments("INSTANCE", "POINT")(cmd, args)
 		},
@@ -31,24 +36,29 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 			if cluster != "" {
 				return discardAllKept(a, cmd, cluster, consent)
 			}
+			if history {
+				return discardHistory(a, cmd, args[0], consent)
+			}
 			return discardKept(a, cmd, args, consent)
 		},
 	}
 
 	cmd.Flags().StringVar(&cluster, "all-in", "", "discard the kept writes of every instance in this `CLUSTER`")
+	cmd.Flags().BoolVar(&history, "history", false, "instead of POINT: discard the instance's history, and keep none for an hour")
+	cmd.MarkFlagsMutuallyExclusive("all-in", "history")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
 }
 
 func discardKept(a *term.App, cmd *cobra.Command, args []string, consent term.Consent) error {
-	p, err := findPoint(a, cmd, args, func(client.PointHistories, string) ([]chosenPoint, error) { return nil, nil })
+	p, err := findPoint(a, cmd, args, nil)
 	if err != nil {
 		return err
 	}
 
 	// The node refuses any other point, and says why.
 	if p.Kept {
-		warning := fmt.Sprintf("This destroys what %s had written until its rollback at %s. Copies of it stay.", args[0], term.Clock(p.At))
+		warning := fmt.Sprintf("This destroys what %s had written until %s. Copies of it stay.", args[0], term.Clock(p.At))
 		if err := a.Confirm(consent, args[1], "discarding kept writes", warning); err != nil {
 			return err
 		}
@@ -103,4 +113,34 @@ func discardAllKept(a *term.App, cmd *cobra.Command, cluster string, consent ter
 		return fmt.Errorf("the writes from before %d of %s are still kept: %w", len(refusals), rollbacks, refusals[0])
 	}
 	return a.Done("discarded the writes from before %s", rollbacks)
+}
+
+// discardHistory gives up every history in which an instance, a group or a volume has points.
+func discardHistory(a *term.App, cmd *cobra.Command, subject string, consent term.Consent) error {
+	var found client.PointHistories
+	err := a.Asking(func(ctx context.Context, c *client.Client, _ []string) (err error) {
+		found, err = findHistories(ctx, c, subject)
+		return err
+	})(cmd, nil)
+	if err != nil {
+		return err
+	}
+
+	histories := slices.DeleteFunc(found.Histories, func(h client.PointHistory) bool { return len(h.Points) == 0 })
+	var warning []string
+	for _, h := range histories {
+		warning = append(warning, fmt.Sprintf("This destroys the history of all disks of %s, back to %s. Kept writes stay.", h.Set, term.Clock(h.Points[0].Since())))
+	}
+	if err := a.Confirm(consent, subject, "discarding a history", warning...); err != nil {
+		return err
+	}
+
+	return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
+		for _, h := range histories {
+			if err := c.DiscardHistory(ctx, h); err != nil {
+				return err
+			}
+		}
+		return a.Done("discarded the history of %s; for an hour, its volumes can migrate or stop replicating", subject)
+	})(cmd, nil)
 }

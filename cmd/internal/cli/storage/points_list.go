@@ -1,14 +1,11 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -62,11 +59,12 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 		w.Line("next: lockstep points status " + h.Cluster)
 	}
 
+	printGaps(w, h.Gaps)
 	if h.Problem != "" {
 		w.Blank()
 		w.Say("The last point has failed: " + h.Problem)
 	}
-	if r := h.Rollback; r != nil && (len(r.Remaining) > 0 || r.Problem != "") {
+	if r := h.Rollback; r != nil && (len(r.Remaining) > 0 || r.Problem != "" || !r.AsOf.IsZero()) {
 		w.Blank()
 		w.Say(advice.RollbackProgress(*r))
 	}
@@ -75,6 +73,23 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 		w.Line("Kept writes stay until you discard them.")
 		printKeptAdvice(w, h.Set, kept[0])
 	}
+}
+
+func printGaps(w *term.Screen, gaps []client.HistoryGap) {
+	if len(gaps) == 0 {
+		return
+	}
+	var lines []string
+	for _, gap := range slices.Backward(gaps) {
+		if gap.To.IsZero() {
+			lines = append(lines, "since "+term.Clock(gap.From))
+		} else {
+			lines = append(lines, term.Clock(gap.From)+" to "+term.Clock(gap.To))
+		}
+	}
+	w.Blank()
+	w.Line("The history has gaps:")
+	printSome(w, lines, len(lines))
 }
 
 func pointNote(p client.Point, h client.PointHistory) string {
@@ -105,113 +120,4 @@ func shortPointID(id string) string {
 		length += len(fsm.KeptPrefix)
 	}
 	return id[:min(len(id), length)]
-}
-
-// chosenPoint is the point that a user means.
-type chosenPoint struct {
-	client.Point
-
-	history client.PointHistory
-	volume  string // that the user has named in place of an instance
-}
-
-// findPoint resolves the arguments INSTANCE and POINT of a command that changes something. If POINT is not the ID
-// of a point, it calls the function otherwise.
-func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFinder) (chosenPoint, error) {
-	c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
-	if err != nil {
-		return chosenPoint{}, err
-	}
-	defer cancel()
-
-	found, err := c.Points(ctx, args[0])
-	if err != nil {
-		return chosenPoint{}, err
-	}
-	if _, err := term.FullID("instance", args[0], term.ToChange, []string{found.Subject}); err != nil {
-		return chosenPoint{}, err
-	}
-
-	var matches []chosenPoint
-	for _, h := range found.Histories {
-		for _, p := range h.Points {
-			if isPointID(p.ID, args[1]) {
-				matches = append(matches, chosenPoint{Point: p, history: h, volume: namedVolume(found)})
-			}
-		}
-	}
-	if len(matches) == 0 {
-		if matches, err = otherwise(found, args[1]); err != nil {
-			return chosenPoint{}, err
-		}
-	}
-
-	switch len(matches) {
-	case 0:
-		return chosenPoint{}, term.Exit(term.ExitRefused,
-			fmt.Errorf("%[1]s has no recovery point for %[2]q; type: lockstep points list %[1]s", args[0], args[1]))
-	case 1:
-		return matches[0], nil
-	}
-	return chosenPoint{}, term.Usage("%[2]q matches several recovery points: name one from 'lockstep points list %[1]s'", args[0], args[1])
-}
-
-// pointFinder returns the points that a text means.
-type pointFinder func(found client.PointHistories, typed string) ([]chosenPoint, error)
-
-// namedVolume returns the subject of the histories if the user has named a volume, or else "".
-func namedVolume(found client.PointHistories) string {
-	for _, h := range found.Histories {
-		for _, p := range h.Points {
-			if hasDisk(p, found.Subject) || slices.Contains(p.Lacks, found.Subject) {
-				return found.Subject
-			}
-		}
-	}
-	return ""
-}
-
-func hasDisk(p client.Point, volume string) bool {
-	return slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == volume })
-}
-
-func isPointID(id, typed string) bool {
-	return strings.HasPrefix(id, typed) && strings.HasPrefix(typed, shortPointID(id))
-}
-
-// pointsUpTo is a [pointFinder] for the last point in each cluster up to a time. It skips kept writes, because they
-// do not show the state that the instance was in at their recorded time.
-func pointsUpTo(found client.PointHistories, typed string) ([]chosenPoint, error) {
-	until, err := client.ParseMoment(typed, time.Now())
-	switch {
-	case err != nil:
-		return nil, term.Usage("%q is no point from 'lockstep points list %s', so it %v", typed, found.Subject, err)
-	case time.Until(until) > client.PointClockSkew:
-		return nil, term.Usage("%s is in the future: give an earlier time, in UTC", term.Clock(until))
-	}
-
-	volume := namedVolume(found)
-	last := map[string]chosenPoint{} // by cluster
-	for _, h := range found.Histories {
-		for _, p := range h.Points {
-			fits := !p.Kept && slices.Contains(p.Sites, h.Site) && (volume == "" || hasDisk(p, volume))
-			if fits && !p.Since().After(until) && p.Since().After(last[h.Cluster].Since()) {
-				last[h.Cluster] = chosenPoint{Point: p, history: h, volume: volume}
-			}
-		}
-	}
-	return slices.Collect(maps.Values(last)), nil
-}
-
-// diskNames names some volumes of a point.
-func diskNames(p client.Point, ids []string) string {
-	var names []string
-	for _, id := range ids {
-		name := ""
-		if at := slices.IndexFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == id }); at >= 0 {
-			name = p.Disks[at].Name
-		}
-		names = append(names, cmp.Or(name, id))
-	}
-	return strings.Join(names, ", ")
 }

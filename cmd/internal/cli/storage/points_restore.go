@@ -26,6 +26,7 @@ such as "2027-01-31 14:05", or up to a duration ago, such as 90m.`
 
 func pointsRestoreCommand(a *term.App) *cobra.Command {
 	var consent term.Consent
+	var allowGap, allowPartial bool
 	cmd := &cobra.Command{
 		Use: "restore INSTANCE POINT|TIME", Short: "Return a stopped instance to a recovery point", Args: term.Arguments("INSTANCE", "POINT|TIME"),
 		Long: `Return all disks of a stopped instance to a recovery point. Their present data is kept as a
@@ -33,6 +34,9 @@ point of its own, so a second restore undoes the first.
 
 The instance is locked in Nova until its disks have returned. If the command is interrupted,
 the disks still return; repeat it to unlock the instance.
+
+A time in a gap of the history, and a point that lacks a disk, each need your consent: at
+the prompt, or with their flag. --yes does not give it.
 
 ` + pointHelp,
 		Example: "  openstack server stop db\n  lockstep points restore db 2h\n  openstack server start db",
@@ -42,6 +46,14 @@ the disks still return; repeat it to unlock the instance.
 				return err
 			}
 			if err := refuseOtherDisks(p); err != nil {
+				return err
+			}
+
+			isAsked := a.CanAsk() && consent == (term.Consent{})
+			if err := p.refuseGap(); err != nil && !isAsked && !allowGap { //mutant:restore-into-a-gap
+				return err
+			}
+			if err := refusePartial(p); err != nil && !isAsked && !allowPartial {
 				return err
 			}
 
@@ -59,19 +71,34 @@ the disks still return; repeat it to unlock the instance.
 		},
 	}
 
+	registerAllowGap(cmd, &allowGap)
+	cmd.Flags().BoolVar(&allowPartial, "allow-partial", false, "restore even if the point lacks a disk, which then stays as it is")
 	consent.Register(cmd)
 	return a.TakesReason(cmd)
 }
 
+func registerAllowGap(cmd *cobra.Command, allowed *bool) {
+	cmd.Flags().BoolVar(allowed, "allow-gap", false, "accept a much older point if TIME is in a gap of the history")
+}
+
+// refusePartial returns an error if a restore would leave some disks as they are.
+func refusePartial(p chosenPoint) error {
+	if len(p.Lacks) == 0 || len(p.Restores) == 0 {
+		return nil
+	}
+	return term.Exit(term.ExitRefused, fmt.Errorf("these disks cannot return to the point %s, and would not match the others: %s; "+
+		"to restore the others, pass --allow-partial", shortPointID(p.ID), p.diskNames(p.Lacks)))
+}
+
 // pointsToRestore is a [pointFinder] that also finds the point of the last rollback. That point may have expired
 // when the rollback ended, and repeating an interrupted command must still unlock the instance.
-func pointsToRestore(found client.PointHistories, typed string) ([]chosenPoint, error) {
+func pointsToRestore(ctx context.Context, c *client.Client, found client.PointHistories, typed string) ([]chosenPoint, error) {
 	for _, h := range found.Histories {
 		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
 			return []chosenPoint{{ID: h.Rollback.Point, history: h}}, nil
 		}
 	}
-	return pointsUpTo(found, typed)
+	return pointsUpTo(ctx, c, found, typed)
 }
 
 // refuseOtherDisks returns an error if a restore would leave the named volume alone, and change only other disks.
@@ -92,9 +119,12 @@ func restoreStakes(p chosenPoint) []string {
 		return []string{"That point changes no disk. This only finishes an interrupted restore, if there is one."}
 	}
 	lines := []string{fmt.Sprintf("This returns %s to %s (%s): %s.",
-		explain.Count(len(p.Restores), "disk"), term.Clock(p.At), ago(p.At), diskNames(p.Point, p.Restores))}
+		explain.Count(len(p.Restores), "disk"), term.Clock(p.At), ago(p.At), p.diskNames(p.Restores))}
+	if warning := p.gapWarning(); warning != "" {
+		lines = append(lines, advice.Capitalize(warning)+".")
+	}
 	if len(p.Lacks) > 0 {
-		lines = append(lines, "These disks stay as they are, and will not match the others: "+diskNames(p.Point, p.Lacks)+".")
+		lines = append(lines, "These disks stay as they are, and will not match the others: "+p.diskNames(p.Lacks)+".")
 	}
 	if len(p.history.Instances) > 0 {
 		lines = append(lines, "These instances must stay stopped until it ends: "+strings.Join(p.history.Instances, ", ")+".")
@@ -126,7 +156,7 @@ func restorePoint(ctx context.Context, a *term.App, c *client.Client, p chosenPo
 	return a.Show(ended, func(w *term.Screen) {
 		w.Printf("%s has returned to the recovery point %s, and can be started.\n", h.Set, term.WithReason(shortPointID(p.ID), term.Clock(p.At)))
 		if len(p.Lacks) > 0 {
-			w.Say("warning: these disks were left as they are: " + diskNames(p.Point, p.Lacks))
+			w.Say("warning: these disks were left as they are: " + p.diskNames(p.Lacks))
 		}
 		w.Blank()
 		w.Line("The writes from before this restore are kept.")
@@ -165,7 +195,7 @@ func awaitRollback(ctx context.Context, a *term.App, c *client.Client, h client.
 
 func pointsCopyCommand(a *term.App) *cobra.Command {
 	var only []string
-	var wait bool
+	var wait, allowGap bool
 	cmd := &cobra.Command{
 		Use: "copy INSTANCE POINT|TIME", Short: "Create new volumes from a recovery point or from kept writes",
 		Args: term.Arguments("INSTANCE", "POINT|TIME"),
@@ -180,7 +210,11 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 			if err != nil {
 				return err
 			}
-			if p.Disks, err = selectDisks(p.Point, only); err != nil {
+			if err := p.refuseGap(); err != nil && !allowGap {
+				return err
+			}
+			missing := p.missingDisks()
+			if p.Disks, err = selectDisks(p, only); err != nil {
 				return err
 			}
 
@@ -194,17 +228,22 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 			if wait {
 				waitWhile = "creating"
 			}
-			return copyPoint(ctx, a, c, p, waitWhile)
+			if err := copyPoint(ctx, a, c, p, waitWhile); err != nil || len(missing) == 0 || len(only) > 0 {
+				return err
+			}
+			return term.Exit(term.ExitPartly, fmt.Errorf("the point %s has no data of these disks: %s; for other points, type: lockstep points list %s",
+				shortPointID(p.ID), p.diskNames(missing), p.history.Set))
 		},
 	}
 
 	cmd.Flags().StringSliceVar(&only, "volume", nil, "copy only the disks with these ids or names")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the new volumes are available")
+	registerAllowGap(cmd, &allowGap)
 	return a.TakesReason(cmd)
 }
 
 // selectDisks returns the disks of a point that have the given IDs or names, or all disks if none are given.
-func selectDisks(p client.Point, only []string) ([]client.PointDisk, error) {
+func selectDisks(p chosenPoint, only []string) ([]client.PointDisk, error) {
 	if len(p.Disks) == 0 {
 		return nil, term.Exit(term.ExitRefused, errors.New("the data of that recovery point has gone with its volumes: choose another"))
 	}
@@ -214,7 +253,7 @@ func selectDisks(p client.Point, only []string) ([]client.PointDisk, error) {
 	}
 	for _, typed := range only {
 		if !slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == typed || d.Name == typed }) {
-			return nil, term.Usage("--volume %q: must be one of %s", typed, diskNames(p, ids))
+			return nil, term.Usage("--volume %q: must be one of %s", typed, p.diskNames(ids))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(p.Disks), func(d client.PointDisk) bool {
@@ -232,7 +271,7 @@ func copyPoint(ctx context.Context, a *term.App, c *client.Client, p chosenPoint
 			failures = append(failures, fmt.Errorf("--volume %s: %w", d.VolumeID, err))
 			continue
 		}
-		a.Err.Printf("copying %s, %d GiB as of %s, into volume %s\n", diskNames(p.Point, []string{d.VolumeID}), d.Size, term.Clock(p.At), id)
+		a.Err.Printf("copying %s, %d GiB as of %s, into volume %s\n", p.diskNames([]string{d.VolumeID}), d.Size, term.Clock(p.At), id)
 		ids = append(ids, id)
 	}
 

@@ -91,7 +91,7 @@ func showRetention(a *term.App, policy client.Retention) error {
 
 	limit := "none: one project can fill a pool with deleted volumes"
 	if policy.Limit == client.RetainWithinQuota {
-		limit = "quota: as many gigabytes of each project as its quota allows"
+		limit = "quota: as many gigabytes of each project as its quota allows, besides volumes with a history"
 	}
 	if policy.Limit == client.RetainWithinPool {
 		limit = "pool: purged early while less than 10% of their pool is free"

@@ -97,6 +97,9 @@ func Run(ctx context.Context, cfg config.Config, release string, drivers Drivers
 	// List the parts. They start together, and stop in the reverse order of this list.
 	parts := firstParts(cfg, node, logger)
 	parts.add("inventory", accounts.cloud.runInventory(cfg, logger))
+	if accounts.tokens != nil {
+		parts.add("revocations", shareRevocations(accounts.tokens, node, logger))
+	}
 	parts.add("names", endpoints.remember(cfg, process))
 	reporting.addTo(parts, secure) // so they end after the API
 	parts.add("api", func(ctx context.Context) error {

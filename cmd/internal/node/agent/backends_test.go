@@ -184,7 +184,7 @@ func (p *pair) creates(backend string) (available func() bool) {
 // flees requests a forced failover of a backend to site-b.
 func (p *pair) flees(backend string) {
 	p.t.Helper()
-	must[client.Failover](p.t)(p.RequestFailover(p.t.Context(), client.FailoverRequest{Cluster: "prod@" + backend, BackendID: "site-b", Mode: client.Forced}, ""))
+	must[client.Failover](p.t)(p.RequestFailover(p.t.Context(), client.FailoverRequest{Cluster: "prod@" + backend, BackendID: "site-b", Mode: client.Forced, AllowWorkingSite: true}, ""))
 }
 
 // hung returns the file that makes the drivers of a backend hang.

@@ -29,7 +29,7 @@ func TestProgramsRunAroundFailovers(t *testing.T) {
 `, path))
 	request := func(backend, mode string) client.Failover {
 		p.settled(backend, "default")
-		r := client.RunRequest{Cluster: "prod@" + backend, BackendID: "site-b", Mode: mode}
+		r := client.RunRequest{Cluster: "prod@" + backend, BackendID: "site-b", Mode: mode, AllowWorkingSite: true}
 		until(t, "the plan to know the steps", func() bool {
 			plan, err := p.PlanRun(t.Context(), r)
 			return err == nil && slices.ContainsFunc(plan.Checks, func(c client.Check) bool { return c.Name == "steps" })

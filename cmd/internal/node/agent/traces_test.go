@@ -63,7 +63,7 @@ func TestFailoverIsTraced(t *testing.T) {
 	p := startPair(t, 3, "", "traces: {url: '"+server.URL+"/v1/traces'}\n")
 	p.settled("one", "default")
 	f := must[client.Failover](t)(p.RequestFailover(t.Context(), client.FailoverRequest{
-		Cluster: "prod@one", BackendID: "site-b", Mode: client.Forced, Reason: "the password is hunter2",
+		Cluster: "prod@one", BackendID: "site-b", Mode: client.Forced, AllowWorkingSite: true, Reason: "the password is hunter2",
 	}, ""))
 	until(t, "all spans", func() bool {
 		r.mu.Lock()

@@ -26,6 +26,7 @@ type users struct {
 	admin         func(string) bool  // without authentication, reports whether a user is an administrator; nil: everyone is
 	policies      atomic.Pointer[auth.Policies]
 	refused       atomic.Pointer[error] // why the policy files were not taken last time; nil if they were
+	tokens        *auth.Tokens          // nil without a file of tokens
 	sources       []reload.Source
 	cloud         cloud // shares the login at Keystone
 }
@@ -91,6 +92,7 @@ func (u *users) openTokens(path string) (*auth.Tokens, error) {
 	if err != nil {
 		return nil, err
 	}
+	u.tokens = tokens
 	u.sources = append(u.sources, reload.Source{Name: "tokens", Files: []string{path}, Load: tokens.Load})
 	return tokens, nil
 }

@@ -114,6 +114,17 @@ gossip: {listen: %[4]q}
 		body, _ := io.ReadAll(resp.Body)
 		return strings.Contains(string(body), "peers.json:1: lockstep:peers:get") && strings.Contains(string(body), `"digest"`)
 	})
+
+	// The log keeps a revocation, so it also holds for a file that still has the token, like that of another node.
+	write("tokens.yaml", "tokens:\n"+line(bobEntry)+auth.RevocationLine(bobEntry.ID))
+	must[any](t)(nil, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	until(t, "bob to be revoked", func() bool { return status("/v1/status", bob) == http.StatusUnauthorized })
+	write("tokens.yaml", "tokens:\n"+line(aliceEntry)+line(bobEntry))
+	must[any](t)(nil, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	until(t, "alice to be known", func() bool { return status("/v1/status", alice) != http.StatusUnauthorized })
+	if got := status("/v1/status", bob); got != http.StatusUnauthorized {
+		t.Errorf("bob got status %d with a revoked token, want 401", got)
+	}
 }
 
 // Write access to the token file amounts to administrator rights. So the node must reject

@@ -21,6 +21,8 @@ type instance struct {
 	generation instances.DiskGeneration
 	disks      []driverhost.InstanceDisk // at the active site
 	records    []fsm.Volume
+
+	isDeselected bool // see [fsm.DiskOwner].Deselected
 }
 
 // track brings the storage and the log up to date for one instance. It reports whether that is finished.
@@ -37,6 +39,10 @@ func (r *round) track(ctx context.Context, id string) (finished bool, err error)
 	s := &in.server
 	site := in.site()
 	isDeselected := r.cluster.Disks != nil && !r.cluster.Disks.Selects(s.Project, s.Metadata)
+	if err := in.retainDeleted(ctx); err != nil {
+		return false, err
+	}
+
 	switch {
 	case s.State == instances.Deleted:
 		return true, in.trackDeleted(ctx)
@@ -50,6 +56,10 @@ func (r *round) track(ctx context.Context, id string) (finished bool, err error)
 		return false, in.locate(ctx, fsm.LocateDisks{})
 	case in.lacksMissedDisk(): //mutant:only-copy-forgotten
 		return false, in.locate(ctx, fsm.LocateDisks{})
+	case isDeselected && in.hasProtectedPoints(): // the end of the replication would delete them
+		in.isDeselected = true
+		_, err := in.replicate(ctx)
+		return false, err
 	case isDeselected:
 		return true, in.release(ctx)
 	}
@@ -105,7 +115,7 @@ func (in *instance) owner(stage fsm.DiskStage, problem string) fsm.DiskOwner {
 	s := &in.server
 	return fsm.DiskOwner{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host,
-		Stage: stage, Problem: truncated(problem), Recovery: in.recoveryOf(s),
+		Stage: stage, Problem: truncated(problem), Recovery: in.recoveryOf(s), Deselected: in.isDeselected,
 	}
 }
 

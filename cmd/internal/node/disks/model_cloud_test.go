@@ -229,6 +229,9 @@ func (c *cloud) tick() {
 func (c *cloud) isNameReserved(name string) bool {
 	id, _, _ := strings.Cut(name, "_")
 	in := c.instances[id]
+	if in == nil { // Nova never uses the name of a retained disk
+		return false
+	}
 	if c.at[c.activeSite()][name] == nil && c.lastRun().State == fsm.RunRunning {
 		return true
 	}

@@ -120,7 +120,7 @@ func (c *cloud) deleteDisks(in *instance, site string) bool {
 		return false
 	}
 	for _, name := range names {
-		delete(c.at[site], name)
+		c.moveToTrash(c.at[site], name)
 	}
 	return true
 }

@@ -67,6 +67,7 @@ type pools struct {
 	lostSite string
 	stalled  map[string]bool // images whose replication has stopped
 	noTrash  bool
+	trash    pool // the last image that Nova has deleted under each name
 	serial   int
 }
 

@@ -101,11 +101,11 @@ func (t *Tracker) runRound(ctx context.Context) error {
 
 	r := &round{Tracker: t, state: state, cluster: cl, storage: t.Storage(cl.Name, cl.Epoch)}
 	if err := r.read(ctx); err != nil {
-		return err
+		return errors.Join(err, r.replicateRetained(ctx)) // which needs no answer of Nova
 	}
 	err := r.trackAll(ctx, r.dueInstances())
 	t.flattener.beginNext(ctx, t.Log.Applied(), &cl, r.storage)
-	return cmp.Or(err, r.recordUnselected(ctx))
+	return cmp.Or(err, r.replicateRetained(ctx), r.recordUnselected(ctx))
 }
 
 // read lists the hosts, the instances and the disks.
