@@ -15,12 +15,14 @@ import (
 
 var (
 	first     = flag.Uint64("first", 1, "seed of the first history")
-	histories = flag.Uint64("histories", 10, "number of histories")
+	histories = flag.Uint64("histories", defaultHistories, "number of histories")
 	steps     = flag.Int("steps", 36, "steps of a history")
 	forgiving = flag.Bool("forgiving", false, "count a forced failover as consent to lose what was not replicated")
 )
 
 const (
+	defaultHistories = 10
+
 	cluster = "prod@files"
 	name    = "east" // of the deployment
 )

@@ -267,7 +267,7 @@ func (a *agent) do(cmd fsm.Command) (id string, err error) {
 // failOver kills the agent as soon as it has claimed the promotion, and starts it again.
 func (a *agent) failOver(cmd fsm.RequestFailover, crash func()) (string, error) {
 	ctx := a.t.Context()
-	f, err := a.client.RequestFailover(ctx, client.FailoverRequest{Cluster: cluster, Group: cmd.Group, BackendID: cmd.Target, Mode: string(cmd.Mode)}, "")
+	f, err := a.client.RequestFailover(ctx, client.FailoverRequest{Cluster: cluster, Group: cmd.Group, BackendID: cmd.Target, Mode: string(cmd.Mode), AllowWorkingSite: true}, "")
 	for err == nil && crash != nil && !f.Finished() {
 		if slices.ContainsFunc(f.Attempts, func(one client.Attempt) bool { return one.ClaimIndex != 0 }) {
 			a.reboot(crash)

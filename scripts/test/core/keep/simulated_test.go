@@ -197,11 +197,12 @@ func (d *simulation) lead(ctx context.Context) {
 		var soon <-chan time.Time
 		changed := d.ViewFor("", func(s *fsm.State) {
 			plan = s.Plan(fsm.Observation{Term: 1, Now: fsm.TimeOf(d.now()), Node: "node1", Live: live, Limits: limits})
-			_, farMoving := s.Unfinished(farCluster)
-			if _, moving := s.Unfinished(cluster); moving || farMoving {
-				soon = time.After(limits.Backoff)
-			} else if r, _ := s.OpenDrill(cluster); r.CleanUpError() != nil {
-				soon = time.After(interval)
+			for cl := range s.Clusters() {
+				if _, moving := s.Unfinished(cl.Name); moving {
+					soon = time.After(limits.Backoff)
+				} else if r, _ := s.OpenDrill(cl.Name); r.CleanUpError() != nil && soon == nil {
+					soon = time.After(interval)
+				}
 			}
 		})
 		for _, cmd := range plan {

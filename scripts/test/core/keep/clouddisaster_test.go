@@ -1,0 +1,237 @@
+package keep_test
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+)
+
+// toldMoment finds the time from which a message says that a volume is.
+var toldMoment = regexp.MustCompile(`recovery point is (\S+):`)
+
+// disaster is the loss of a data centre, with what was promised just before.
+type disaster struct {
+	centre    string
+	lostAt    time.Time
+	backends  []backend // that were active there
+	volumes   []*cloudVolume
+	protected map[string]bool
+	backedUp  map[string]bool // off-site
+}
+
+// loseCentre destroys a data centre with its store, and follows the runbook.
+func (h *cloudHistory) loseCentre() bool {
+	if h.lostCentre != "" {
+		return false
+	}
+	h.writeAll()
+	h.pass(oneOf(h, 0, 2*interval, 4*interval))
+	h.look()
+	d := h.beginDisaster(oneOf(h, h.cloud.backends...).primary)
+	h.checkPlanShowsBothLosses(d)
+
+	for _, v := range d.volumes {
+		v.expectChange()
+	}
+	earlier := h.failOver(d)
+	h.pass(2 * interval)
+	h.lookAtVolumes()
+	for _, b := range d.backends {
+		h.forgetBackupsOf(b)
+		h.release(func(p *toldPoint, _ string) bool {
+			return p.cluster == b.cluster() && !slices.Contains(p.Sites, b.target)
+		})
+	}
+	for id := range h.retained {
+		h.volumes[id].expectChange()
+	}
+
+	h.checkSurvivors(d)
+	if !earlier.IsZero() {
+		for _, g := range h.guests {
+			h.checkWentBack(slices.DeleteFunc(h.disksOf(g), func(v *cloudVolume) bool { return !slices.Contains(d.volumes, v) }), earlier)
+		}
+	}
+	h.rescue(d)
+	return true
+}
+
+func (h *cloudHistory) beginDisaster(centre string) *disaster {
+	d := &disaster{centre: centre, lostAt: time.Now(), protected: map[string]bool{}, backedUp: map[string]bool{}}
+	for _, b := range h.cloud.backends {
+		if h.centreInUse(b) == centre {
+			d.backends = append(d.backends, b)
+		}
+	}
+	d.volumes = h.usableVolumes(func(v *cloudVolume) bool { return slices.Contains(d.backends, h.backendOf(v.cluster())) })
+	for _, v := range d.volumes {
+		var report client.DiskReport
+		h.mustCall(operator, "GET /v1/protection/volumes/"+v.ID, &report)
+		d.protected[v.ID] = report.Verdict == client.Protected
+		d.backedUp[v.ID] = !v.isMirrored() && len(h.lookAtBackups(v)) > 0
+	}
+
+	// What the other data centre has is in reach again.
+	for _, dir := range h.disks.away() {
+		h.must(h.disks.find(dir))
+	}
+	h.must(h.disks.lose(storeAt(centre)))
+	for _, b := range h.cloud.backends {
+		h.must(h.disks.lose(b.storageAt(centre)))
+	}
+	h.lostCentre = centre
+	h.tell("%s is lost", centre)
+	h.pass(2 * interval)
+	return d
+}
+
+// checkPlanShowsBothLosses requires that the plan for a site offers each choice that the plan for a cluster offers.
+func (h *cloudHistory) checkPlanShowsBothLosses(d *disaster) {
+	const choice = "--recovery newest"
+	b := d.backends[0]
+	ofCluster := h.lockstep("failover %s %s --dry-run", b.cluster(), b.target)
+	ofSite := h.lockstep("failover --site %s --dry-run", d.centre)
+	offers := func(r commandResult) bool { return strings.Contains(strings.Join(strings.Fields(r.text), " "), choice) }
+	if offers(ofCluster) && !offers(ofSite) {
+		h.fail("untold: the plan for %s hides %s", d.centre, choice)
+	}
+}
+
+// failOver leaves the lost site. It returns the time to which all instances have gone back by the exit code, or zero.
+func (h *cloudHistory) failOver(d *disaster) (earlier time.Time) {
+	choice := oneOf(h, "", "", "--recovery newest")
+	if _, disks := h.someGuest(); len(disks) > 0 && h.chance(30) {
+		earlier = h.someEarlierTime(disks)
+		choice = "--point " + earlier.Format(time.RFC3339)
+	}
+	result := h.lockstep("failover --site %s --enable --yes --wait %s", d.centre, choice)
+	h.lookAtClusters()
+
+	for _, b := range d.backends {
+		if h.centreInUse(b) != d.centre {
+			continue
+		}
+		if result.code == 0 {
+			h.fail("left out: %s is still at %s", b.cluster(), d.centre)
+		}
+		if !h.lockstep("failover %s %s --enable --yes --wait", b.cluster(), b.target).isDone() {
+			h.fail("stuck: %s does not fail over", b.cluster())
+		}
+	}
+	if result.code != 0 {
+		return time.Time{}
+	}
+	return earlier
+}
+
+// checkSurvivors requires that each protected volume is usable, and is from the moment that its owner is told.
+func (h *cloudHistory) checkSurvivors(d *disaster) {
+	for _, v := range d.volumes {
+		if !v.isUsable() {
+			if d.protected[v.ID] {
+				h.fail("unprotected: volume %s was called protected, and is %s", v.ID, v.Status)
+			}
+			continue
+		}
+
+		found := toldMoment.FindStringSubmatch(strings.Join(h.messagesAbout(v), "\n"))
+		if found == nil || !d.protected[v.ID] {
+			continue
+		}
+		told, err := time.Parse(time.RFC3339, found[1])
+		h.must(err)
+		h.seen.note("an owner is told her moment")
+
+		// The volume has all writes from before that moment, and none that the measurements could have ruled out.
+		before := cloudVolume{contents: slices.DeleteFunc(slices.Clone(v.contents), func(c version) bool { return c.since.After(d.lostAt) })}
+		if wanted := before.numbersBetween(told, told.Add(3*interval)); !slices.Contains(wanted, v.number()) {
+			h.fail("wrong moment: volume %s is said to be from %s, and has write %d, want one of %v", v.ID, told, v.number(), wanted)
+		}
+	}
+}
+
+// rescue requires that each volume with an off-site backup comes back from it.
+func (h *cloudHistory) rescue(d *disaster) {
+	known := h.usableVolumes(anyVolume)
+	for _, b := range d.backends {
+		h.lockstep("volume backup rescue %s --wait", b.cluster())
+	}
+	h.lookAtVolumes()
+
+	for _, v := range d.volumes {
+		isItsRescue := func(rescued *cloudVolume) bool {
+			hasItsData := slices.Contains(v.numbersBetween(h.began, d.lostAt), rescued.number())
+			return !slices.Contains(known, rescued) && rescued.Project == v.Project && hasItsData
+		}
+		if !d.backedUp[v.ID] {
+			continue
+		}
+		if len(h.usableVolumes(isItsRescue)) == 0 {
+			h.fail("unrestored: volume %s had an off-site backup, and no rescue has its data", v.ID)
+		}
+		h.seen.note("a volume is rescued from its backup")
+	}
+}
+
+// repairAndFailBack brings the lost data centre back, with its data or with new storage.
+func (h *cloudHistory) repairAndFailBack() bool {
+	if h.lostCentre == "" {
+		return false
+	}
+	centre := h.lostCentre
+	for _, dir := range h.disks.away() {
+		h.must(h.disks.find(dir))
+	}
+	h.lostCentre = ""
+
+	isRebuilt := h.chance(50)
+	moved := slices.DeleteFunc(slices.Clone(h.cloud.backends), func(b backend) bool { return b.primary != centre })
+	if isRebuilt {
+		h.rebuild(moved)
+	}
+	h.pass(2 * interval)
+	for _, b := range moved {
+		h.failBack(b)
+	}
+	return true
+}
+
+// rebuild replaces the primary storage of some clusters by empty one. Their unreplicated volumes are gone with it.
+func (h *cloudHistory) rebuild(backends []backend) {
+	h.seen.note("a site is rebuilt")
+	for _, b := range backends {
+		dir := h.disks.path(b.storageAt(b.primary))
+		h.cloud.pause(0, func() {
+			h.must(os.RemoveAll(dir))
+			h.must(os.Mkdir(dir, 0o700))
+		})
+		h.pass(interval)
+		h.mustRun("cluster site forget %s default --yes", b.cluster())
+	}
+	h.cloud.pause(0, func() {})
+}
+
+// failBack loses no write of a volume that is in use. The volumes that had stayed behind return with their own.
+func (h *cloudHistory) failBack(b backend) {
+	for range 2 {
+		// As the command advises, each volume that only the secondary site has gets a replica first.
+		for _, v := range h.usableVolumes(func(v *cloudVolume) bool { return v.cluster() == b.cluster() && !v.isMirrored() }) {
+			h.call(operator, fmt.Sprintf(`POST /v3/volumes/%s/action {"os-retype":{"new_type":"mirrored-%s"}}`, v.ID, b.name), nil)
+		}
+		if h.lockstep("failback %s --guided --yes --allow-attached --discard-unreplicated", b.cluster()).isDone() {
+			h.forgetBackupsOf(b)
+			h.pass(2 * interval)
+			h.look()
+			h.copySomePoint()
+			return
+		}
+		h.acceptBlocked()
+		h.look()
+	}
+	h.fail("stuck: %s does not fail back", b.cluster())
+}
