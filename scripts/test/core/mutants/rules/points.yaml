@@ -31,7 +31,7 @@
 - name: unconfirmed-point-is-used
   guarantee: G27
   rule: a failover uses only a point that its target has
-  new: 'isUsable := func(*Point) bool { return true }'
+  new: 'if p.Kept {'
   tests: [./fsm TestG27_AFailoverUsesOnly]
 
 - name: points-change-during-a-failover
@@ -157,7 +157,7 @@
 - name: retype-deletes-kept-writes
   guarantee: G17
   rule: no retype, migration or release deletes kept writes
-  new: 'if false {'
+  new: 'case ProtectedAsKept + 1:'
   tests: [./fsm TestG27_OnlyAnOperator]
 
 - name: changed-disks-renewed
@@ -181,7 +181,7 @@
 - name: detach-brings-no-point
   guarantee: G27
   rule: any change of a set's disks brings a point
-  new: 'case !slices.Equal(newest.volumesOf(set, s.isCurrent), volumes):'
+  new: 'case false:'
   tests: [./fsm TestG27_AnyChangeOfTheDisks]
 
 - name: prune-meets-a-new-point
