@@ -165,7 +165,7 @@ func TestRealDeployment(t *testing.T) {
 	if _, status, err := get(t, client, "https://"+d.Nodes[0].API+"/metrics", "wrong"); status != http.StatusUnauthorized {
 		t.Errorf("a wrong token got status %d, %v", status, err)
 	}
-	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--enable", "--yes", "--wait")
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--enable", "--allow-working-site", "--yes", "--wait")
 	p.awaitSeries("the run is done", 1, `lockstep_run{state="done"} == 1`)
 	p.awaitSeries("the old site is shown", 1, "lockstep_cluster_old_site")
 	// What was measured before the failover lasts for a moment, and must not fill a panel.

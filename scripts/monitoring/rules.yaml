@@ -219,6 +219,13 @@ groups:
         annotations:
           summary: "Cluster {{ $labels.cluster }} takes recovery points less often than its settings or its RPO target need. Type: lockstep points status"
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+      - alert: LockstepHistoryGap
+        expr: min by (job, cluster) (lockstep_points_history_gaps) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No recovery point joins the history of some instances of cluster {{ $labels.cluster }}. Type: lockstep points status"
+          runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
       - alert: LockstepRollbackStuck
         expr: min by (job, cluster) (lockstep_points_stuck_rollbacks) > 0
         for: 5m

@@ -327,6 +327,19 @@ tests:
             exp_annotations:
               summary: "Cluster prod@files takes recovery points less often than its settings or its RPO target need. Type: lockstep points status"
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
+  - name: LockstepHistoryGap
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_points_history_gaps{cluster="prod@files", instance="node1:9776", job="lockstep"}', values: '0+0x10 2+0x80'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: LockstepHistoryGap}
+      - eval_time: 17m
+        alertname: LockstepHistoryGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: lockstep, cluster: "prod@files"}
+            exp_annotations:
+              summary: "No recovery point joins the history of some instances of cluster prod@files. Type: lockstep points status"
+              runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/monitoring.md#check-failover-readiness
   - name: LockstepRollbackStuck
     interval: 1m
     input_series:
