@@ -39,7 +39,7 @@ func (d *deployment) failover(b *testing.B, target, mode string) time.Duration {
 	b.Helper()
 	began := time.Now()
 	f, err := d.client.RequestFailover(b.Context(), client.FailoverRequest{
-		Cluster: clusterName, BackendID: target, Mode: mode,
+		Cluster: clusterName, BackendID: target, Mode: mode, AllowWorkingSite: true,
 	}, "")
 	for err == nil && !f.Finished() {
 		f, err = d.client.WaitFailover(b.Context(), f.ID, math.MaxUint64, 30*time.Second) // until its end

@@ -49,7 +49,7 @@ func (d *deployment) failoversAt(b *testing.B, node *devcluster.Agent) time.Dura
 	for i := range 6 {
 		d.settle()
 		began := time.Now()
-		f, err := c.RequestFailover(b.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: []string{"site-b", "default"}[i%2], Mode: client.Forced}, "")
+		f, err := c.RequestFailover(b.Context(), client.FailoverRequest{Cluster: clusterName, BackendID: []string{"site-b", "default"}[i%2], Mode: client.Forced, AllowWorkingSite: true}, "")
 		for err == nil && !f.Finished() {
 			f, err = c.WaitFailover(b.Context(), f.ID, f.Index, 30*time.Second)
 		}

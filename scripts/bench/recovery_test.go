@@ -282,7 +282,7 @@ func (d *deployment) failOver(t *testing.T, target, phase string, then func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d.Pace.For)
 	defer cancel()
-	f, err := d.client.RequestFailover(ctx, client.FailoverRequest{Cluster: clusterName, BackendID: target, Mode: client.Forced}, "")
+	f, err := d.client.RequestFailover(ctx, client.FailoverRequest{Cluster: clusterName, BackendID: target, Mode: client.Forced, AllowWorkingSite: true}, "")
 	for err == nil && phase != "" && f.Phase != phase && !f.Finished() {
 		f, err = d.client.WaitFailover(ctx, f.ID, f.Index, 30*time.Second)
 	}

@@ -122,7 +122,7 @@ func (d *deployment) restoreBackup(b *testing.B, backup []byte) {
 func (d *deployment) loseSite(b *testing.B, from, to string) time.Duration {
 	b.Helper()
 	began := time.Now()
-	d.Run(d.Nodes[0], "failover", "--site", from, "--to", to, "--mode", "forced", "--yes", "--wait")
+	d.Run(d.Nodes[0], "failover", "--site", from, "--to", to, "--mode", "forced", "--allow-working-site", "--yes", "--wait")
 	return time.Since(began)
 }
 

@@ -111,7 +111,7 @@ func (d *demo) askFailover(ctx context.Context) (string, error) {
 		return "", err
 	}
 	d.failover, err = d.api.RequestFailover(ctx, client.FailoverRequest{
-		Cluster: d.cluster.Name, BackendID: second, Mode: client.Forced, Reason: "demo",
+		Cluster: d.cluster.Name, BackendID: second, Mode: client.Forced, AllowWorkingSite: true, Reason: "demo",
 	}, "")
 	if err != nil {
 		return "", err

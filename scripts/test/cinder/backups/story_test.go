@@ -143,7 +143,7 @@ func (l *lab) killMember(job client.Job) {
 
 func (l *lab) failOver(site, mode string) func(client.Job) {
 	return func(job client.Job) {
-		l.Run(l.Nodes[0], "failover", "prod@files", site, "--mode", mode, "--yes", "--wait")
+		l.Run(l.Nodes[0], "failover", "prod@files", site, "--mode", mode, "--allow-working-site", "--yes", "--wait")
 		l.awaitJob("the failover has met the job", func(j client.Job) bool { return j.ID == job.ID })
 	}
 }

@@ -164,7 +164,7 @@ class Node:
 
     def fail_over(self, target: str) -> Record:
         """Force a failover of the cluster, and return its record when it has ended, in whichever way."""
-        id = self.call("POST", "/v1/failovers", {"cluster": CLUSTER, "backend_id": target, "mode": "forced", "reason": "test"})["id"]
+        id = self.call("POST", "/v1/failovers", {"cluster": CLUSTER, "backend_id": target, "mode": "forced", "allow_working_site": True, "reason": "test"})["id"]
 
         def ended() -> Record | None:
             failover = self.call("GET", f"/v1/failovers/{id}")

@@ -83,7 +83,7 @@ class ProbeTest(unittest.TestCase):
         self.expect("auto show site -o json", '"state": "due"')
 
         # The array mirrors the volume, although its type does not ask for that.
-        self.lockstep(f"failover {cluster} {SECONDARY} --yes --wait")
+        self.lockstep(f"failover {cluster} {SECONDARY} --allow-working-site --yes --wait")
         self.expect(f"volume show {volume}", "available", "failed-over")
         self.assertEqual(self.model.faults, [])
 

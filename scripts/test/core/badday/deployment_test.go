@@ -177,7 +177,7 @@ func (c *command) ended() bool {
 func (d *day) failOver(after time.Duration) *command {
 	out, err := os.Create(d.Path("failover.log"))
 	d.Must(err)
-	cmd := exec.CommandContext(d.Context(), d.Program, "failover", cluster, target, "--confirm", cluster, "--wait")
+	cmd := exec.CommandContext(d.Context(), d.Program, "failover", cluster, target, "--allow-working-site", "--confirm", cluster, "--wait")
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), d.Env...), out, out
 	c := &command{done: make(chan struct{})}
 	d.Cleanup(func() { <-c.done })

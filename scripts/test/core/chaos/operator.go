@@ -87,6 +87,7 @@ func (w *world) requestFailoverAt(ctx context.Context, at *client.Client, r clie
 		Request: history.Request{Kind: history.RequestFailover, Cluster: lab.Cluster, Target: r.BackendID},
 		Note:    r.Mode,
 	}
+	r.AllowWorkingSite = true
 	begin := evidence.Now()
 	f, err := at.RequestFailover(ctx, r, uuid.NewString())
 	op.Request.ID, op.Answer = f.ID, answer(err)

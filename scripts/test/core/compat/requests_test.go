@@ -146,6 +146,9 @@ func (d *deployment) create(kind string, values object) string {
 func (d *deployment) attempt(site, mode string) (failover any) {
 	d.Helper()
 	asked := object{"cluster": cluster, "backend_id": site, "mode": mode, "reason": "Übung"}
+	if mode == "forced" {
+		asked["allow_working_site"] = true
+	}
 	if d.allowsAttached {
 		asked["allow_attached_volume"] = true
 	}

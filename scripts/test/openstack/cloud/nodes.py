@@ -201,7 +201,7 @@ def fail_over(admin: User, backend: Backend) -> None:
         return now["phase"] == "done"
 
     cluster = f"lab@{backend.name}"
-    begun = admin.must(NAMES[0], "POST", "/v1/failovers", {"cluster": cluster, "backend_id": TARGET, "mode": "forced"})
+    begun = admin.must(NAMES[0], "POST", "/v1/failovers", {"cluster": cluster, "backend_id": TARGET, "mode": "forced", "allow_working_site": True})
     until("the failover", done)
     admin.must("cinder", "PUT", "/clusters/enable", {"name": cluster})
     say(f"{cluster} has failed over")

@@ -160,7 +160,7 @@ class Cloud:
         self.ceph.control("kill", site)
         for volume in self.replicated:
             self.writers.pop(volume).kill()
-        self.mover.lockstep("failover", CLUSTER, to, "--yes", "--wait")
+        self.mover.lockstep("failover", CLUSTER, to, "--allow-working-site", "--yes", "--wait")
         self.follow(to, arrived)
         self.tenant.holds(self.spare, idle, to)
         self.ceph.control("start", site)

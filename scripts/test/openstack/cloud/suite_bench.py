@@ -21,14 +21,14 @@ PAUSE = 3600  # each boot writes one block, so that the guests leave the process
 
 
 def by_lockstep(console: Console, host: str) -> None:
-    console.type("failover", console.name, TARGET, "--instances", "--enable", "--lost-host", host, "--yes", "--wait")
+    console.type("failover", console.name, TARGET, "--instances", "--enable", "--lost-host", host, "--allow-working-site", "--yes", "--wait")
 
 
 def by_baseline(command: str, console: Console, host: str) -> None:
     lab = console.lab
     addresses = {name: endpoint(lab, name) for name in ("keystone", "nova", "lockstep")}
     (lab.dir / "lab.json").write_text(json.dumps({"password": lab.password, **addresses}))
-    console.type("failover", console.name, TARGET, "--enable", "--yes", "--wait")
+    console.type("failover", console.name, TARGET, "--enable", "--allow-working-site", "--yes", "--wait")
     code = lab.spawn("baseline", *shlex.split(command), lab.dir, "--lost", host).wait(10 * PATIENCE)
     expect(code == 0, f"the baseline has failed:\n{lab.log('baseline')[-2000:]}")
 

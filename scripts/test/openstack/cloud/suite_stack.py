@@ -74,7 +74,7 @@ class Story:
 
     def fail_over(self, site: str, *flags: str, codes: tuple[int, ...] = (0,)) -> Any:
         """Returns the run."""
-        self.console.type("failover", self.console.name, site, "--enable", "--yes", "--wait", *flags, codes=codes)
+        self.console.type("failover", self.console.name, site, "--enable", "--allow-working-site", "--yes", "--wait", *flags, codes=codes)
         return self.console.cluster().get("run")
 
     def refuse_to_lose_an_ephemeral_disk(self) -> None:
@@ -196,7 +196,7 @@ class Story:
         forecast.expect_no_old_disks(TARGET)
         Gateway(self.cloud).confine(HOME)
         self.console.lose()
-        _, opened = self.console.type("failover", self.console.name, TARGET, "--instances", "--enable", "--yes")
+        _, opened = self.console.type("failover", self.console.name, TARGET, "--instances", "--enable", "--allow-working-site", "--yes")
         until("the run to name the host", advised, 2 * PATIENCE)
 
         self.cloud.hosts.power_off(HOME_HOST)

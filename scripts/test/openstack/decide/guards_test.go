@@ -313,6 +313,6 @@ func TestG24_OnlyTheLossOfTheMajorityPausesGuests(t *testing.T) {
 	// An operator's failover uses the same fence.
 	s.await("auto remove berlin", "")
 	s.await("failover chaos@aa site-b --mode forced --dry-run", "guards power off every instance")
-	s.await("failover chaos@aa site-b --mode forced --yes", "")
+	s.await("failover chaos@aa site-b --mode forced --allow-working-site --yes", "")
 	s.hosts[oldHost].awaitGuests("--all", 0)
 }

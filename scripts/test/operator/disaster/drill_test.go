@@ -109,7 +109,7 @@ func TestDrillsKeepAPromise(t *testing.T) {
 	d.Must(os.Remove(replica)) // as the report advises
 	d.fill(kept, "mended")
 	d.refused(at, 0, d.Path("site-b", "drills"), "drill", cluster, "--yes", "--wait", "--keep", "2d")
-	d.Run(at, "failover", cluster, "--yes", "--wait")
+	d.Run(at, "failover", cluster, "--allow-working-site", "--yes", "--wait")
 	d.AwaitOutput(at, 0, "All test copies and snapshots were removed", "history", "drills", "show", "latest")
 	if left := d.copies(); len(left) > 0 {
 		t.Errorf("the failover has left %q", left)

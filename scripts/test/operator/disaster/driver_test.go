@@ -69,7 +69,7 @@ func (s sweep) hits(kind, mode string, at int) bool {
 	}
 	s.write(s.Path("points"), "")
 	s.write(s.Path("fault"), fmt.Sprint(kind, " ", at))
-	code, out := s.Try(s.Nodes[0], "failover", cluster, s.to, "--mode", mode, "--yes", "--wait")
+	code, out := s.Try(s.Nodes[0], "failover", cluster, s.to, "--mode", mode, "--allow-working-site", "--yes", "--wait")
 	s.allCurrent(s.Nodes...)
 	s.write(s.Path("fault"), "kill 0")
 	text, _ := os.ReadFile(s.Path("points")) // it was written above

@@ -53,11 +53,11 @@ func TestRestoreIntoTheRunningDeployment(t *testing.T) {
 	d.volume(one, "new")
 
 	// After a failover, the same snapshot is older than the storage.
-	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(one, "failover", cluster, "site-b", "--allow-working-site", "--yes", "--wait")
 	if out := d.Run(one, restore...); !strings.Contains(out, "next: lockstep cluster adopt "+cluster) {
 		t.Errorf("no advice to adopt the storage:\n%s", out)
 	}
-	d.refused(one, 3, "lockstep cluster adopt", "failover", cluster, "default", "--yes")
+	d.refused(one, 3, "lockstep cluster adopt", "failover", cluster, "default", "--allow-working-site", "--yes")
 	if code, out := d.Try(one, "volume", "create", "--size", "1", "--wait"); code == 0 {
 		t.Errorf("a volume was created before the storage was adopted:\n%s", out)
 	}

@@ -231,7 +231,7 @@ func (d *deployment) promoting() *devcluster.Hold {
 	d.Helper()
 	hold, err := devcluster.HoldPromotions(d.Path("site-b"))
 	d.Must(err)
-	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes")
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--allow-working-site", "--yes")
 	_, err = hold.Reached(d.Context())
 	d.Must(err)
 	return hold
@@ -280,7 +280,7 @@ func (d *deployment) forgetTheFailover() {
 	d.Helper()
 	one, backup := d.Nodes[0], d.Path("old.backup")
 	d.Run(one, "state", "save", backup)
-	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(one, "failover", cluster, "site-b", "--allow-working-site", "--yes", "--wait")
 	d.Lose(d.Nodes...)
 	d.Run(one, "state", "restore", backup, one.Config, "--yes")
 	d.Start(d.Nodes...)

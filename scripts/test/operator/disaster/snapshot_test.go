@@ -25,7 +25,7 @@ func TestSnapshotIsOlderThanTheStorage(t *testing.T) {
 		t.Errorf("the snapshot shows no volume:\n%s", out)
 	}
 	d.volume(one, "later")
-	d.Run(one, "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(one, "failover", cluster, "site-b", "--allow-working-site", "--yes", "--wait")
 	for i, refusal := range []string{"leads: the deployment works", "node node3 has data of the deployment"} {
 		d.Lose(d.Nodes[i])
 		d.Await("the refusal says: "+refusal, func() error { // the others may still be electing a leader, or losing one

@@ -46,7 +46,7 @@ func TestSparesReplaceLostVoters(t *testing.T) {
 		d.Lose(leader)
 		left = slices.DeleteFunc(left, func(n *devcluster.Agent) bool { return n == leader })
 	}
-	d.Run(left[0], "failover", cluster, "site-b", "--yes", "--wait")
+	d.Run(left[0], "failover", cluster, "site-b", "--allow-working-site", "--yes", "--wait")
 	d.has(left[1], kept)
 }
 

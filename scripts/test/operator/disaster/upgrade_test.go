@@ -89,6 +89,9 @@ func (d *deployment) roll(from, to string) {
 	for i, order := range orders {
 		d.replace(programs[i%2], order, func() {
 			code, out := d.Try(d.Nodes[0], "failover", cluster, sites[i%2], "--yes", "--wait")
+			if strings.Contains(out, "--allow-working-site") { // the previous program may not know that consent
+				code, out = d.Try(d.Nodes[0], "failover", cluster, sites[i%2], "--allow-working-site", "--yes", "--wait")
+			}
 			if code != 0 && code != 4 { // on a loaded machine, a driver may start too late and follow afterwards
 				d.Errorf("failover in round %d: exit code %d\n%s", i, code, out)
 			}

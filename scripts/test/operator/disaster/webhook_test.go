@@ -93,7 +93,7 @@ func TestWebhookSurvivesTheNodeThatDelivers(t *testing.T) {
 	}
 	d := setup{settings: fmt.Sprintf("webhooks: {pager: {url: %q, secret_file: %s, events: [failover]}}\n", server.URL, secret)}.found(t)
 
-	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--yes")
+	d.Run(d.Nodes[0], "failover", cluster, "site-b", "--allow-working-site", "--yes")
 	<-in.held
 	status, err := d.client(d.Nodes[0]).Status(t.Context())
 	if err != nil {

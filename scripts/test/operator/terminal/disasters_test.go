@@ -51,7 +51,9 @@ func TestDisasters(t *testing.T) {
 // promotion lasts until the caller calls release.
 func (d *deployment) begin(to string) (now truth, release func()) {
 	d.Helper()
-	return d.promote(to, func() { d.screen.enter("lockstep failover " + d.Name + " " + to + " --yes --wait") })
+	return d.promote(to, func() {
+		d.screen.enter("lockstep failover " + d.Name + " " + to + " --allow-working-site --yes --wait")
+	})
 }
 
 // promote is like begin, for an operator who starts the failover with request.
@@ -168,7 +170,7 @@ func (d *deployment) away(site string) (back func()) {
 
 func (d *deployment) loseTheTarget(from, to string) {
 	back := d.away(to)
-	d.screen.enter("lockstep failover " + d.Name + " " + to + " --yes --wait")
+	d.screen.enter("lockstep failover " + d.Name + " " + to + " --allow-working-site --yes --wait")
 	d.see(moment{
 		name: "No member reaches " + to + ", and nothing has changed.",
 		when: func(now truth) bool { return now.failover.Phase == client.PhaseFailed && !now.cluster.Held },
