@@ -1822,7 +1822,7 @@
 - name: locked-volume-purged
   guarantee: G17
   rule: the lock delays the purge of a volume
-  new: 'if false {'
+  new: 'if isEarly && false {'
   tests: [./fsm TheRetentionLockDelaysEach]
 
 - name: locked-backup-purged
