@@ -26,11 +26,6 @@ func pointSnapshot(id string) string { return pointPrefix + id }
 
 func isPoint(s rbd.SnapInfo) bool { return strings.HasPrefix(s.Name, pointPrefix) }
 
-// isKept reports whether a snapshot has the data from before a return to a point.
-func isKept(snapshot string) bool {
-	return strings.HasPrefix(snapshot, pointSnapshot(driverhost.KeptPrefix))
-}
-
 func errNoSnapshot(snapshot string) error {
 	return fmt.Errorf("%w: it has no snapshot %s: choose another recovery point", fs.ErrNotExist, snapshot)
 }
