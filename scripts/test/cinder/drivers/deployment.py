@@ -164,7 +164,8 @@ class Node:
 
     def fail_over(self, target: str) -> Record:
         """Force a failover of the cluster, and return its record when it has ended, in whichever way."""
-        id = self.call("POST", "/v1/failovers", {"cluster": CLUSTER, "backend_id": target, "mode": "forced", "allow_working_site": True, "reason": "test"})["id"]
+        asked = {"cluster": CLUSTER, "backend_id": target, "mode": "forced", "allow_working_site": True, "reason": "test"}
+        id = self.call("POST", "/v1/failovers", asked)["id"]
 
         def ended() -> Record | None:
             failover = self.call("GET", f"/v1/failovers/{id}")
