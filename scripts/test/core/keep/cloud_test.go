@@ -64,7 +64,7 @@ type cloud struct {
 
 func newCloud(t *testing.T, disks *storage, backends []backend) *cloud {
 	t.Helper()
-	c := &cloud{simulation: &simulation{t: t, s: fsm.NewState(), changed: make(chan struct{})}, disks: disks, backends: backends}
+	c := &cloud{simulation: &simulation{t: t, isDated: true, s: fsm.NewState(), changed: make(chan struct{})}, disks: disks, backends: backends}
 	c.vault = worker.Backups{Stores: map[string]backupstore.Store{}, Catalogs: map[string]worker.StoreCatalog{}}
 	for _, b := range backends {
 		c.hosts = append(c.hosts, b.host())

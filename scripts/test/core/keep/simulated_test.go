@@ -75,6 +75,8 @@ func storageIn(t *testing.T, parent string) *storage {
 // simulation is a deployment without Raft: one state, a leader that plans, and members with real
 // workers and file drivers. The simulation in scripts/test/core/sim checks consensus and leases.
 type simulation struct {
+	isDated bool // the leader reads the date, and so lets things expire
+
 	t      *testing.T
 	cfg    file.Config
 	hosts  []string
@@ -196,7 +198,11 @@ func (d *simulation) lead(ctx context.Context) {
 		var plan []fsm.Command
 		var soon <-chan time.Time
 		changed := d.ViewFor("", func(s *fsm.State) {
-			plan = s.Plan(fsm.Observation{Term: 1, Now: fsm.TimeOf(d.now()), Node: "node1", Live: live, Limits: limits})
+			seen := fsm.Observation{Term: 1, Now: fsm.TimeOf(d.now()), Node: "node1", Live: live, Limits: limits}
+			if d.isDated {
+				seen.Date = seen.Now
+			}
+			plan = s.Plan(seen)
 			for cl := range s.Clusters() {
 				if _, moving := s.Unfinished(cl.Name); moving {
 					soon = time.After(limits.Backoff)
