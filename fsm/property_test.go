@@ -353,6 +353,9 @@ func TestHistoriesReachEverything(t *testing.T) {
 	followed := settled(t)
 	followed.seen = moved.seen
 	followed.followsATransfer()
+	retaining := settled(t) // a history is too short for a disk of Nova to get a point, and then be deleted
+	retaining.seen = moved.seen
+	retaining.outlivesDisks()
 	unreached := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(want string) bool { return reached[want] })
 	}
