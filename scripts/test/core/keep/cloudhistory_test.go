@@ -22,6 +22,9 @@ const (
 	historiesForCoverage = 100
 )
 
+// Each history has its own seed.
+//
+//race:skip A history takes 20 s under the detector, and TestSimulated has the same workers.
 func TestSimulatedCloud(t *testing.T) {
 	t.Parallel()
 	count := *histories
