@@ -10,9 +10,10 @@
 //	a/lockstep.keyring    key of the user lockstep, which may use the pool volumes
 //	a/admin.keyring       key of the user admin
 //	control               a Unix socket: "kill a" ends all daemons of a site with SIGKILL,
-//	                      "start a" starts them again, and "mirror a" starts a new
-//	                      rbd-mirror; "stop a osd", "continue a osd" and "kill a mirror"
-//	                      signal one daemon; the answer is "ok" or an error
+//	                      "start a" starts them again, "replace a" starts an empty cluster
+//	                      without a peer, and "mirror a" starts a new rbd-mirror;
+//	                      "stop a osd", "continue a osd" and "kill a mirror" signal one
+//	                      daemon; the answer is "ok" or an error
 //
 // The clusters use short intervals, so that tests finish sooner. That hides costs such as the
 // monitor's commit interval of one second; -default-timings restores them.

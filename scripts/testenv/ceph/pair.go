@@ -217,10 +217,12 @@ func (p *pair) obey(ctx context.Context, words []string) error {
 		return nil
 	case "start":
 		return s.restart(ctx)
+	case "replace":
+		return s.replace(ctx)
 	case "mirror":
 		return s.restartMirror()
 	}
-	return fmt.Errorf("unknown request %q: want kill, start or mirror", words[0])
+	return fmt.Errorf("unknown request %q: want kill, start, replace or mirror", words[0])
 }
 
 // restart starts the daemons of a killed site, and waits until clients can use it.

@@ -32,37 +32,63 @@ type site struct {
 	monitor netip.AddrPort
 	host    *host
 	daemons []*daemon // running ones, in the order of their start
+
+	defaultTimings bool
 }
 
 // newSite writes the files of a site.
 func newSite(h *host, dir, name string, port int, opts options) (*site, error) {
 	monitor := netip.AddrPortFrom(opts.address, uint16(port))
-	s := &site{name: name, dir: filepath.Join(dir, name), fsid: uuid.NewString(), monitor: monitor, host: h}
+	s := &site{name: name, dir: filepath.Join(dir, name), monitor: monitor, defaultTimings: opts.defaultTimings, host: h}
+	return s, s.writeFiles()
+}
+
+// writeFiles gives the site a new identity, with its configuration and keys.
+func (s *site) writeFiles() error {
+	s.fsid = uuid.NewString()
 	for _, sub := range []string{"mon", "mgr", "osd", "run", "log"} {
-		if err := os.MkdirAll(filepath.Join(s.dir, sub), 0o750); err != nil {
-			return nil, err
+		if err := os.MkdirAll(s.path(sub), 0o750); err != nil {
+			return err
 		}
 	}
 	t, err := template.New("ceph.conf").Parse(configuration)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var conf bytes.Buffer
 	values := map[string]any{
 		"FSID":           s.fsid,
-		"Monitor":        monitor,
-		"Network":        netip.PrefixFrom(monitor.Addr(), 8).Masked(),
+		"Monitor":        s.monitor,
+		"Network":        netip.PrefixFrom(s.monitor.Addr(), 8).Masked(),
 		"Dir":            s.dir,
 		"Classes":        classes(),
-		"DefaultTimings": opts.defaultTimings,
+		"DefaultTimings": s.defaultTimings,
 	}
 	if err := t.Execute(&conf, values); err != nil {
-		return nil, err
+		return err
 	}
 	if err := os.WriteFile(s.path("ceph.conf"), conf.Bytes(), 0o600); err != nil {
-		return nil, err
+		return err
 	}
-	return s, s.writeKeys()
+	return s.writeKeys()
+}
+
+// replace starts a new and empty cluster at the site's address. It has no peer.
+func (s *site) replace(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, longestStart)
+	defer cancel()
+
+	s.kill()
+	if err := os.RemoveAll(s.dir); err != nil {
+		return err
+	}
+	if err := s.writeFiles(); err != nil {
+		return err
+	}
+	if err := s.create(ctx); err != nil {
+		return err
+	}
+	return s.start("mirror")
 }
 
 func (s *site) path(name string) string { return filepath.Join(s.dir, name) }

@@ -41,7 +41,7 @@ class Cloud:
         self.images_type = images_type
         self.ceph = Ceph(lab, mirroring, availability_zone=ZONE, compute_hosts={site: [name] for site, name in AGGREGATES.items()})
         if mirroring:
-            self.authorize_driver()
+            self.authorize_driver(*self.ceph.sites)
         self.admin = self.start_services()
         self.console = Console(self.admin, self.ceph)
         self.hosts = Hosts(lab, self.ceph, images_type)
@@ -58,9 +58,9 @@ class Cloud:
         self.add_aggregates()
         say(f"the cloud is ready, with images_type = {images_type}")
 
-    def authorize_driver(self) -> None:
+    def authorize_driver(self, *sites: str) -> None:
         function, = manual_commands("nova-disks.md", "   caps()")
-        for site in self.ceph.sites:
+        for site in sites:
             type_from_manual(self.lab, "nova-disks.md", "   ceph auth caps", f"export CEPH_CONF={self.ceph.conf(site)} && {function}")
 
     def start_services(self) -> User:

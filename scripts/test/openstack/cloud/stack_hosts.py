@@ -25,12 +25,24 @@ class Ceph(nodes.Ceph):
         self.mirroring = mirroring
         self.nova_keys: dict[str, str] = {}
         for site in self.sites:
-            for pool in NOVA_POOL, GLANCE_POOL:
-                self.run(site, "ceph", "osd", "pool", "create", pool, "8", "8")
-                self.run(site, "rbd", "pool", "init", pool)
-            rights = ", ".join(f"profile rbd pool={pool}" for pool in (nodes.POOL, NOVA_POOL, GLANCE_POOL))
-            key = self.run(site, "ceph", "auth", "get-or-create-key", "client.nova", "mon", "profile rbd", "osd", rights)
-            self.nova_keys[site] = key.strip()
+            self.add_pools(site)
+
+    def add_pools(self, site: str) -> None:
+        for pool in NOVA_POOL, GLANCE_POOL:
+            self.run(site, "ceph", "osd", "pool", "create", pool, "8", "8")
+            self.run(site, "rbd", "pool", "init", pool)
+        rights = ", ".join(f"profile rbd pool={pool}" for pool in (nodes.POOL, NOVA_POOL, GLANCE_POOL))
+        key = self.run(site, "ceph", "auth", "get-or-create-key", "client.nova", "mon", "profile rbd", "osd", rights)
+        self.nova_keys[site] = key.strip()
+
+    def replace(self, site: str) -> None:
+        """Gives a site a new cluster with empty pools."""
+        import rados
+        self.clusters[site].shutdown()
+        self.control("replace", site)
+        self.clusters[site] = rados.Rados(conffile=self.conf(site))
+        self.clusters[site].connect()
+        self.add_pools(site)
 
     def conf(self, site: str) -> str:
         return f"{self.sites[site]}/ceph.conf"
@@ -82,9 +94,7 @@ class Hosts:
 
     def install_compute(self, name: str, site: str) -> None:
         self.install(name)
-
-        # On a host that can emulate a TPM, a dry run doubts every instance whose image was deleted.
-        self.render(name, "nova-compute.conf", images_type=self.images_type, fsid=self.ceph.address(site), swtpm=not self.ceph.mirroring)
+        self.connect_to_ceph(name, site)
         self.render(name, "qemu.conf", "etc/libvirt")
         self.render(name, "libvirtd.conf", "etc/libvirt")
         self.render(name, "sshd.conf")
@@ -97,9 +107,12 @@ class Hosts:
         (ssh / "authorized_keys").write_text(public_key)
         (ssh / "known_hosts").write_text("* " + public_key)
 
-        # The host knows only its own site's Ceph, but has the libvirt secrets of both.
+    def connect_to_ceph(self, name: str, site: str) -> None:
+        """The host knows only its own site's Ceph, but has the libvirt secrets of both. It must not be running."""
+        # On a host that can emulate a TPM, a dry run doubts every instance whose image was deleted.
+        self.render(name, "nova-compute.conf", images_type=self.images_type, fsid=self.ceph.address(site), swtpm=not self.ceph.mirroring)
         folder = self.disk(name) / "etc/ceph"
-        folder.mkdir()
+        folder.mkdir(exist_ok=True)
         (folder / "ceph.conf").write_text(f"[global]\nfsid = {self.ceph.address(site)}\nmon_host = {self.ceph.monitor(site)}\n")
         (folder / "ceph.client.nova.keyring").write_text(f"[client.nova]\nkey = {self.ceph.nova_keys[site]}\n")
         for each, key in self.ceph.nova_keys.items():
