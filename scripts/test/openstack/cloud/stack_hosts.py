@@ -5,7 +5,7 @@ import uuid
 from pathlib import Path
 
 import nodes
-from lab import HERE, Lab, say
+from lab import HERE, Lab, say, until
 
 HOME = "default"
 COMPUTE_HOSTS = {HOME: "compute1", nodes.TARGET: "compute2"}
@@ -43,6 +43,8 @@ class Ceph(nodes.Ceph):
         self.clusters[site] = rados.Rados(conffile=self.conf(site))
         self.clusters[site].connect()
         self.add_pools(site)
+        asks_manager = "rbd", "--conf", self.conf(site), "trash", "purge", "schedule", "status"
+        until("the module of the manager", lambda: self.lab.spawn("ceph", *asks_manager).wait() == 0)
 
     def conf(self, site: str) -> str:
         return f"{self.sites[site]}/ceph.conf"

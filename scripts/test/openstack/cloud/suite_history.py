@@ -38,7 +38,7 @@ class HistoryStory:
 
     def steps(self) -> list[Callable[[], None]]:
         return [self.create_instances, self.protect, self.take_points, self.remove_disks, self.await_replicas, self.lose_site,
-                self.copy_at_target, self.replace_storage, self.fail_back, self.copy_at_home]
+                self.copy_at_target, self.remove_peers, self.replace_storage, self.fail_back, self.copy_at_home]
 
     def create_instances(self) -> None:
         def boot(name: str) -> None:
@@ -104,14 +104,15 @@ class HistoryStory:
     def copy_at_target(self) -> None:
         self.expect_copies(TARGET)
 
+    def remove_peers(self) -> None:
+        command, = manual_commands("ceph.md", "   rbd mirror pool peer remove")
+        for pool in nodes.POOL, NOVA_POOL:
+            self.cloud.ceph.run(TARGET, "sh", "-c", command.replace("volumes", pool))
+
     def replace_storage(self) -> None:
         """Follows the manual, as far as the lab has not prepared the new cluster."""
         lab = self.cloud.lab
         ceph = self.cloud.ceph
-        remove_peer, = manual_commands("ceph.md", "   rbd mirror pool peer remove")
-        for pool in nodes.POOL, NOVA_POOL:
-            ceph.run(TARGET, "sh", "-c", remove_peer.replace("volumes", pool))
-
         ceph.replace(HOME)
         for site, verb in (HOME, "create"), (TARGET, "import"):
             type_from_manual(lab, "ceph.md", f"   rbd mirror pool peer bootstrap {verb}", f"export CEPH_CONF={ceph.conf(site)}")
