@@ -86,14 +86,17 @@ func (s *State) NotesOfFailover(failover string) iter.Seq[OwnerNote] {
 	}
 }
 
-// HasAllNotesSince reports whether no note from after a log index has been replaced.
-func (s *State) HasAllNotesSince(index uint64) bool {
+// HasAllNotesOf reports whether a failover has notes, and none of them has been replaced.
+func (s *State) HasAllNotesOf(f *Failover) bool {
 	isComplete := s.ownerNotes.Len() < maxOwnerNotes
 	s.ownerNotes.Scan(func(oldest uint64, _ *OwnerNote) bool {
-		isComplete = isComplete || oldest < index<<failureBits
+		isComplete = isComplete || oldest < f.RequestedIn<<failureBits
 		return false
 	})
-	return isComplete
+	for range s.NotesOfFailover(f.ID) {
+		return isComplete
+	}
+	return false
 }
 
 // noteAbout returns a note with the fields that describe a volume.

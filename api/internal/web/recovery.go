@@ -38,10 +38,12 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 
 	// Without a reported recovery point, estimate it from the lag at the last contact. Disks that were rolled back
 	// may be older still.
+	v.ReplicatedAt = r.ReplicatedAt.Time()
 	if r.RecoveryPoint == 0 && f.Contact.LagKnown {
 		v.MeasuredAt = f.Contact.At.Time()
 		v.RecoveryPoint = v.MeasuredAt.Add(-time.Duration(f.Contact.LagMS) * time.Millisecond)
 		if p.OldestAt != 0 && v.Points.OldestAt.Before(v.RecoveryPoint) {
+			v.ReplicatedAt = v.RecoveryPoint
 			v.RecoveryPoint = v.Points.OldestAt
 		}
 	}
@@ -49,8 +51,7 @@ func RecoveryOf(f *fsm.Failover) *client.FailoverRecovery {
 		v.Lag = explain.LagBound(v.MeasuredAt.Sub(v.RecoveryPoint))
 	}
 
-	if r.ReplicatedAt != 0 {
-		v.ReplicatedAt = r.ReplicatedAt.Time()
+	if !v.ReplicatedAt.IsZero() {
 		v.ReplicationLag = explain.LagBound(v.MeasuredAt.Sub(v.ReplicatedAt))
 	}
 
@@ -68,10 +69,10 @@ func MomentOf(state *fsm.State, f *fsm.Failover, volume string) (moment time.Tim
 	}
 
 	// The record's recovery point also covers the volumes that have returned to a point, and is far too early for others.
-	recovery := *cmp.Or(f.Recovery, &fsm.FailoverRecovery{})
-	if recovery.ReplicatedAt != 0 && !f.Completes && state.HasAllNotesSince(f.RequestedIn) { //mutant:owner-told-the-worst-moment
+	// Only the notes tell them apart, and a failover of an earlier log format has none.
+	recovery := RecoveryOf(&fsm.Failover{Contact: f.Contact, Recovery: cmp.Or(f.Recovery, &fsm.FailoverRecovery{})})
+	if !recovery.ReplicatedAt.IsZero() && !f.Completes && state.HasAllNotesOf(f) { //mutant:owner-told-the-worst-moment
 		recovery.RecoveryPoint = recovery.ReplicatedAt
 	}
-	measured := fsm.Failover{Contact: f.Contact, Recovery: &recovery}
-	return client.Failover{Recovery: RecoveryOf(&measured)}.RecoveryPointOf(volume)
+	return client.Failover{Recovery: recovery}.RecoveryPointOf(volume)
 }
