@@ -122,12 +122,8 @@ func (s *State) relief(p poolShortage, v *Volume) Amount {
 	if !p.isOfData {
 		return Amount(v.Size) * OneGiB
 	}
-	if v.Retention.UsedKiB == 0 {
-		return 0
-	}
 	const kibPerGiB = 1 << 20
-	ofSnapshots := s.sizeWithSnapshots(v) - v.Size
-	return Amount(v.Retention.UsedKiB)*OneGiB/kibPerGiB + Amount(ofSnapshots)*OneGiB
+	return Amount(v.Retention.UsedKiB) * OneGiB / kibPerGiB
 }
 
 // purgeForSpace gives up the most recently created volumes first, so that scratch volumes displace no
@@ -169,7 +165,7 @@ func (s *State) RetainedToMeasure(host string) (volumes []Volume) {
 	return volumes
 }
 
-// MeasureRetained records how much space the data of a retained volume take. Repeating it is harmless.
+// MeasureRetained records how much space the data of a retained volume and of its snapshots take. Repeating it is harmless.
 type MeasureRetained struct {
 	Host      string `cbor:"1,keyasint"`
 	ID        string `cbor:"2,keyasint"`
@@ -184,7 +180,8 @@ func (c MeasureRetained) apply(s *State, _ Meta) error {
 	if err != nil || v.Retention.DeletedAt != c.DeletedAt {
 		return overtaken()
 	}
-	v.Retention.UsedKiB = min(max(c.Bytes, 0)>>10, v.Size<<20) + 1
+	copies := int64(1 + len(s.VolumeSnapshots(v.ID)))
+	v.Retention.UsedKiB = min(max(c.Bytes, 0)>>10, copies*v.Size<<20) + 1
 	s.putVolume(v, Meta{})
 	return nil
 }

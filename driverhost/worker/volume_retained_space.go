@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"math"
 
 	"github.com/google/uuid"
 
@@ -35,7 +36,7 @@ func (m *member) measureRetained(ctx context.Context, driver driverhost.Driver) 
 	}
 }
 
-// measure commits the space that a volume takes, and reports whether that has worked.
+// measure commits the space that a volume takes with its snapshots, and reports whether that has worked.
 func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
 	isRetained := func(s *fsm.State) bool {
 		now, _ := s.Volume(v.ID)
@@ -46,7 +47,7 @@ func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
 		return false
 	}
 	bounded, cancel := driverhost.WithProgressTimeout(admitted, pointCallTimeout)
-	bytes, err := r.allocatedBytes(bounded, token, v)
+	bytes, err := r.bytesWithSnapshots(bounded, token, v)
 	wasCancelled := admitted.Err() != nil
 	cancel()
 	leave()
@@ -56,20 +57,44 @@ func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
 		return false
 	case err != nil: // a full pool must not keep a volume that it cannot measure
 		r.logger.Warn("deleted volume not measured", "volume", v.ID, "error", err)
-		bytes = v.Size << 30
+		bytes = math.MaxInt64
 	}
 	return r.report(ctx, fsm.MeasureRetained{Host: r.svc.Host, ID: v.ID, DeletedAt: v.Retention.DeletedAt, Bytes: bytes}) == nil
 }
 
-func (r retainedMeter) allocatedBytes(ctx context.Context, token driverhost.Token, v fsm.Volume) (bytes int64, err error) {
-	job := driverhost.BlocksJob{Token: token, Job: uuid.NewString(), Volume: volumeOf(v)}
+// bytesWithSnapshots counts shared data several times. The next measurement of the pool corrects that.
+func (r retainedMeter) bytesWithSnapshots(ctx context.Context, token driverhost.Token, v fsm.Volume) (int64, error) {
+	records := describer{State: r.cfg.State.Applied()}
+	job := driverhost.BlocksJob{Token: token, Volume: volumeOf(v)}
+	total, err := r.allocatedBytes(ctx, job, v.Size)
+	if err != nil {
+		return 0, err
+	}
+
+	for _, id := range records.VolumeSnapshots(v.ID) {
+		sn, _ := records.Snapshot(id)
+		if !sn.Whole {
+			continue
+		}
+		job.Snapshot = new(records.snapshot(id))
+		bytes, err := r.allocatedBytes(ctx, job, sn.Size)
+		if err != nil {
+			return 0, err
+		}
+		total += bytes
+	}
+	return total, nil
+}
+
+func (r retainedMeter) allocatedBytes(ctx context.Context, job driverhost.BlocksJob, sizeGiB int64) (bytes int64, err error) {
+	job.Job = uuid.NewString()
 	defer func() { err = errors.Join(err, r.driver.CloseBlocks(ctx, job)) }()
 	if _, err := r.driver.OpenBlocks(ctx, job); err != nil {
 		return 0, err
 	}
 
-	for part := range (driverhost.Extent{Length: v.Size << 30}).Split(driverhost.MaxSpan) {
-		extents, err := r.driver.Extents(ctx, driverhost.BlocksRequest{Extent: part, Token: token, Job: job.Job})
+	for part := range (driverhost.Extent{Length: sizeGiB << 30}).Split(driverhost.MaxSpan) {
+		extents, err := r.driver.Extents(ctx, driverhost.BlocksRequest{Extent: part, Token: job.Token, Job: job.Job})
 		if err != nil {
 			return 0, err
 		}
