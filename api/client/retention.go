@@ -66,8 +66,8 @@ type DeletedVolume struct {
 	KeyID     string    `json:"encryption_key_id,omitempty"`
 	Size      int64     `json:"size"` // provisioned GiB, without snapshots and replicas
 	Snapshots int       `json:"snapshots"`
-	State     string    `json:"state"`            // retained, purging, purge-failed or out-of-reach
-	Reason    string    `json:"reason,omitempty"` // for the last two states
+	State     string    `json:"state"`            // retained, purging, purge-failed, out-of-reach or lost
+	Reason    string    `json:"reason,omitempty"` // for the last three states
 	DeletedAt time.Time `json:"deleted_at"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: it stays until an operator purges it
 }

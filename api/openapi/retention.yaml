@@ -91,7 +91,7 @@ components:
         encryption_key_id?: text
         size: {type: integer, description: "Provisioned GiB, without snapshots and replicas."}
         snapshots: {type: integer}
-        state: {type: string, enum: [retained, purging, purge-failed, out-of-reach]}
+        state: {type: string, enum: [retained, purging, purge-failed, out-of-reach, lost]}
         reason?: text
         deleted_at: {type: string, format: date-time}
         expires_at?: {type: string, format: date-time, description: Absent if the volume stays until an operator purges it.}

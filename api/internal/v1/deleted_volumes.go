@@ -75,6 +75,9 @@ func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
 		row.Reason = tell(x, x.State.VolumeProblem(id), web.NamingOf(x.State, row.Cluster))
 	case v.Status == fsm.StatusDeleting:
 		row.State = "purging"
+	case v.Uncreated:
+		row.State = "lost"
+		row.Reason = "the storage no longer has its data"
 	}
 	return row
 }
