@@ -271,6 +271,7 @@ func (s *State) switchPoints(f *Failover, m Meta) {
 			// After a forced failover, all other sites are resynchronized, and lose the point.
 			if f.Mode == Forced && slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return moves(d.VolumeID) }) {
 				p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(site string) bool { return site != f.Target })
+				p.Unfit = false
 			}
 		}
 		if next.Rollback.IsOpen() {

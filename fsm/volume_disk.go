@@ -105,6 +105,11 @@ func (s *State) AwaitsCheck(v *Volume) bool {
 // hasDiskReplica reports whether the volume is a disk of Nova whose first copy has ended.
 func (v *Volume) hasDiskReplica() bool { return v.Disk != nil && v.Disk.Owner.Stage == DisksReplicated }
 
+// awaitsFirstCopy reports whether the volume is a disk of Nova that lacks nothing but its replica.
+func (v *Volume) awaitsFirstCopy() bool {
+	return v.Disk != nil && v.Disk.Owner.Stage == DisksCopying && v.Disk.Owner.Generation != ""
+}
+
 func (v *Volume) diskKey() string { return tree.ChildKey(v.Disk.Owner.ID, v.ID) }
 
 // FoundDisk is a disk that the active site has.

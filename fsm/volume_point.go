@@ -119,6 +119,7 @@ func (p *Point) replaceDisk(volume, successor string) {
 	if successor != "" {
 		d.VolumeID = successor
 		d.Outdated = true
+		p.Unfit = false // a check may have missed the disk while it was in the trash
 		p.Disks = append(p.Disks, d)
 		slices.SortFunc(p.Disks, func(a, b PointDisk) int { return strings.Compare(a.VolumeID, b.VolumeID) })
 	}

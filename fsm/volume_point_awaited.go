@@ -34,6 +34,20 @@ func (s *State) AwaitedAt(cluster, group, target string) (all Awaited) {
 	return all
 }
 
+// UnfitPoints counts the protected points that a planned failover leaves at the former site, because the storage has
+// failed to copy them.
+func (s *State) UnfitPoints(cluster, group, target string) (count int) {
+	policy := s.ClusterPoints(cluster).Policy
+	for h := range s.PointHistories(cluster) {
+		for _, p := range h.Points {
+			if p.Unfit && !p.UsableAt(target) && s.protectionOf(policy, &p) != Unprotected && s.movesWith(&p, group, target) {
+				count++
+			}
+		}
+	}
+	return count
+}
+
 // awaitedCopies yields sets and points. A retained disk counts as its last point.
 func (s *State) awaitedCopies(cluster, group, target string) iter.Seq2[string, string] {
 	return func(yield func(set, point string) bool) {
@@ -52,12 +66,16 @@ func (s *State) awaitedCopies(cluster, group, target string) iter.Seq2[string, s
 				continue
 			}
 			last := s.ProtectedPointOf(v.ID)
-			isOverdue := last.Protection == ProtectedAsKept || policy.History-last.Remaining > inFlightFor
-			if last.Protection != Unprotected && isOverdue && !yield(last.Set, last.ID) {
+			if last.Protection != Unprotected && !last.isRecent(policy) && !yield(last.Set, last.ID) {
 				return
 			}
 		}
 	}
+}
+
+// isRecent reports whether a retained disk has had its last point so lately that its replica is still on its way.
+func (p ProtectedPoint) isRecent(policy PointPolicy) bool {
+	return p.Protection != ProtectedAsKept && policy.History-p.Remaining <= inFlightFor
 }
 
 // overduePoints returns the protected points of a history that a site lacks, and that are not just on their way.
@@ -69,6 +87,8 @@ func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string
 		}
 	}
 
+	isNewlyRetained := func(v Volume) bool { return v.Retained() && v.Disk != nil && s.ProtectedPointOf(v.ID).isRecent(policy) }
+
 	// Points replicate in order. So the first current one after the last arrival is on its way, and all later ones are.
 	isOnItsWay := false
 	for i, p := range h.Points {
@@ -76,7 +96,7 @@ func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string
 			continue
 		}
 		isOnItsWay = isOnItsWay || (i > lastArrived && s.isCurrentPoint(&p))
-		isRecent := s.RetentionClock()-p.Clock <= inFlightFor
+		isRecent := s.RetentionClock()-p.Clock <= inFlightFor || slices.ContainsFunc(s.StoredVolumes(&p), isNewlyRetained)
 		if p.Kept || (!isOnItsWay && !isRecent) {
 			overdue = append(overdue, p)
 		}

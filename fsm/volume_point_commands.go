@@ -11,11 +11,11 @@ import (
 // maxAwaitedPoints is how many points of a set may be on their way to the target. Further ones would only queue up.
 const maxAwaitedPoints = 2
 
-// CanTakePoint reports whether a volume, as [State.Volume] returns it, may be part of a new point.
-func (v *Volume) CanTakePoint() bool {
+// canTakePoint reports whether a volume, as [State.Volume] returns it, may be part of a new point.
+func (s *State) canTakePoint(v *Volume) bool {
 	isLeaving := v.Status == StatusDeleting || v.Status == StatusUnmanaging || v.Status == StatusRetyping
-	isCopying := v.Disk != nil && !v.hasDiskReplica()
-	return v.Follows() && v.HasTenantData() && v.Blocked == 0 && !v.Partial && !isLeaving && !isCopying
+	isSetUp := v.Disk == nil || v.hasDiskReplica() || (v.awaitsFirstCopy() && s.has(protectsPoints)) //mutant:new-disk-waits-for-the-target
+	return v.Follows() && v.HasTenantData() && v.Blocked == 0 && !v.Partial && !isLeaving && isSetUp
 }
 
 // abandonedChecks is how often in an interval a member looks whether a crashed guest has started again.
@@ -30,9 +30,12 @@ func (s *State) NextPoint(set *PointSet, replicating []string, interval time.Dur
 	h := s.PointHistory(set.Cluster, set.ID)
 	cannotTake := func(id string) bool {
 		v, _ := s.Volume(id)
-		return !v.CanTakePoint()
+		return !s.canTakePoint(&v)
 	}
-	forTarget := slices.DeleteFunc(slices.Clone(replicating), cannotTake)
+	forTarget := slices.DeleteFunc(slices.Clone(replicating), func(id string) bool {
+		v, _ := s.Volume(id)
+		return v.awaitsFirstCopy() || !s.canTakePoint(&v)
+	})
 	forHistory := slices.DeleteFunc(slices.Clone(set.Volumes), cannotTake)
 
 	if s.ClusterPoints(set.Cluster).Policy.History == 0 { //mutant:history-waits-for-the-target
@@ -218,7 +221,7 @@ func (s *State) IsLeftOver(h *PointHistory, p *Point) bool {
 func (s *State) disksForPoint(cluster string, volumes []string) (disks []PointDisk, ok bool) {
 	for _, id := range sortedSet(slices.Clone(volumes)) {
 		v, _ := s.Volume(id)
-		if v.ClusterName() != cluster || !v.CanTakePoint() {
+		if v.ClusterName() != cluster || !s.canTakePoint(&v) {
 			return nil, false
 		}
 		disks = append(disks, pointDiskOf(&v))

@@ -160,6 +160,18 @@ func TestG28_APlannedFailoverWaitsForTheHistory(t *testing.T) {
 	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "missed", Sites: []string{"site-b"}}}}, switchover)
 }
 
+func TestG28_APlanNamesThePointsThatItsTargetWillNeverHave(t *testing.T) {
+	t.Parallel()
+	l := withHistory(t)
+	l.takesPoint("spoilt", "default")
+	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "spoilt", Problem: "the replica differs"}}})
+	l.passes(time.Hour)
+	l.takesPoint("p3", "default", "site-b", "site-c")
+
+	equal(t, "awaited", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
+	equal(t, "left at the former site", l.s.UnfitPoints(dev, "", "site-b"), 1)
+}
+
 func TestAPlannedFailoverOfABusyClusterWaitsForNoRecentPoint(t *testing.T) {
 	t.Parallel()
 	l := withHistory(t)
@@ -193,6 +205,8 @@ func TestG28_TheHistoryOutlivesADiskOfNova(t *testing.T) {
 	l.passes(time.Hour)
 	equal(t, "awaited while its replica is overdue", l.s.AwaitedAt(dev, "", "site-b").Count, 1)
 	l.do(fsm.ConfirmRetainedDisk{Host: n1, Epoch: 1, ID: "retained"})
+	equal(t, "awaited until the point is checked again", l.s.AwaitedAt(dev, "", "site-b"), fsm.Awaited{Count: 1, Set: "db", Point: "p1"})
+	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p1", Sites: []string{"site-b"}}}})
 	equal(t, "awaited afterwards", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
 	l.refused(fsm.UndeleteVolume{ID: "retained"}, fsm.ErrConflict)
 

@@ -43,6 +43,7 @@ type awaitedPoint struct {
 	setAtSite
 
 	request driverhost.PointRequest
+	disks   []fsm.PointDisk // of that request; they change when a disk is retained
 
 	since    time.Time
 	dueAt    time.Time
@@ -109,11 +110,13 @@ func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target strin
 
 		// Every awaited point is recorded, but only the newest one that is due is checked.
 		isSetBusy := c.checking[awaited.setAtSite] || !c.retryAt[awaited.setAtSite].IsZero()
-		if next != nil || isSetBusy || awaited.hopeless || now.Before(awaited.dueAt) {
+		isHopeless := awaited.hopeless && slices.Equal(awaited.disks, p.Disks)
+		if next != nil || isSetBusy || isHopeless || now.Before(awaited.dueAt) {
 			continue
 		}
 		if req, ok := checkRequest(s, &p, target); ok {
 			awaited.request = req
+			awaited.disks = p.Disks
 			next = awaited
 		}
 	}

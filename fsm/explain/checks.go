@@ -44,6 +44,8 @@ func Finding(found preflight.Finding, mode fsm.Mode, n Naming) Words {
 		return setup(f, n)
 	case preflight.Consistency:
 		return consistency(f, mode)
+	case preflight.StayingPoints:
+		return stayingPoints(f)
 	case preflight.PointForecast:
 		return pointForecast(f)
 	case preflight.ZoneChange:

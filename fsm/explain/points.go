@@ -77,6 +77,12 @@ func pointForecast(f preflight.PointForecast) Words {
 	return Words{Value: strconv.Itoa(f.Returning), Threshold: "every instance has the requested point", Message: strings.Join(parts, "; ")}
 }
 
+func stayingPoints(f preflight.StayingPoints) Words {
+	message := fmt.Sprintf("the storage has failed to copy %s of the history, which the target will lack; "+
+		"to keep the data of one, first type: lockstep points copy INSTANCE POINT", Count(f.Count, "recovery point"))
+	return Words{Value: strconv.Itoa(f.Count), Threshold: "the target has the whole history", Message: message}
+}
+
 func lossBound(span time.Duration) string {
 	if span < 0 {
 		return "unknown"

@@ -177,3 +177,15 @@
   rule: every node refuses a revoked token
   new: 'return e.isValidAt(time.Now()) || isRevoked == nil && false'
   tests: [./cmd/internal/node/agent TestUsersAreReadAgain]
+
+- name: new-disk-waits-for-the-target
+  guarantee: G28
+  rule: a new disk of Nova has a history while the target is away
+  new: 'isSetUp := v.Disk == nil || v.hasDiskReplica()'
+  tests: [./scripts/test/core/keep SimulatedCloud]
+
+- name: new-replica-inherits-its-checks
+  guarantee: G28
+  rule: the points of a retained disk are checked again at its new replica
+  new: '_ = s.forgetCopiesOfPoints'
+  tests: [./fsm TestG28_TheHistoryOutlives]
