@@ -69,6 +69,8 @@ type pools struct {
 	noTrash  bool
 	trash    pool // the last image that Nova has deleted under each name
 	serial   int
+
+	isTrashBroken bool
 }
 
 func (p *pools) nextNumber() int {

@@ -31,10 +31,29 @@ func (in *instance) retainDeleted(ctx context.Context) error {
 			continue
 		}
 		if err := in.retain(ctx, retainer, &v); err != nil {
-			return fmt.Errorf("keep the recovery points of %s: %w", v.Name, err)
+			err = fmt.Errorf("keep the recovery points of %s: %w", v.Name, err)
+			return errors.Join(err, in.recordRetentionProblem(ctx, err))
 		}
 	}
 	return nil
+}
+
+// recordRetentionProblem shows why the present disks of the instance do not replicate. The records keep their disks,
+// and so their points.
+func (in *instance) recordRetentionProblem(ctx context.Context, cause error) error {
+	in.disks = nil
+	for _, v := range in.records {
+		if !in.isRecordedAtActiveSite(&v) {
+			return nil // the report would claim that
+		}
+		in.disks = append(in.disks, driverhost.InstanceDisk{ID: v.ID, Name: v.Name, Size: v.Size << 30, Replicated: v.Replicated})
+	}
+
+	owner := in.lastOwner()
+	owner.Stage = fsm.DisksWaiting
+	owner.Problem = truncated(fmt.Sprintf("repair the storage, or give up the history with `lockstep points discard %s --history`: cannot %v",
+		owner.ID, cause))
+	return in.record(ctx, owner)
 }
 
 func (in *instance) retain(ctx context.Context, retainer driverhost.DiskRetainer, v *fsm.Volume) error {

@@ -2,6 +2,7 @@ package disks_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -22,6 +23,9 @@ func (p *pools) moveToTrash(from pool, name string) {
 // RetainDisk takes a mirrored image for the one that has the points.
 func (s storage) RetainDisk(ctx context.Context, req request) (result, error) {
 	return s.call(ctx, "retain "+req.Instance, func(d driver) (result, error) {
+		if d.isTrashBroken && req.RetainAs != "" {
+			return result{}, errors.New("input/output error")
+		}
 		name := req.Names[0]
 		retained := req.RetainAs + strings.TrimPrefix(name, req.Instance)
 		if deleted := d.trash[name]; deleted != nil && req.RetainAs != "" {
@@ -78,6 +82,23 @@ func TestG28_TheHistoryOutlivesTheDisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestADiskThatCannotBeRetainedIsShownAndKeepsItsPoints(t *testing.T) {
+	withProtected(t, "i-plain", func(c *cloud, in *instance) {
+		c.takePoint(in)
+		c.locked(func() { c.isTrashBroken = true })
+		c.tenant(c.rebuild, in)
+		c.pass(5 * time.Minute)
+		disk := c.log.Applied().DisksOf(in.ID)[0]
+		if !strings.Contains(disk.Disk.Owner.Problem, "input/output error") || !c.log.Applied().HasProtectedPoints(disk.ID) {
+			t.Fatalf("got %+v, want the problem, and the points", disk.Disk.Owner)
+		}
+
+		c.do(fsm.DiscardHistory{Cluster: cluster, Set: in.ID})
+		c.pass(5 * time.Minute)
+		c.locked(func() { c.checkIsProtected(in) })
+	})
 }
 
 func TestG28_ADeselectedInstanceReplicatesUntilItsHistoryHasExpired(t *testing.T) {
