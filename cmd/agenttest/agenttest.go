@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/chunked"
 	"github.com/lockstep-storage/lockstep/cmd/internal/backups/directory"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli"
+	"github.com/lockstep-storage/lockstep/cmd/internal/node/disks"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/drills"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/members"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/schedules"
@@ -29,6 +30,8 @@ type (
 	DrillRunner = drills.Runner
 	// DrillCopy is a drill's copy of a replica.
 	DrillCopy = drills.Copy
+	// DiskTracker keeps Nova's disks replicated.
+	DiskTracker = disks.Tracker
 	// ScheduleRunner carries out the backup schedules.
 	ScheduleRunner = schedules.Runner
 	// Command is a command line of lockstep, with its surroundings.

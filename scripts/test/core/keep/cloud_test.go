@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/cmd/agenttest"
 	"github.com/lockstep-storage/lockstep/driverhost"
 	"github.com/lockstep-storage/lockstep/driverhost/backupstore"
@@ -58,6 +59,8 @@ type cloud struct {
 
 	disks    *storage
 	backends []backend
+	nova     *novatest.Sites
+	pools    map[backend]*poolClient
 	server   atomic.Pointer[api.Server]
 	isFull   atomic.Bool // every pool reports less than a tenth as free
 }
@@ -66,8 +69,11 @@ func newCloud(t *testing.T, disks *storage, backends []backend) *cloud {
 	t.Helper()
 	c := &cloud{simulation: &simulation{t: t, isDated: true, s: fsm.NewState(), changed: make(chan struct{})}, disks: disks, backends: backends}
 	c.vault = worker.Backups{Stores: map[string]backupstore.Store{}, Catalogs: map[string]worker.StoreCatalog{}}
+	c.nova = newNova()
+	c.pools = map[backend]*poolClient{}
 	for _, b := range backends {
 		c.hosts = append(c.hosts, b.host())
+		c.pools[b] = &poolClient{}
 	}
 
 	for i, centre := range dataCentres() {
@@ -130,6 +136,9 @@ func (c *cloud) start() {
 	running.Go(func() { _ = schedules.Run(ctx) })
 	running.Go(func() { c.lead(ctx) })
 	running.Go(func() { hosts.Run(ctx) })
+	for _, b := range c.backends {
+		c.trackDisks(ctx, &running, hosts, b)
+	}
 	for _, host := range c.hosts {
 		member := agenttest.StepMember{
 			Host: host, Log: c, Lease: endless{ctx}, Offer: func() fsm.Offer { return fsm.Offer{} },
@@ -148,15 +157,25 @@ func (c *cloud) service(ctx context.Context, b backend) worker.Service {
 	read := file.NewReader()
 	return worker.Service{
 		Host: b.host(), Node: onlyNode, Cluster: b.cluster(), Targets: cfg.Targets(), Lease: endless{ctx},
-		Sites: func(ctx context.Context) ([]driverhost.SiteReport, error) { return read(ctx, cfg) },
+		ComputeHosts: map[string][]string{fsm.DefaultBackendID: {b.primary}, b.target: {b.target}},
+		Sites:        func(ctx context.Context) ([]driverhost.SiteReport, error) { return read(ctx, cfg) },
 		Open: func(ctx context.Context, req driverhost.OpenRequest) (driverhost.Process, error) {
 			opened, err := c.open(ctx, cfg, req)
 			if err != nil {
 				return nil, err
 			}
 			made, _ := opened.(*process)
-			return &sizedPool{process: made, isFull: &c.isFull}, nil
+			sized := &sizedPool{process: made, isFull: &c.isFull}
+			return &novaPool{sizedPool: sized, sites: cfg.Sites, active: c.activeSiteOf(b), nova: c.pools[b]}, nil
 		},
+	}
+}
+
+// activeSiteOf returns a function that tells where a cluster is.
+func (c *cloud) activeSiteOf(b backend) func() string {
+	return func() string {
+		cl, _ := c.Applied().Cluster(b.cluster())
+		return cl.ActiveBackendID
 	}
 }
 
@@ -231,7 +250,7 @@ type leader struct {
 
 func (l leader) View(fn func(*fsm.State)) <-chan struct{} { return l.sim.ViewFor("", fn) }
 func (l leader) Known() *fsm.State                        { return l.sim.Applied() }
-func (l leader) Clone() *fsm.State                        { return l.sim.Applied() }
+func (l leader) Clone() *fsm.State                        { return l.sim.state() }
 func (l leader) Applied() *fsm.State                      { return l.sim.Applied() }
 func (leader) Linearize(context.Context) error            { return nil }
 func (leader) Leads() bool                                { return true }

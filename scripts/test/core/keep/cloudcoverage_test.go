@@ -19,7 +19,7 @@ func outcomes() []string {
 	return []string{
 		"a deleted volume expires", "a point is renewed", "kept writes are copied", "a point of a deleted volume is copied",
 		"a restore is refused", "an instance is restored", "a retype is refused", "an owner is told her moment",
-		"a volume is rescued from its backup", "a site is rebuilt",
+		"a volume is rescued from its backup", "a site is rebuilt", "a point of a former root disk is copied",
 	}
 }
 
@@ -35,8 +35,7 @@ func exemptRoutes() map[string]string {
 		"a move from or to Cinder stops all other work; see make move": `/v1/move/`,
 		"TestSimulated has groups, adoptions, damage and the loss of the log": `/v3/(groups|group_snapshots|cgsnapshots|consistencygroups)|manage(able_\w+)?$|` +
 			`/v1/clusters/:name/(adopt|settle|verification|sites/:site/)|/v1/unconfirmed-volumes|/v1/volumes/:id/sites|/v1/backup-stores/|^POST /v3/backups/:id$`,
-		"few failovers block a volume here, and TestSimulatedLag has those": `/v1/volumes/:id/accept`,
-		"TestSimulatedMigrations has the migrations of attached volumes":    `os-migrate_volume_completion|/v1/jobs/`,
+		"TestSimulatedMigrations has the migrations of attached volumes": `os-migrate_volume_completion|/v1/jobs/`,
 		"they change settings that decide about no copy": `/v3/(qos-specs|group_types|default-types|os-quota-class-sets)|^DELETE /v3/os-quota-sets|` +
 			`^(PUT|DELETE) /v3/types/:id$|/extra_specs|/v1/default-type|/promise|/v3/snapshots/:id/metadata`,
 		"they change only a status, or are the older form of an attachment": `/v3/snapshots/:id/action os-(reset|update_snapshot)_status|` +
@@ -100,9 +99,7 @@ func (c *coverage) noteRequest(method, path string, body []byte) {
 
 func (c *coverage) check(t *testing.T) {
 	t.Helper()
-	required := cloudSteps()
-	delete(required, "accept a blocked") // like its route
-	for _, what := range slices.Concat(slices.Sorted(maps.Keys(required)), outcomes(), slices.Sorted(maps.Keys(c.routes))) {
+	for _, what := range slices.Concat(slices.Sorted(maps.Keys(cloudSteps())), outcomes(), slices.Sorted(maps.Keys(c.routes))) {
 		t.Logf("%6d %s", c.seen[what], what)
 		if c.seen[what] == 0 {
 			t.Errorf("no history has seen %q: give it a step, or exempt its route with a reason", what)

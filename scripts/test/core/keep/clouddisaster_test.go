@@ -29,17 +29,25 @@ func (h *cloudHistory) loseCentre() bool {
 	if h.lostCentre != "" {
 		return false
 	}
+	lost := oneOf(h, h.cloud.backends...)
+	var gift *cloudVolume
+	if h.chance(20) {
+		gift = h.createVolume(oneOf(h, tenants()...), "mirrored-"+lost.name)
+	}
 	h.writeAll()
 	h.pass(oneOf(h, 0, 2*interval, 4*interval))
+	if gift != nil {
+		h.transferVolume(gift) // its replica still has the data of the former owner
+	}
 	h.look()
-	d := h.beginDisaster(oneOf(h, h.cloud.backends...).primary)
+	d := h.beginDisaster(lost.primary)
 	h.checkPlanShowsBothLosses(d)
 
 	for _, v := range d.volumes {
 		v.expectChange()
 	}
 	earlier := h.failOver(d)
-	h.pass(2 * interval)
+	h.followSwitch()
 	h.lookAtVolumes()
 	for _, b := range d.backends {
 		h.forgetBackupsOf(b)
@@ -48,7 +56,9 @@ func (h *cloudHistory) loseCentre() bool {
 		})
 	}
 	for id := range h.retained {
-		h.volumes[id].expectChange()
+		if v := h.volumes[id]; v != nil {
+			v.expectChange()
+		}
 	}
 
 	h.checkSurvivors(d)
@@ -71,7 +81,7 @@ func (h *cloudHistory) beginDisaster(centre string) *disaster {
 	d.volumes = h.usableVolumes(func(v *cloudVolume) bool { return slices.Contains(d.backends, h.backendOf(v.cluster())) })
 	for _, v := range d.volumes {
 		var report client.DiskReport
-		h.mustCall(operator, "GET /v1/protection/volumes/"+v.ID, &report)
+		h.call(operator, "GET /v1/protection/volumes/"+v.ID, &report) // a new disk of Nova may have no record yet
 		d.protected[v.ID] = report.Verdict == client.Protected
 		d.backedUp[v.ID] = !v.isMirrored() && len(h.lookAtBackups(v)) > 0
 	}
@@ -225,7 +235,7 @@ func (h *cloudHistory) failBack(b backend) {
 		}
 		if h.lockstep("failback %s --guided --yes --allow-attached --discard-unreplicated", b.cluster()).isDone() {
 			h.forgetBackupsOf(b)
-			h.pass(2 * interval)
+			h.followSwitch()
 			h.look()
 			h.copySomePoint()
 			return

@@ -66,6 +66,7 @@ type cloudHistory struct {
 
 	keepsHistory bool
 	retainsAll   bool
+	withImages   backend  // its guests boot from an image; it may be zero
 	deck         []string // the requests that have yet to be drawn
 	lostCentre   string   // until its storage is repaired
 }
@@ -129,6 +130,9 @@ func (h *cloudHistory) setUp() {
 	h.mustCall(operator, fmt.Sprintf(`PUT /v1/backup-schedules/often {"volume_type":"plain-east","every":"1h","keep":%d,"full_every":%d}`,
 		oneOf(h, 1, 2), oneOf(h, 1, 3)), nil)
 
+	if h.chance(50) {
+		h.protectDisks(oneOf(h, h.cloud.backends...))
+	}
 	for i, project := range tenants() {
 		h.mustCall(operator, "PUT /v3/os-quota-sets/"+project+` {"quota_set":{"volumes":-1}}`, nil)
 		h.boot(project, h.cloud.backends[i], 2-i*h.rng.IntN(2))
@@ -151,6 +155,8 @@ func cloudSteps() map[string]cloudStep {
 		"detach":           {2, (*cloudHistory).detachOne},
 		"delete":           {2, (*cloudHistory).deleteVolume},
 		"delete instance":  {1, (*cloudHistory).deleteInstance},
+		"rebuild":          {2, (*cloudHistory).rebuildInstance},
+		"shelve":           {2, (*cloudHistory).toggleShelved},
 		"retype":           {2, (*cloudHistory).retypeAndBack},
 		"transfer":         {2, (*cloudHistory).transfer},
 		"restore point":    {4, (*cloudHistory).restorePoint},

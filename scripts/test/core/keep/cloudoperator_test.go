@@ -13,11 +13,15 @@ import (
 // undelete requires that a retained volume returns with its last write.
 func (h *cloudHistory) undelete() bool {
 	v := oneOf(h, h.retainedVolumes()...)
-	if v.State != "retained" {
+	if isVolume := h.volumes[v.ID] != nil; !isVolume || v.State != "retained" {
 		return false
 	}
 	if h.lockstep("volume undelete %s", v.ID).code != 0 {
 		h.fail("unusable: the retained volume %s does not return", v.ID)
+	}
+	h.lookAtVolumes()
+	if back := h.volumes[v.ID]; !back.isUsable() && !back.isMirrored() { // a failover may have blocked a replicated one
+		h.fail("unusable: the retained volume %s has returned with the status %s", v.ID, back.Status)
 	}
 	return true
 }
@@ -29,7 +33,9 @@ func (h *cloudHistory) purge() bool {
 		return false
 	}
 	if h.lockstep("volume deleted purge %s --yes", v.ID).code == 0 {
-		h.release(func(p *toldPoint, volume string) bool { return volume == v.ID && !p.isPinned })
+		h.release(func(p *toldPoint, volume string) bool {
+			return volume == h.original(v.ID) && p.isStoredIn(v.ID) && !p.isPinned
+		})
 		delete(h.retained, v.ID)
 		h.pass(interval)
 	}
@@ -114,7 +120,7 @@ func (h *cloudHistory) switchOverAndBack() bool {
 		return false
 	}
 	h.forgetBackupsOf(b)
-	h.pass(2 * interval)
+	h.followSwitch()
 	h.look()
 	h.copySomePoint()
 	h.failBack(b)

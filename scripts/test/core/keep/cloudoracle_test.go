@@ -1,6 +1,7 @@
 package keep_test
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -21,15 +22,20 @@ type oracle struct {
 	points   map[string]*toldPoint
 	retained map[string]client.DeletedVolume
 
+	formerRoots map[string]string // by the ID of a retained disk: that of its instance's root disk
+
 	promisesNothingUntil time.Time // points from before may be missing from the history, as the operator was told
 }
 
 func newOracle() oracle {
 	return oracle{
 		authors: map[int]string{}, clusters: map[string]client.Cluster{}, volumes: map[string]*cloudVolume{},
-		points: map[string]*toldPoint{}, retained: map[string]client.DeletedVolume{},
+		points: map[string]*toldPoint{}, retained: map[string]client.DeletedVolume{}, formerRoots: map[string]string{},
 	}
 }
+
+// original returns the ID that a disk of a point had in its lifetime.
+func (o *oracle) original(id string) string { return cmp.Or(o.formerRoots[id], id) }
 
 // volumeRow is a volume as Cinder's API shows it.
 type volumeRow struct {
@@ -40,15 +46,18 @@ type volumeRow struct {
 	NameID      string `json:"os-vol-mig-status-attr:name_id"`
 	Host        string `json:"os-vol-host-attr:host"`
 	Metadata    map[string]string
-	Attachments []struct {
-		ID     string `json:"attachment_id"`
-		Server string `json:"server_id"`
-	}
+	Attachments []attachmentRow
+}
+
+type attachmentRow struct {
+	ID     string `json:"attachment_id"`
+	Server string `json:"server_id"`
 }
 
 type cloudVolume struct {
 	volumeRow
 
+	instance string    // only for a root disk that Nova keeps. It stands for all that the instance has had.
 	contents []version // oldest first
 	askedAt  time.Time // when its owner or the operator has asked for other data; zero once the oracle has seen those
 
@@ -156,7 +165,9 @@ func (h *cloudHistory) lookAtVolumes() {
 	h.mustCall(operator, "GET /v3/volumes/detail?all_tenants=1", &listed)
 
 	for _, v := range h.volumes {
-		v.Status = "deleted"
+		if v.instance == "" {
+			v.Status = "deleted"
+		}
 	}
 	for _, row := range slices.Backward(listed.Volumes) {
 		if h.volumes[row.ID] == nil {
@@ -167,6 +178,11 @@ func (h *cloudHistory) lookAtVolumes() {
 		v.volumeRow = row
 		if v.isUsable() {
 			h.checkBytes(v)
+		}
+	}
+	for _, g := range h.guests {
+		if g.root != nil && g.root.isUsable() {
+			h.checkBytes(g.root)
 		}
 	}
 }
@@ -214,11 +230,11 @@ func (h *cloudHistory) lookAtRetained() {
 	}
 	for id, v := range told {
 		_, isRetained := h.retained[id]
-		if isRetained || h.volumes[id].Status != "deleted" {
+		if isRetained || h.volumes[id] == nil || h.volumes[id].Status != "deleted" {
 			continue
 		}
 		// Beyond its retention period, a volume stays only for its points, which have promises of their own.
-		if h.retainsAll && time.Now().Before(v.DeletedAt.Add(day)) && v.ExpiresAt.After(time.Now()) {
+		if h.retainsAll && v.State != "lost" && time.Now().Before(v.DeletedAt.Add(day)) && v.ExpiresAt.After(time.Now()) {
 			h.fail("purged: volume %s was to stay until %s", id, v.ExpiresAt)
 		}
 		h.seen.note("a deleted volume expires")
@@ -262,7 +278,7 @@ func (h *cloudHistory) messagesAbout(v *cloudVolume) (texts []string) {
 			Text string `json:"user_message"`
 		}
 	}
-	h.mustCall(v.Project, "GET /v3/messages?resource_uuid="+v.ID, &listed)
+	h.mustCall(v.Project, "GET /v3/messages?resource_uuid="+cmp.Or(v.instance, v.ID), &listed)
 	for _, m := range listed.Messages {
 		texts = append(texts, m.Text)
 	}

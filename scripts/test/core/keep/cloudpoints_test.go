@@ -14,6 +14,7 @@ type toldPoint struct {
 	client.Point
 
 	cluster, set string
+	sources      []string // the original of each disk
 	isListed     bool
 	isPinned     bool     // by a hold
 	promised     []string // the volumes whose history must cover its time
@@ -35,7 +36,10 @@ func precisionAt(at time.Time) time.Duration {
 	return 2*spacingAt(time.Since(at)+10*time.Minute) + 3*pointInterval
 }
 
-func (p *toldPoint) has(volume string) bool {
+func (p *toldPoint) has(volume string) bool { return slices.Contains(p.sources, volume) }
+
+// isStoredIn reports whether a volume has the data of one of the disks now.
+func (p *toldPoint) isStoredIn(volume string) bool {
 	return slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == volume })
 }
 
@@ -73,17 +77,24 @@ func (h *cloudHistory) lookAtPoints() {
 }
 
 func (h *cloudHistory) noteListed(g *guest, history client.PointHistory, listed client.Point) {
+	var sources []string
+	for _, d := range listed.Disks {
+		if h.volumes[d.VolumeID] == nil && d.Retained && g.root != nil {
+			h.formerRoots[d.VolumeID] = g.root.ID
+		}
+		sources = append(sources, h.original(d.VolumeID))
+	}
+
 	p := h.points[listed.ID]
 	if p == nil {
 		p = &toldPoint{cluster: history.Cluster, set: history.Set}
 		h.points[listed.ID] = p
 		joinsHistory := h.keepsHistory && listed.Since().After(h.promisesNothingUntil) && listed.Since().After(g.promisesNothingUntil)
-		for _, d := range listed.Disks {
-			if joinsHistory || listed.Kept {
-				p.promised = append(p.promised, d.VolumeID)
-			}
+		if joinsHistory || listed.Kept {
+			p.promised = slices.Clone(sources)
 		}
 	}
+	p.sources = sources
 	p.Point = listed
 	p.isListed = true
 	if !listed.TakenAt.IsZero() {
@@ -106,8 +117,8 @@ func (h *cloudHistory) checkPromise(p *toldPoint, listed []*toldPoint) bool {
 			return other.has(volume) && (other == p || (!mustStay && !other.Kept && isNear))
 		}
 		if !slices.ContainsFunc(listed, standsIn) {
-			h.fail("history lost: volume %s has lost the point %s of %s (kept: %t, pinned: %t, last seen at %v)",
-				volume, p.ID, p.At.UTC(), p.Kept, p.isPinned, p.Sites)
+			h.fail("history lost: volume %s has lost the point %s of %s (kept: %t, pinned: %t, listed: %t, last seen as %+v)",
+				volume, p.ID, p.At.UTC(), p.Kept, p.isPinned, p.isListed, p.Point)
 		}
 	}
 	return len(p.promised) > 0
@@ -142,7 +153,7 @@ func (h *cloudHistory) copySomePoint() bool {
 // copyPoint requires that each disk of a listed point gives the bytes of the stated time.
 func (h *cloudHistory) copyPoint(p *toldPoint) bool {
 	d := oneOf(h, p.Disks...)
-	source := h.volumes[d.VolumeID]
+	source := h.volumes[h.original(d.VolumeID)]
 	isReadable := source != nil && (source.isUsable() || source.Status == "deleted")
 	if !isReadable || !serves(h.clusters[p.cluster]) {
 		return false
@@ -162,7 +173,9 @@ func (h *cloudHistory) copyPoint(p *toldPoint) bool {
 		until = time.Now()
 		h.seen.note("kept writes are copied")
 	}
-	if source.Status == "deleted" {
+	if source.ID != d.VolumeID {
+		h.seen.note("a point of a former root disk is copied")
+	} else if source.Status == "deleted" {
 		h.seen.note("a point of a deleted volume is copied")
 	}
 	copied := h.volumes[made[0].ID]

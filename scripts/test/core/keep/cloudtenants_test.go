@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/instances"
 )
 
 func tenants() []string { return []string{"shop", "farm"} }
@@ -22,6 +24,8 @@ func instancePrefix(project string) string {
 type guest struct {
 	id, project string
 	backend     backend
+	root        *cloudVolume // nil if it boots from a volume
+	isShelved   bool
 
 	promisesNothingUntil time.Time // the operator has given up its history
 }
@@ -78,6 +82,10 @@ func (h *cloudHistory) detach(v *cloudVolume) {
 func (h *cloudHistory) boot(project string, b backend, disks int) {
 	g := &guest{id: fmt.Sprintf("%s0000-4000-8000-%012d", instancePrefix(project), len(h.guests)), project: project, backend: b}
 	h.guests = append(h.guests, g)
+	if b == h.withImages {
+		h.addRoot(g)
+		disks -= h.rng.IntN(2)
+	}
 	for range disks {
 		h.attach(g, h.createVolume(project, "mirrored-"+b.name))
 	}
@@ -132,10 +140,11 @@ func (h *cloudHistory) attachAnother() bool {
 
 func (h *cloudHistory) detachOne() bool {
 	_, disks := h.someGuest()
-	if len(disks) < 2 {
+	v := oneOf(h, disks...)
+	if len(disks) < 2 || v.instance != "" {
 		return false
 	}
-	h.detach(oneOf(h, disks...))
+	h.detach(v)
 	return true
 }
 
@@ -150,7 +159,10 @@ func (h *cloudHistory) deleteInstance() bool {
 	if g == nil {
 		return false
 	}
-	for _, v := range disks {
+	if g.root != nil {
+		h.removeRoot(g, instances.Deleted, "")
+	}
+	for _, v := range slices.DeleteFunc(disks, func(v *cloudVolume) bool { return v == g.root }) {
 		h.detach(v)
 		h.call(g.project, "DELETE /v3/volumes/"+v.ID+"?cascade=true", nil)
 	}
@@ -175,11 +187,20 @@ func (h *cloudHistory) retypeAndBack() bool {
 	return true
 }
 
-// transfer gives a wiped volume to the other project, which names it and tries another type.
 func (h *cloudHistory) transfer() bool {
 	v := oneOf(h, h.usableVolumes(isDetached)...)
+	if v == nil || !h.transferVolume(v) {
+		return false
+	}
+	h.lookAtVolumes()
+	h.call(v.Project, fmt.Sprintf(`POST /v3/volumes/%s/action {"os-retype":{"new_type":"plain-%s"}}`, v.ID, h.backendOf(v.cluster()).name), nil)
+	return true
+}
+
+// transferVolume gives a wiped volume to the other project, which names it.
+func (h *cloudHistory) transferVolume(v *cloudVolume) bool {
 	var snapshots struct{ Snapshots []struct{} }
-	if v == nil || !h.call(v.Project, "GET /v3/snapshots?volume_id="+v.ID, &snapshots) || len(snapshots.Snapshots) > 0 {
+	if !h.call(v.Project, "GET /v3/snapshots?volume_id="+v.ID, &snapshots) || len(snapshots.Snapshots) > 0 {
 		return false // snapshots are given away with their data
 	}
 	const rename = `PUT /v3/volumes/%s {"volume":{"name":%q,"description":%[2]q,"metadata":{"note":%[2]q}}}`
@@ -204,6 +225,5 @@ func (h *cloudHistory) transfer() bool {
 		return true
 	}
 	h.mustCall(taker, fmt.Sprintf(rename, v.ID, secretOf(taker)), nil)
-	h.call(taker, fmt.Sprintf(`POST /v3/volumes/%s/action {"os-retype":{"new_type":"plain-%s"}}`, v.ID, h.backendOf(v.cluster()).name), nil)
 	return true
 }

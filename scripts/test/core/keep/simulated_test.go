@@ -94,6 +94,7 @@ type simulation struct {
 
 	mu      sync.Mutex
 	s       *fsm.State
+	shared  *fsm.State // the copy of s that readers get
 	changed chan struct{}
 	crash   func() // for the next promotion that succeeds
 	paused  uint64 // see pauseAt
@@ -231,9 +232,13 @@ func (d *simulation) ViewFor(_ string, fn func(*fsm.State)) <-chan struct{} {
 }
 
 // Applied implements [worker.State].
-func (d *simulation) Applied() (s *fsm.State) {
-	d.ViewFor("", func(now *fsm.State) { s = now.Clone() })
-	return s
+func (d *simulation) Applied() *fsm.State {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.shared == nil || d.shared.Index() != d.s.Index() {
+		d.shared = d.s.Clone()
+	}
+	return d.shared
 }
 
 // Propose implements [worker.Proposer].
@@ -272,7 +277,11 @@ func (d *simulation) commit(request string, cmd fsm.Command) (uint64, error) {
 	return m.Index, nil
 }
 
-func (d *simulation) state() *fsm.State { return d.Applied() }
+// state returns a copy that the caller may change.
+func (d *simulation) state() (s *fsm.State) {
+	d.ViewFor("", func(now *fsm.State) { s = now.Clone() })
+	return s
+}
 
 func (d *simulation) do(cmd fsm.Command) (id string, err error) {
 	switch c := cmd.(type) {
@@ -351,6 +360,7 @@ func (d *simulation) refound(backup []byte) {
 		d.t.Fatal(err)
 	}
 	<-time.After(time.Hour)
+	d.shared = nil
 	d.s, _ = fsm.Recover(saved, fsm.Recovery{Node: "node1", Index: saved.Index() + 1, At: fsm.TimeOf(time.Now()), Backup: true}, fsm.Directory{})
 	d.start()
 	if _, err := d.do(fsm.ConfirmVolumes{All: true}); err != nil { // a careless operator: the storage must still protect the owners
