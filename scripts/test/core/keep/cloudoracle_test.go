@@ -235,7 +235,7 @@ func (h *cloudHistory) lookAtRetained() {
 		}
 		// Beyond its retention period, a volume stays only for its points, which have promises of their own.
 		if h.retainsAll && v.State != "lost" && time.Now().Before(v.DeletedAt.Add(day)) && v.ExpiresAt.After(time.Now()) {
-			h.fail("purged: volume %s was to stay until %s", id, v.ExpiresAt)
+			h.fail("purged: volume %s was %s, and was to stay until %s", id, v.State, v.ExpiresAt)
 		}
 		h.seen.note("a deleted volume expires")
 	}

@@ -158,7 +158,7 @@ class Ceph:
         return found
 
     def control(self, verb: str, site: str) -> None:
-        """Has scripts/testenv/ceph kill or start all daemons of a site."""
+        """Has scripts/testenv/ceph kill, start or replace all daemons of a site, or restart its mirror daemon."""
         say(f"Ceph: {verb} {site}")
         with socket.socket(socket.AF_UNIX) as control:
             control.settimeout(2 * PATIENCE)

@@ -117,6 +117,7 @@ class HistoryStory:
         for site, verb in (HOME, "create"), (TARGET, "import"):
             type_from_manual(lab, "ceph.md", f"   rbd mirror pool peer bootstrap {verb}", f"export CEPH_CONF={ceph.conf(site)}")
         self.pool.prepare()
+        ceph.control("mirror", TARGET)
         self.cloud.authorize_driver(HOME)
         self.cloud.hosts.connect_to_ceph(HOME_HOST, HOME)
         self.console.revive(HOME_HOST)
