@@ -32,6 +32,11 @@ func (s *State) surveyOnReturn(cl *Cluster, site string, m Meta) {
 		hasOnlyCopy = true
 		return false
 	})
+	tree.EachChild(s.retained, cl.Name, func(_, id string) bool {
+		v, _ := s.stored(id)
+		hasOnlyCopy = hasOnlyCopy || (!v.Replicated && v.BackendID == site)
+		return !hasOnlyCopy
+	})
 	if !hasOnlyCopy || cl.Survey.Awaits(site) || !s.has(surveysNewStorage) { //mutant:lost-volume-returns-with-new-storage
 		return
 	}

@@ -236,6 +236,7 @@ func (h *cloudHistory) failBack(b backend) {
 		if h.lockstep("failback %s --guided --yes --allow-attached --discard-unreplicated", b.cluster()).isDone() {
 			h.forgetBackupsOf(b)
 			h.followSwitch()
+			h.awaitChecks()
 			h.look()
 			h.copySomePoint()
 			return

@@ -121,6 +121,7 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	}
 	h.forgetBackupsOf(b)
 	h.followSwitch()
+	h.awaitChecks()
 	h.look()
 	h.copySomePoint()
 	h.failBack(b)

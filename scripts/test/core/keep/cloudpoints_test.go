@@ -53,8 +53,8 @@ func (h *cloudHistory) listedPoints() []*toldPoint {
 	return slices.DeleteFunc(all, func(p *toldPoint) bool { return !h.isAtActiveSite(p) })
 }
 
-// lookAtPoints lists the points of every instance that there has been, and requires that none has gone too early.
-func (h *cloudHistory) lookAtPoints() {
+// listPoints lists those of every instance that there has been.
+func (h *cloudHistory) listPoints() {
 	for _, p := range h.points {
 		p.isListed = false
 	}
@@ -67,7 +67,23 @@ func (h *cloudHistory) lookAtPoints() {
 			}
 		}
 	}
+}
 
+// awaitChecks follows a planned move. The points that have come with its last writes are listed once they are checked.
+func (h *cloudHistory) awaitChecks() {
+	isUnchecked := func(p *toldPoint) bool { return p.isListed && !h.isAtActiveSite(p) }
+	for range 3 {
+		h.listPoints()
+		if !slices.ContainsFunc(slices.Collect(maps.Values(h.points)), isUnchecked) {
+			return
+		}
+		h.pass(interval)
+	}
+}
+
+// lookAtPoints requires that no point has gone too early.
+func (h *cloudHistory) lookAtPoints() {
+	h.listPoints()
 	listed := h.listedPoints()
 	for id, p := range h.points {
 		if !h.checkPromise(p, listed) && !p.isListed {

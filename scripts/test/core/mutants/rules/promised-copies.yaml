@@ -2,7 +2,7 @@
   guarantee: G28
   rule: the points of a disk that Nova has deleted stay
   new: 's.replaceInPoints(c.ID, "")'
-  tests: [./fsm TestG28_TheHistoryOutlives]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG28_TheHistoryOutlives]
 
 - name: deletion-takes-the-history
   guarantee: G28
