@@ -142,7 +142,8 @@ func (h *cloudHistory) stageOf(g *guest) string {
 	return ""
 }
 
-// followSwitch starts the guests at the active site. The owner deletes one whose disk has stayed behind.
+// followSwitch starts the guests at the active site. The owner deletes one whose disk has stayed behind, and the
+// operator accepts a blocked disk.
 func (h *cloudHistory) followSwitch() {
 	h.pass(2 * interval)
 	h.lookAtClusters()
@@ -153,6 +154,12 @@ func (h *cloudHistory) followSwitch() {
 		if stage := h.stageOf(g); stage == "" || stage == client.DisksLeftBehind {
 			h.removeRoot(g, instances.Deleted, "")
 			continue
+		}
+
+		var report client.DiskReport
+		h.mustCall(operator, "GET /v1/protection/volumes/"+g.root.ID, &report)
+		if report.Status == "error" {
+			h.mustRun("volume accept %s --yes", g.root.ID)
 		}
 		h.cloud.nova.Edit(g.id, func(server *novatest.Guest) { server.Host = h.centreInUse(g.backend) })
 	}

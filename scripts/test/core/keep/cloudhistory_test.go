@@ -152,6 +152,7 @@ func cloudSteps() map[string]cloudStep {
 		"work":             {6, (*cloudHistory).work},
 		"requests":         {8, (*cloudHistory).makeRequests},
 		"attach":           {2, (*cloudHistory).attachAnother},
+		"borrow":           {1, (*cloudHistory).borrowDisk},
 		"detach":           {2, (*cloudHistory).detachOne},
 		"delete":           {2, (*cloudHistory).deleteVolume},
 		"delete instance":  {1, (*cloudHistory).deleteInstance},
@@ -210,11 +211,11 @@ func (h *cloudHistory) pass(span time.Duration) {
 	synctest.Wait()
 }
 
-// passDays lets hours or days pass in which no member runs.
+// passDays lets hours or days pass in which no member runs. The guests may go on writing.
 func (h *cloudHistory) passDays() bool {
 	span := oneOf(h, 30*time.Minute, 3*time.Hour, day+time.Hour, day+time.Hour, 3*day, 6*day)
 	h.tell("%s pass without members", span)
-	h.cloud.pause(span, func() {})
+	h.cloud.pause(span, oneOf(h, func() {}, h.writeAll))
 	h.pass(2 * interval)
 	return true
 }

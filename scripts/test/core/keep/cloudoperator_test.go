@@ -32,6 +32,9 @@ func (h *cloudHistory) purge() bool {
 	if v.ID == "" {
 		return false
 	}
+	if h.chance(30) {
+		h.setHold(v.Cluster, true)
+	}
 	if h.lockstep("volume deleted purge %s --yes", v.ID).code == 0 {
 		h.release(func(p *toldPoint, volume string) bool {
 			return volume == h.original(v.ID) && p.isStoredIn(v.ID) && !p.isPinned
@@ -116,6 +119,9 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	}
 	b := oneOf(h, h.cloud.backends...)
 	h.writeAll()
+	if h.chance(50) {
+		h.pinPointOnItsWay(b)
+	}
 	if h.lockstep("switchover %s %s --yes --allow-attached", b.cluster(), b.target).code != 0 {
 		return false
 	}
@@ -126,6 +132,20 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	h.copySomePoint()
 	h.failBack(b)
 	return true
+}
+
+// pinPointOnItsWay sets a hold as soon as a cluster has a point that its target lacks.
+func (h *cloudHistory) pinPointOnItsWay(b backend) {
+	const pause = interval / 2
+	isOnItsWay := func(p *toldPoint) bool { return p.cluster == b.cluster() && len(p.Sites) == 1 }
+	for range pointInterval / pause {
+		h.pass(pause)
+		h.listPoints()
+		if slices.ContainsFunc(h.listedPoints(), isOnItsWay) {
+			break
+		}
+	}
+	h.setHold(b.cluster(), true)
 }
 
 // forgetBackupsOf follows a switch, after which the other store is the off-site one.

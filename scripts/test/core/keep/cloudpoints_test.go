@@ -217,7 +217,7 @@ func (h *cloudHistory) someEarlierTime(disks []*cloudVolume) time.Time {
 // checkWentBack requires that disks have the data of some time, after a command that says so by its exit code.
 func (h *cloudHistory) checkWentBack(disks []*cloudVolume, at time.Time) {
 	for _, v := range disks {
-		earlier := cloudVolume{contents: slices.DeleteFunc(slices.Clone(v.contents), func(c version) bool { return c.since.After(at.Add(2 * time.Second)) })}
+		earlier := cloudVolume{contents: slices.DeleteFunc(slices.Clone(v.contents), func(c version) bool { return c.earliest.After(at.Add(2 * time.Second)) })}
 		if wanted := earlier.numbersBetween(at.Add(-precisionAt(at)), time.Now()); !slices.Contains(wanted, v.number()) {
 			h.fail("wrong moment: volume %s was to return to %s, and has write %d, want one of %v", v.ID, at, v.number(), wanted)
 		}
@@ -276,8 +276,11 @@ func (h *cloudHistory) discardHistory() bool {
 
 // toggleHold mostly puts the history on hold, and so also repeats that.
 func (h *cloudHistory) toggleHold() bool {
-	cluster := oneOf(h, h.cloud.backends...).cluster()
-	isHeld := h.chance(70)
+	h.setHold(oneOf(h, h.cloud.backends...).cluster(), h.chance(70))
+	return true
+}
+
+func (h *cloudHistory) setHold(cluster string, isHeld bool) {
 	h.lookAtPoints()
 	h.mustRun("points set %s --hold=%t --yes", cluster, isHeld)
 	for _, p := range h.points {
@@ -286,5 +289,4 @@ func (h *cloudHistory) toggleHold() bool {
 		}
 		p.isPinned = isHeld && p.isListed
 	}
-	return true
 }

@@ -138,6 +138,25 @@ func (h *cloudHistory) attachAnother() bool {
 	return h.attach(g, v) && h.work()
 }
 
+// borrowDisk gives a guest a disk for a few minutes. The guest then works until those points are thinned.
+func (h *cloudHistory) borrowDisk() bool {
+	g, _ := h.someGuest()
+	if g == nil || !h.keepsHistory || h.chance(60) { // it is expensive
+		return false
+	}
+	v := h.createVolume(g.project, "mirrored-"+g.backend.name)
+	if !h.attach(g, v) {
+		return false
+	}
+	h.work()
+	h.detach(v)
+	for range 16 {
+		h.writeAll()
+		h.pass(pointInterval)
+	}
+	return true
+}
+
 func (h *cloudHistory) detachOne() bool {
 	_, disks := h.someGuest()
 	v := oneOf(h, disks...)
