@@ -267,11 +267,8 @@ func (s *State) switchPoints(f *Failover, m Meta) {
 		next := h.outdated(moves)
 		for i := range next.Points {
 			p := &next.Points[i]
-
-			// After a forced failover, all other sites are resynchronized, and lose the point.
 			if f.Mode == Forced && slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return moves(d.VolumeID) }) {
-				p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(site string) bool { return site != f.Target })
-				p.Unfit = false
+				p.keepOnlyAt(f.Target)
 			}
 		}
 		if next.Rollback.IsOpen() {
@@ -279,7 +276,11 @@ func (s *State) switchPoints(f *Failover, m Meta) {
 		}
 		s.dropUntaken(next)
 		s.putPointHistory(next)
-		if r := next.Rollback; r.IsOpen() && r.Failover == f.ID {
+
+		// A forced failover also finishes the rollbacks that an earlier one has begun.
+		r := next.Rollback
+		isInherited := r.IsOpen() && r.Failover != "" && f.Mode == Forced && slices.ContainsFunc(r.Volumes, moves)
+		if isInherited || (r.IsOpen() && r.Failover == f.ID) {
 			s.noteReturn(next, r.Volumes, f.ID, m)
 		}
 	}
@@ -305,6 +306,19 @@ func (s *State) noteRecoveredDisks(f *Failover, m Meta) {
 		n.Failover = f.ID
 		s.addOwnerNote(n, m)
 	}
+}
+
+// HasAllNotesOf reports whether a failover has notes, and none of them has been replaced.
+func (s *State) HasAllNotesOf(f *Failover) bool {
+	isComplete := s.ownerNotes.Len() < maxOwnerNotes
+	s.ownerNotes.Scan(func(oldest uint64, _ *OwnerNote) bool {
+		isComplete = isComplete || oldest < f.RequestedIn<<failureBits
+		return false
+	})
+	for range s.NotesOfFailover(f.ID) {
+		return isComplete
+	}
+	return false
 }
 
 // switchRollback ends the part of an open rollback that a switch has finished, or has made obsolete.

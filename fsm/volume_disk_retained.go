@@ -72,8 +72,7 @@ func (c RetainDisk) record(s *State, cl *Cluster, old *Volume, m Meta) *Volume {
 	}
 }
 
-// ConfirmRetainedDisk reports that the target has a complete replica of a retained disk. That replica is a new one, so
-// each of its points must be checked again. Repeating the command is harmless.
+// ConfirmRetainedDisk reports that the target has a complete replica of a retained disk. Repeating it is harmless.
 type ConfirmRetainedDisk struct {
 	Host  string `cbor:"1,keyasint,omitempty"`
 	Epoch uint64 `cbor:"2,keyasint,omitempty"`
@@ -91,26 +90,8 @@ func (c ConfirmRetainedDisk) apply(s *State, _ Meta) error {
 	if err != nil || v.Disk == nil || v.ClusterName() != cl.Name {
 		return overtaken()
 	}
-	if v.hasDiskReplica() {
-		return nil
-	}
 	v.Disk = new(*v.Disk)
 	v.Disk.Owner.Stage = DisksReplicated
 	s.putVolume(v, Meta{})
-	s.forgetCopiesOfPoints(v.ID, cl.ActiveBackendID) //mutant:new-replica-inherits-its-checks
 	return nil
-}
-
-// forgetCopiesOfPoints makes the points of a volume usable only at its own site.
-func (s *State) forgetCopiesOfPoints(volume, site string) {
-	for _, h := range s.PointHistoriesOf(volume) {
-		next := h.edit()
-		for i := range next.Points {
-			p := &next.Points[i]
-			if _, covered := p.Disk(volume); covered && p.UsableAt(site) {
-				p.Sites = []string{site}
-			}
-		}
-		s.putPointHistory(next)
-	}
 }

@@ -86,19 +86,6 @@ func (s *State) NotesOfFailover(failover string) iter.Seq[OwnerNote] {
 	}
 }
 
-// HasAllNotesOf reports whether a failover has notes, and none of them has been replaced.
-func (s *State) HasAllNotesOf(f *Failover) bool {
-	isComplete := s.ownerNotes.Len() < maxOwnerNotes
-	s.ownerNotes.Scan(func(oldest uint64, _ *OwnerNote) bool {
-		isComplete = isComplete || oldest < f.RequestedIn<<failureBits
-		return false
-	})
-	for range s.NotesOfFailover(f.ID) {
-		return isComplete
-	}
-	return false
-}
-
 // noteAbout returns a note with the fields that describe a volume.
 func noteAbout(v *Volume, kind NoteKind) *OwnerNote {
 	n := &OwnerNote{Kind: kind, ProjectID: v.OwningProject(), VolumeID: v.ID, Name: v.Name}

@@ -77,7 +77,12 @@ type PointDisk struct {
 	// Outdated says that the volume has since been overwritten, detached or failed over. Only an operator's
 	// request returns it to the point.
 	Outdated bool `cbor:"7,keyasint,omitempty"`
+
+	// OnlyAt is the site that has retained the disk. Its replica is a new one, which counts once it has been checked.
+	OnlyAt string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 }
+
+func (d PointDisk) isCheckedAt(site string) bool { return d.OnlyAt == "" || d.OnlyAt == site }
 
 func pointDiskOf(v *Volume) PointDisk {
 	d := PointDisk{VolumeID: v.ID, ProjectID: v.OwningProject(), Size: v.Size, NameID: v.NameID, KeyID: v.KeyID}
@@ -87,8 +92,32 @@ func pointDiskOf(v *Volume) PointDisk {
 	return d
 }
 
-// UsableAt reports whether a site is confirmed to have all data of the point.
+// UsableAt reports whether a site is confirmed to have the data of the point, apart from those of retained disks.
 func (p *Point) UsableAt(site string) bool { return !p.Discarded && slices.Contains(p.Sites, site) }
+
+// IsWholeAt is like [Point.UsableAt] with the retained disks.
+func (p *Point) IsWholeAt(site string) bool {
+	return p.UsableAt(site) && !slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !d.isCheckedAt(site) })
+}
+
+// confirmRetainedDisks follows a check that has found the point equal at two sites.
+func (p *Point) confirmRetainedDisks() {
+	p.Disks = slices.Clone(p.Disks)
+	for i := range p.Disks {
+		p.Disks[i].OnlyAt = ""
+	}
+}
+
+// keepOnlyAt follows a forced failover, after which all other sites are resynchronized.
+func (p *Point) keepOnlyAt(site string) {
+	p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(other string) bool { return other != site })
+	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(d PointDisk) bool { return !d.isCheckedAt(site) })
+	p.confirmRetainedDisks()
+	p.Unfit = false
+	if len(p.Disks) == 0 {
+		p.Sites = nil
+	}
+}
 
 // Disk returns what the point has of a volume.
 func (p *Point) Disk(volume string) (PointDisk, bool) {
@@ -109,8 +138,8 @@ func (p Point) outdated(isOutdated func(volume string) bool) Point {
 	return p
 }
 
-// replaceDisk gives the snapshot of a volume to a successor, or forgets it.
-func (p *Point) replaceDisk(volume, successor string) {
+// replaceDisk gives the snapshot of a volume to a successor at a site, or forgets it.
+func (p *Point) replaceDisk(volume, successor, site string) {
 	d, covered := p.Disk(volume)
 	if !covered {
 		return
@@ -119,6 +148,7 @@ func (p *Point) replaceDisk(volume, successor string) {
 	if successor != "" {
 		d.VolumeID = successor
 		d.Outdated = true
+		d.OnlyAt = site //mutant:new-replica-inherits-its-checks
 		p.Unfit = false // a check may have missed the disk while it was in the trash
 		p.Disks = append(p.Disks, d)
 		slices.SortFunc(p.Disks, func(a, b PointDisk) int { return strings.Compare(a.VolumeID, b.VolumeID) })

@@ -34,18 +34,18 @@ func (s *State) AwaitedAt(cluster, group, target string) (all Awaited) {
 	return all
 }
 
-// UnfitPoints counts the protected points that a planned failover leaves at the former site, because the storage has
+// UnfitPoints returns the protected points that a planned failover leaves at the former site, because the storage has
 // failed to copy them.
-func (s *State) UnfitPoints(cluster, group, target string) (count int) {
+func (s *State) UnfitPoints(cluster, group, target string) (all Awaited) {
 	policy := s.ClusterPoints(cluster).Policy
 	for h := range s.PointHistories(cluster) {
 		for _, p := range h.Points {
-			if p.Unfit && !p.UsableAt(target) && s.protectionOf(policy, &p) != Unprotected && s.movesWith(&p, group, target) {
-				count++
+			if p.Unfit && !p.IsWholeAt(target) && s.protectionOf(policy, &p) != Unprotected && s.movesWith(&p, group, target) {
+				all = Awaited{Count: all.Count + 1, Set: h.Set, Point: p.ID}
 			}
 		}
 	}
-	return count
+	return all
 }
 
 // awaitedCopies yields sets and points. A retained disk counts as its last point.
@@ -92,11 +92,14 @@ func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string
 	// Points replicate in order. So the first current one after the last arrival is on its way, and all later ones are.
 	isOnItsWay := false
 	for i, p := range h.Points {
-		if p.UsableAt(target) || p.Unfit || s.protectionOf(policy, &p) == Unprotected {
+		if p.IsWholeAt(target) || p.Unfit || s.protectionOf(policy, &p) == Unprotected {
+			continue
+		}
+		if p.UsableAt(target) && slices.ContainsFunc(s.StoredVolumes(&p), isNewlyRetained) {
 			continue
 		}
 		isOnItsWay = isOnItsWay || (i > lastArrived && s.isCurrentPoint(&p))
-		isRecent := s.RetentionClock()-p.Clock <= inFlightFor || slices.ContainsFunc(s.StoredVolumes(&p), isNewlyRetained)
+		isRecent := s.RetentionClock()-p.Clock <= inFlightFor
 		if p.Kept || (!isOnItsWay && !isRecent) {
 			overdue = append(overdue, p)
 		}

@@ -302,7 +302,11 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 	known := s.BackendIDs(h.Cluster)
 	sites := slices.DeleteFunc(slices.Clone(report.Sites), func(site string) bool { return !slices.Contains(known, site) })
 
-	if len(sites) == 0 && report.Problem != "" && !p.Kept {
+	switch isEqual := len(sites) > 1; {
+	case isEqual:
+		p.confirmRetainedDisks()
+		p.Unfit = false
+	case len(sites) == 0 && report.Problem != "":
 		p.Unfit = s.has(protectsPoints)
 	}
 

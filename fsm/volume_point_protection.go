@@ -110,9 +110,10 @@ func (s *State) replaceInPoints(volume, successor string) {
 		return
 	}
 	for _, h := range s.PointHistoriesOf(volume) {
+		cl, _ := s.Cluster(h.Cluster)
 		next := h.edit()
 		for i := range next.Points {
-			next.Points[i].replaceDisk(volume, successor)
+			next.Points[i].replaceDisk(volume, successor, cl.ActiveBackendID)
 		}
 		next.Points = slices.DeleteFunc(next.Points, func(p Point) bool { return len(p.Disks) == 0 && !s.isPointInUse(&h, &p) })
 		s.putPointHistory(next)

@@ -169,7 +169,7 @@ func TestG28_APlanNamesThePointsThatItsTargetWillNeverHave(t *testing.T) {
 	l.takesPoint("p3", "default", "site-b", "site-c")
 
 	equal(t, "awaited", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
-	equal(t, "left at the former site", l.s.UnfitPoints(dev, "", "site-b"), 1)
+	equal(t, "left at the former site", l.s.UnfitPoints(dev, "", "site-b"), fsm.Awaited{Count: 1, Set: "db", Point: "spoilt"})
 }
 
 func TestAPlannedFailoverOfABusyClusterWaitsForNoRecentPoint(t *testing.T) {
@@ -203,10 +203,10 @@ func TestG28_TheHistoryOutlivesADiskOfNova(t *testing.T) {
 	equal(t, "disks of instances", l.disks(), "[]")
 	equal(t, "awaited at first", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
 	l.passes(time.Hour)
-	equal(t, "awaited while its replica is overdue", l.s.AwaitedAt(dev, "", "site-b").Count, 1)
+	equal(t, "awaited while its replica is overdue", l.s.AwaitedAt(dev, "", "site-b").Count, 2)
 	l.do(fsm.ConfirmRetainedDisk{Host: n1, Epoch: 1, ID: "retained"})
 	equal(t, "awaited until the point is checked again", l.s.AwaitedAt(dev, "", "site-b"), fsm.Awaited{Count: 1, Set: "db", Point: "p1"})
-	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p1", Sites: []string{"site-b"}}}})
+	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p1", Sites: []string{"default", "site-b"}}}})
 	equal(t, "awaited afterwards", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
 	l.refused(fsm.UndeleteVolume{ID: "retained"}, fsm.ErrConflict)
 
@@ -221,4 +221,30 @@ func TestG28_TheHistoryOutlivesADiskOfNova(t *testing.T) {
 func TestTheNameOfAPrimarySiteDiffersFromATargetInMoreThanItsCase(t *testing.T) {
 	t.Parallel()
 	settled(t).refused(fsm.NamePrimary{Cluster: dev, Name: "SITE-B"}, fsm.ErrConflict)
+}
+
+func TestG28_ASiteLossTakesOnlyTheRetainedDiskFromAPoint(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Points: true, Disks: true}}, keepHistory(oneDay), disksOf(l.s, "db", "disk", "disk.eph0"))
+	l.takesPoint("p1", "default", "site-b", "site-c")
+	l.do(fsm.RetainDisk{Host: n1, Epoch: 1, ID: "db-disk", As: fsm.FoundDisk{ID: "retained", Name: "other_disk", Size: 2}},
+		fsm.ConfirmRetainedDisk{Host: n1, Epoch: 1, ID: "retained"})
+
+	l.failsOver("f", "site-b")
+	p, _ := new(l.s.PointHistory(dev, "db")).Point("p1")
+	equal(t, "disks", len(p.Disks), 1)
+	equal(t, "usable", p.IsWholeAt("site-b"), true)
+}
+
+func TestG28_ARetypeAndBackRevivesNoPoint(t *testing.T) {
+	t.Parallel()
+	l := withHistory(t)
+	l.do(fsm.DiscardHistory{Cluster: dev, Set: "db"})
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "plain", Name: "plain"}})
+	l.done(fsm.RetypeVolume{ID: "log", Type: "plain", Host: n1})
+	for _, p := range l.s.PointHistory(dev, "db").Points {
+		_, covered := p.Disk("log")
+		equal(t, "in the point "+p.ID, covered, false)
+	}
 }

@@ -50,6 +50,10 @@ type awaitedPoint struct {
 	hopeless bool // it will never be usable there
 }
 
+func (p *awaitedPoint) isOutdated() bool {
+	return slices.ContainsFunc(p.disks, func(d fsm.PointDisk) bool { return d.Outdated })
+}
+
 type checkResult struct {
 	driverhost.PointCheck
 
@@ -97,7 +101,7 @@ func (c *pointChecker) step(ctx context.Context) error {
 func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target string, earlier map[pointAtSite]*awaitedPoint) (next *awaitedPoint) {
 	now := time.Now()
 	for _, p := range slices.Backward(h.Points) {
-		if len(p.Sites) == 0 || p.Discarded || p.UsableAt(target) {
+		if len(p.Sites) == 0 || p.Discarded || p.IsWholeAt(target) {
 			continue
 		}
 
@@ -108,10 +112,11 @@ func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target strin
 		}
 		c.awaited[key] = awaited
 
-		// Every awaited point is recorded, but only the newest one that is due is checked.
+		// Every awaited point is recorded, but only the newest one that is due is checked. Outdated points go oldest
+		// first, because a driver then compares only what has changed since the last.
 		isSetBusy := c.checking[awaited.setAtSite] || !c.retryAt[awaited.setAtSite].IsZero()
 		isHopeless := awaited.hopeless && slices.Equal(awaited.disks, p.Disks)
-		if next != nil || isSetBusy || isHopeless || now.Before(awaited.dueAt) {
+		if (next != nil && !next.isOutdated()) || isSetBusy || isHopeless || now.Before(awaited.dueAt) {
 			continue
 		}
 		if req, ok := checkRequest(s, &p, target); ok {
@@ -132,7 +137,11 @@ func checkRequest(s *fsm.State, p *fsm.Point, target string) (req driverhost.Poi
 	}
 	req = driverhost.PointRequest{ID: p.ID, Site: stored[0].Site, Target: target}
 	if target == req.Site {
-		req.Target = p.Sites[0]
+		other := slices.IndexFunc(p.Sites, func(site string) bool { return site != target })
+		if other < 0 {
+			return req, false
+		}
+		req.Target = p.Sites[other]
 	}
 	for _, v := range stored {
 		if !v.Follows() || v.Site != req.Site {

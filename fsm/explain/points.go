@@ -79,7 +79,7 @@ func pointForecast(f preflight.PointForecast) Words {
 
 func stayingPoints(f preflight.StayingPoints) Words {
 	message := fmt.Sprintf("the storage has failed to copy %s of the history, which the target will lack; "+
-		"to keep the data of one, first type: lockstep points copy INSTANCE POINT", Count(f.Count, "recovery point"))
+		"to keep the data of one, first type: lockstep points copy %s %s", Count(f.Count, "recovery point"), f.Set, f.Point)
 	return Words{Value: strconv.Itoa(f.Count), Threshold: "the target has the whole history", Message: message}
 }
 

@@ -151,8 +151,8 @@ func (f PointForecast) warns() bool {
 
 func (f PointForecast) fingerprint() string { return strconv.FormatBool(f.Moment.Before != 0) }
 
-// StayingPoints counts the points of the history that the target of a planned failover will lack.
-type StayingPoints struct{ Count int }
+// StayingPoints are the points of the history that the target of a planned failover will lack.
+type StayingPoints fsm.Awaited
 
 func (StayingPoints) warns() bool         { return true }
 func (StayingPoints) fingerprint() string { return "" }
@@ -160,8 +160,8 @@ func (StayingPoints) fingerprint() string { return "" }
 // checkPoints says nothing about a failover for which no point matters.
 func (s subject) checkPoints() Finding {
 	if s.Mode != fsm.Forced {
-		if count := s.state.UnfitPoints(s.Cluster, s.Group, s.To); count > 0 {
-			return StayingPoints{Count: count}
+		if unfit := s.state.UnfitPoints(s.Cluster, s.Group, s.To); unfit.Count > 0 {
+			return StayingPoints(unfit)
 		}
 		return nil
 	}

@@ -288,6 +288,7 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet, disks 
 
 func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet, present []client.PointDisk) client.Point {
 	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: append([]string{}, p.Sites...), Kept: p.Kept, Disks: []client.PointDisk{}}
+	view.Sites = slices.DeleteFunc(view.Sites, func(site string) bool { return p.UsableAt(site) && !p.IsWholeAt(site) })
 	view.Abandoned = p.Abandoned
 	if p.DataAt() > p.At {
 		view.TakenAt = view.At
@@ -305,9 +306,6 @@ func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet, present []clie
 		view.Disks = append(view.Disks, client.PointDisk{
 			VolumeID: v.ID, Name: explain.VolumeName(&v), ProjectID: d.ProjectID, Size: d.Size, Retained: v.Retained(),
 		})
-		if isBeingCopied := v.Retained() && v.Disk != nil && v.Disk.Owner.Stage != fsm.DisksReplicated; isBeingCopied {
-			view.Sites = slices.DeleteFunc(view.Sites, func(site string) bool { return site != v.Site })
-		}
 	}
 	return view
 }

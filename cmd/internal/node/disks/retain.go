@@ -31,8 +31,7 @@ func (in *instance) retainDeleted(ctx context.Context) error {
 			continue
 		}
 		if err := in.retain(ctx, retainer, &v); err != nil {
-			err = fmt.Errorf("keep the recovery points of %s: %w", v.Name, err)
-			return errors.Join(err, in.recordRetentionProblem(ctx, err))
+			return fmt.Errorf("keep the recovery points of %s: %w", v.Name, err)
 		}
 	}
 	return nil
@@ -51,8 +50,8 @@ func (in *instance) recordRetentionProblem(ctx context.Context, cause error) err
 
 	owner := in.lastOwner()
 	owner.Stage = fsm.DisksWaiting
-	owner.Problem = truncated(fmt.Sprintf("repair the storage, or give up the history with `lockstep points discard %s --history`: cannot %v",
-		owner.ID, cause))
+	owner.Problem = fmt.Sprintf("a former disk cannot be kept for its recovery points (%.500v): if that lasts, repair the storage, "+
+		"or give up the instance's history with `lockstep points discard %s --history`", cause, owner.ID)
 	return in.record(ctx, owner)
 }
 
@@ -70,8 +69,8 @@ func (in *instance) retain(ctx context.Context, retainer driverhost.DiskRetainer
 		req.RetainAs = uuid.NewSHA1(uuid.NameSpaceOID, fmt.Append(nil, v.ID, v.CreatedAt)).String()
 	}
 	found, err := retainer.RetainDisk(ctx, req)
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		return err
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) && req.RetainAs != "" { // other points need not stay
+		return errors.Join(err, in.recordRetentionProblem(ctx, err))
 	}
 
 	cmd := fsm.RetainDisk{Host: in.Service, Epoch: in.cluster.Epoch, ID: v.ID}

@@ -187,5 +187,11 @@
 - name: new-replica-inherits-its-checks
   guarantee: G28
   rule: the points of a retained disk are checked again at its new replica
-  new: '_ = s.forgetCopiesOfPoints'
+  new: '_ = site'
   tests: [./fsm TestG28_TheHistoryOutlives]
+
+- name: retype-back-revives-points
+  guarantee: G28
+  rule: no point lists a volume whose snapshots a retype has deleted
+  new: 'if false {'
+  tests: [./fsm TestG28_ARetypeAndBack]
