@@ -69,7 +69,7 @@ func MomentOf(state *fsm.State, f *fsm.Failover, volume string) (moment time.Tim
 	}
 
 	// The record's recovery point also covers the volumes that have returned to a point, and is far too early for others.
-	// Only the notes tell them apart, and a failover of an earlier log format has none.
+	// Only the notes tell them apart, and earlier log formats do not record notes.
 	recovery := RecoveryOf(&fsm.Failover{Contact: f.Contact, Recovery: cmp.Or(f.Recovery, &fsm.FailoverRecovery{})})
 	if !recovery.ReplicatedAt.IsZero() && !f.Completes && state.HasAllNotesOf(f) { //mutant:owner-told-the-worst-moment
 		recovery.RecoveryPoint = recovery.ReplicatedAt

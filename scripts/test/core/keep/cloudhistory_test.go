@@ -211,7 +211,7 @@ func (h *cloudHistory) pass(span time.Duration) {
 	synctest.Wait()
 }
 
-// passDays lets hours or days pass in which no member runs. The guests may go on writing.
+// passDays lets hours or days pass in which no member runs. The guests may continue to write.
 func (h *cloudHistory) passDays() bool {
 	span := oneOf(h, 30*time.Minute, 3*time.Hour, day+time.Hour, day+time.Hour, 3*day, 6*day)
 	h.tell("%s pass without members", span)

@@ -220,6 +220,6 @@ func (p *novaPool) moveToTrash(ctx context.Context, token driverhost.Token, name
 		return err
 	}
 	_ = os.Link(p.fileOf(p.active(), "volumes", name), trashed)            // a failover may have left it behind
-	_ = os.Rename(p.fileOf(p.active(), "points", name), trashed+".points") // it may have none
+	_ = os.Rename(p.fileOf(p.active(), "points", name), trashed+".points") // it may lack points
 	return p.DeleteVolume(ctx, driverhost.VolumeRequest{Token: token, Volume: volumeOfDisk(name, false)})
 }

@@ -62,7 +62,7 @@
   guarantee: G28
   rule: a planned failover waits until the target has the history
   new: 'if awaited := s.AwaitedAt(cl.Name, c.Group, target); awaited.Count < 0 {'
-  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG28_APlanned]
+  tests: [./fsm TestG28_APlanned]
 
 - name: switchover-drops-the-last-points
   guarantee: G28
@@ -80,7 +80,7 @@
   guarantee: G28
   rule: a failover to a time in a gap needs consent
   new: 'case inGap < 0:'
-  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestAFailoverToATimeInAGap]
+  tests: [./fsm TestAFailoverToATimeInAGap]
 
 - name: restore-into-a-gap
   guarantee: G28
@@ -128,7 +128,7 @@
   guarantee: G17
   rule: a failover of a site names the clusters that may be there
   new: 'if isUnnamed || isFailback || true {'
-  tests: [./api/operator/departure TestANameMoves]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./api/operator/departure TestANameMoves]
 
 - name: location-is-the-backend-id
   guarantee: G17
@@ -146,7 +146,7 @@
   guarantee: G17
   rule: a full pool purges only volumes that free space
   new: 'shortage.isOfData = lacksFreeSpace && can.Blocks && false'
-  tests: [./fsm TestG17_AFullPoolPurgesOnly]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG17_AFullPoolPurgesOnly]
 
 - name: intact-copy-discarded-with-others
   guarantee: G26
