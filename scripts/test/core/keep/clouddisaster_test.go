@@ -81,7 +81,10 @@ func (h *cloudHistory) beginDisaster(centre string) *disaster {
 	d.volumes = h.usableVolumes(func(v *cloudVolume) bool { return slices.Contains(d.backends, h.backendOf(v.cluster())) })
 	for _, v := range d.volumes {
 		var report client.DiskReport
-		h.call(operator, "GET /v1/protection/volumes/"+v.ID, &report) // a new disk of Nova may have no record yet
+		isKnown := h.call(operator, "GET /v1/protection/volumes/"+v.ID, &report)
+		if !isKnown && v.instance == "" { // a new disk of Nova may have no record yet
+			h.fail("refused: volume %s has no protection report", v.ID)
+		}
 		d.protected[v.ID] = report.Verdict == client.Protected
 		d.backedUp[v.ID] = !v.isMirrored() && len(h.lookAtBackups(v)) > 0
 	}
