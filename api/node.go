@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
 	v1 "github.com/lockstep-storage/lockstep/api/internal/v1"
@@ -45,10 +46,10 @@ type (
 	Status = web.Status
 
 	// Disk is the condition of the disk that holds the data directory.
-	Disk = web.Disk
+	Disk = client.Disk
 
 	// RefusedPeer is a node whose Raft messages this node rejected.
-	RefusedPeer = web.RefusedPeer
+	RefusedPeer = client.RefusedPeer
 
 	// Presence is the leader's knowledge of a service's lease.
 	Presence = web.Presence
@@ -60,7 +61,7 @@ type (
 	Upgrade = v1.Upgrade
 
 	// NodeFormat says which log formats a node reads.
-	NodeFormat = v1.NodeFormat
+	NodeFormat = client.NodeFormat
 
 	// Decision is a node's answer to a user who asked for a change, or whom the node
 	// refused.

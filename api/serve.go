@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cinder"
 	"github.com/lockstep-storage/lockstep/api/internal/ui"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // serve answers one request.
@@ -131,23 +131,8 @@ func (s *Server) refuse(x *web.Exchange, err error) {
 		s.ui.Refuse(x, &f)
 		return
 	}
-	_ = x.Encode(f.Status, "application/problem+json", problem{
+	_ = x.Encode(f.Status, "application/problem+json", client.Problem{
 		Type: "about:blank", Title: http.StatusText(f.Status), Status: f.Status, Detail: f.Message,
-		Code: f.Code, Field: f.Field, Value: f.Value, Allowed: f.Allowed, Violation: f.Violation, ExpiresIn: f.ExpiresIn,
+		Code: string(f.Code), Field: f.Field, Value: f.Value, Allowed: f.Allowed, Violation: f.Violation, ExpiresIn: f.ExpiresIn,
 	})
-}
-
-// problem is an error body in the format of RFC 9457.
-type problem struct {
-	Type    string   `json:"type"`
-	Title   string   `json:"title"`
-	Status  int      `json:"status"`
-	Detail  string   `json:"detail"`
-	Code    fsm.Code `json:"code"`
-	Field   string   `json:"field,omitempty"`
-	Value   string   `json:"value,omitempty"`
-	Allowed []string `json:"allowed,omitempty"`
-
-	Violation string `json:"violation,omitempty"`
-	ExpiresIn string `json:"expires_in,omitempty"`
 }

@@ -29,6 +29,12 @@ type Attachment struct {
 	Error      string          `json:"error,omitempty"` // why the command line has no Connection
 }
 
+// AttachmentPage is a page of attachments, newest first.
+type AttachmentPage struct {
+	Attachments []Attachment `json:"attachments"`
+	Next        string       `json:"next"` // marker of the next page; empty on the last one
+}
+
 // Attachments yields the attachments of all projects, newest first. An error is the last
 // value that it yields.
 func (c *Client) Attachments(ctx context.Context) iter.Seq2[Attachment, error] {
@@ -45,11 +51,7 @@ func (c *Client) attachments(ctx context.Context, query url.Values) iter.Seq2[At
 		if marker != "" {
 			query.Set("marker", marker)
 		}
-		var page struct {
-			Attachments []Attachment `json:"attachments"`
-			Next        string       `json:"next"`
-		}
-		err := c.do(ctx, request{method: http.MethodGet, path: "/v1/attachments", query: query}, &page)
+		page, err := ask[AttachmentPage](ctx, c, request{method: http.MethodGet, path: "/v1/attachments", query: query})
 		return page.Attachments, page.Next, err
 	})
 }

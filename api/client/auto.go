@@ -84,9 +84,15 @@ const (
 	FenceInDoubt = "in_doubt" // the site does not count as silent any more
 )
 
+// AutoPolicyList has all policies for automatic failovers.
+type AutoPolicyList struct {
+	Policies []AutoPolicy `json:"policies"`
+}
+
 // AutoPolicies returns all policies.
 func (c *Client) AutoPolicies(ctx context.Context) ([]AutoPolicy, error) {
-	return askField[[]AutoPolicy](ctx, c, "policies", request{method: http.MethodGet, path: "/v1/auto"})
+	list, err := ask[AutoPolicyList](ctx, c, request{method: http.MethodGet, path: "/v1/auto"})
+	return list.Policies, err
 }
 
 // SetAuto creates a policy, or replaces its terms.
@@ -99,9 +105,14 @@ func (c *Client) RemoveAuto(ctx context.Context, name string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/auto/" + segment(name)}, nil)
 }
 
+// AutoPause keeps a policy from acting for a while.
+type AutoPause struct {
+	Duration string `json:"duration"` // such as 2h
+}
+
 // PauseAuto keeps a policy from acting for a duration, such as 2h. It is refused if the policy has acted already.
 func (c *Client) PauseAuto(ctx context.Context, name, duration string) error {
-	return c.do(ctx, request{method: http.MethodPost, path: "/v1/auto/" + segment(name) + "/pause", body: map[string]string{"duration": duration}}, nil)
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/auto/" + segment(name) + "/pause", body: AutoPause{Duration: duration}}, nil)
 }
 
 // ArmAuto ends a pause, and lets a policy act again that has acted.

@@ -37,21 +37,33 @@ type SkippedBackups struct {
 // PlanBackupRescue returns the fallbacks in a scope, as the records have them. With a VolumeID, it returns
 // only that one, after a member has checked its backups and their keys.
 func (c *Client) PlanBackupRescue(ctx context.Context, cluster string, r BackupRescue) ([]Fallback, error) {
-	return askField[[]Fallback](ctx, c, "fallbacks", request{
+	list, err := ask[FallbackList](ctx, c, request{
 		method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/fallbacks", wait: BackupCheckTime,
 		query: given("scope", r.Scope, "volume_id", r.VolumeID, "backup_id", r.BackupID, "into", r.Into),
 	})
+	return list.Fallbacks, err
+}
+
+// NewVolume names the volume that a request has begun to create.
+type NewVolume struct {
+	VolumeID string `json:"volume_id"`
 }
 
 // StartBackupRescue starts to restore one volume for its owner, and returns the id of the new volume.
 func (c *Client) StartBackupRescue(ctx context.Context, cluster string, r BackupRescue) (volume string, err error) {
-	return askField[string](ctx, c, "volume_id", request{
+	created, err := ask[NewVolume](ctx, c, request{
 		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/fallbacks", body: r,
 	})
+	return created.VolumeID, err
+}
+
+// VolumeKey names the key of an encrypted volume.
+type VolumeKey struct {
+	KeyID string `json:"encryption_key_id"` // in Barbican
 }
 
 // SetVolumeKey corrects the id of an encrypted volume's key in Barbican. It changes no data.
 func (c *Client) SetVolumeKey(ctx context.Context, volume, key string) error {
-	body := map[string]string{"encryption_key_id": key}
+	body := VolumeKey{KeyID: key}
 	return c.do(ctx, request{method: http.MethodPut, path: "/v1/volumes/" + segment(volume) + "/key", body: body}, nil)
 }

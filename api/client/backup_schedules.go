@@ -48,9 +48,15 @@ type BackupSchedule struct {
 
 const backupSchedulesPath = "/v1/backup-schedules"
 
+// BackupScheduleList has all backup schedules, by name.
+type BackupScheduleList struct {
+	Schedules []BackupSchedule `json:"schedules"`
+}
+
 // BackupSchedules returns all schedules, by name.
 func (c *Client) BackupSchedules(ctx context.Context) ([]BackupSchedule, error) {
-	return askField[[]BackupSchedule](ctx, c, "schedules", request{method: http.MethodGet, path: backupSchedulesPath})
+	list, err := ask[BackupScheduleList](ctx, c, request{method: http.MethodGet, path: backupSchedulesPath})
+	return list.Schedules, err
 }
 
 // SetBackupSchedule creates or replaces a schedule. A lower Keep or a shorter period deletes backups, and

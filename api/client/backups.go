@@ -90,9 +90,15 @@ type BackupChain struct {
 	SameSite bool   `json:"same_site,omitempty"` // the volume is at the store's site
 }
 
+// BackupDetail has what Cinder's answer about a backup omits.
+type BackupDetail struct {
+	Chain BackupChain `json:"chain"`
+}
+
 // BackupChain returns the chain of a backup of any project.
 func (c *Client) BackupChain(ctx context.Context, id string) (BackupChain, error) {
-	return askField[BackupChain](ctx, c, "chain", request{method: http.MethodGet, path: "/v1/volume-backups/" + segment(id)})
+	detail, err := ask[BackupDetail](ctx, c, request{method: http.MethodGet, path: "/v1/volume-backups/" + segment(id)})
+	return detail.Chain, err
 }
 
 // ForgetVolumeBackup removes the record of a backup, and leaves its store alone.
@@ -119,9 +125,15 @@ type Job struct {
 	Cluster   string    `json:"cluster,omitempty"` // its destination, or the place of a clean-up
 }
 
+// JobList has the jobs of all projects.
+type JobList struct {
+	Jobs []Job `json:"jobs"`
+}
+
 // Jobs returns the jobs of all projects, oldest first.
 func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
-	return askField[[]Job](ctx, c, "jobs", request{method: http.MethodGet, path: "/v1/jobs"})
+	list, err := ask[JobList](ctx, c, request{method: http.MethodGet, path: "/v1/jobs"})
+	return list.Jobs, err
 }
 
 // JobChange cancels a job, or sets its bandwidth.
@@ -152,9 +164,15 @@ type Fallback struct {
 	NeedsConsent bool `json:"needs_consent,omitempty"`
 }
 
+// FallbackList has the fallbacks of a cluster.
+type FallbackList struct {
+	Fallbacks []Fallback `json:"fallbacks"`
+}
+
 // Fallbacks returns those of a cluster. The list is empty in a deployment without backups.
 func (c *Client) Fallbacks(ctx context.Context, cluster string) ([]Fallback, error) {
-	return askField[[]Fallback](ctx, c, "fallbacks", request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/fallbacks"})
+	list, err := ask[FallbackList](ctx, c, request{method: http.MethodGet, path: "/v1/clusters/" + segment(cluster) + "/fallbacks"})
+	return list.Fallbacks, err
 }
 
 // RescueFallback starts to restore a fallback into a new volume like its original, and returns the id of that.

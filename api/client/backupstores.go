@@ -32,9 +32,15 @@ type StoreOutage struct {
 	Since  time.Time `json:"since"`
 }
 
+// BackupStoreList has the stores that the members are configured with.
+type BackupStoreList struct {
+	Stores []BackupStore `json:"stores"`
+}
+
 // BackupStores returns the stores that the members are configured with.
 func (c *Client) BackupStores(ctx context.Context) ([]BackupStore, error) {
-	return askField[[]BackupStore](ctx, c, "stores", request{method: http.MethodGet, path: "/v1/backup-stores"})
+	list, err := ask[BackupStoreList](ctx, c, request{method: http.MethodGet, path: "/v1/backup-stores"})
+	return list.Stores, err
 }
 
 func backupStorePath(store string) string { return "/v1/backup-stores/" + segment(store) }
@@ -79,10 +85,18 @@ type LogPosition struct {
 // CatalogTime is how long a request waits for a store's catalog.
 const CatalogTime = 5 * time.Minute
 
+// CatalogPage is a page of the catalog of a store, by ID.
+type CatalogPage = BackupPage[CatalogEntry]
+
 // Catalog returns all entries in the catalog of a store, by id.
 func (c *Client) Catalog(ctx context.Context, store string) ([]CatalogEntry, error) {
 	r := request{method: http.MethodGet, path: backupStorePath(store) + "/catalog", wait: CatalogTime}
 	return collectBackupPages[CatalogEntry](ctx, c, r)
+}
+
+// ImportedBackup names the backup whose import has begun.
+type ImportedBackup struct {
+	BackupID string `json:"backup_id"`
 }
 
 // ImportCatalogEntry starts to import a backup for its original owner. Its parent must have a record.
@@ -104,13 +118,19 @@ func (c *Client) CheckCatalogEntry(ctx context.Context, store, backup, cluster s
 	return ask[CatalogCheck](ctx, c, request{method: http.MethodGet, path: path, query: given("into", cluster), wait: CatalogTime})
 }
 
+// CatalogRestore says where an imported backup is restored.
+type CatalogRestore struct {
+	Cluster string `json:"cluster"`
+}
+
 // RestoreCatalogEntry starts to restore an available backup into a new volume with the project and the type
 // that the catalog names. It returns the id of that volume.
 func (c *Client) RestoreCatalogEntry(ctx context.Context, store, backup, cluster string) (volume string, err error) {
 	path := backupStorePath(store) + "/catalog/" + segment(backup) + "/restore"
-	return askField[string](ctx, c, "volume_id", request{
-		method: http.MethodPost, path: path, body: map[string]string{"cluster": cluster}, wait: CatalogTime,
+	created, err := ask[NewVolume](ctx, c, request{
+		method: http.MethodPost, path: path, body: CatalogRestore{Cluster: cluster}, wait: CatalogTime,
 	})
+	return created.VolumeID, err
 }
 
 // BackupPlacement has what Cinder's list of backups omits.
@@ -123,21 +143,25 @@ type BackupPlacement struct {
 	VolumeName string `json:"volume_name"` // empty if the volume is gone
 }
 
+// BackupPlacementPage is a page of the backups of all projects, newest first.
+type BackupPlacementPage = BackupPage[BackupPlacement]
+
 // BackupPlacements returns those of the backups of all projects, newest first.
 func (c *Client) BackupPlacements(ctx context.Context) ([]BackupPlacement, error) {
 	return collectBackupPages[BackupPlacement](ctx, c, request{method: http.MethodGet, path: "/v1/volume-backups"})
 }
 
-type backupPage[T any] struct {
+// BackupPage is a page of one of the lists of backups.
+type BackupPage[T any] struct {
 	Backups []T    `json:"backups"`
-	Next    string `json:"next"`
+	Next    string `json:"next"` // marker of the next page; empty on the last one
 }
 
 func collectBackupPages[T any](ctx context.Context, c *Client, r request) ([]T, error) {
 	all := []T{}
 	for marker := ""; ; {
 		r.query = url.Values{"marker": {marker}}
-		page, err := ask[backupPage[T]](ctx, c, r)
+		page, err := ask[BackupPage[T]](ctx, c, r)
 		all = append(all, page.Backups...)
 		if err != nil || page.Next == "" || page.Next == marker {
 			return all, err

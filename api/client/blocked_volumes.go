@@ -40,8 +40,14 @@ func (c *Client) VolumeBlock(ctx context.Context, id string) (VolumeBlock, error
 	return ask[VolumeBlock](ctx, c, request{method: http.MethodGet, path: "/v1/volumes/" + segment(id) + "/block"})
 }
 
+// VolumeAcceptance repeats what an operator has seen of a [VolumeBlock].
+type VolumeAcceptance struct {
+	Causes    []string `json:"causes"`
+	ProjectID string   `json:"project_id"` // the recipient
+}
+
 // AcceptVolume makes a blocked volume usable as it is. It is refused if the causes or the recipient have changed.
 func (c *Client) AcceptVolume(ctx context.Context, shown VolumeBlock) error {
-	body := map[string]any{"causes": shown.Causes, "project_id": shown.Recipient}
+	body := VolumeAcceptance{Causes: shown.Causes, ProjectID: shown.Recipient}
 	return c.do(ctx, request{method: http.MethodPost, path: "/v1/volumes/" + segment(shown.ID) + "/accept", body: body}, nil)
 }

@@ -20,10 +20,16 @@ type ComputeHost struct {
 	UpdatedAt time.Time `json:"updated_at,omitzero"`
 }
 
+// ComputeHostList has all compute hosts, by name.
+type ComputeHostList struct {
+	Hosts []ComputeHost `json:"hosts"`
+}
+
 // ComputeHosts asks Nova for all compute hosts, sorted by name, and tells their sites in a cluster.
 func (c *Client) ComputeHosts(ctx context.Context, cluster string) ([]ComputeHost, error) {
 	query := url.Values{"cluster": {cluster}}
-	return askField[[]ComputeHost](ctx, c, "hosts", request{method: http.MethodGet, path: "/v1/compute-hosts", query: query, wait: novaWait})
+	list, err := ask[ComputeHostList](ctx, c, request{method: http.MethodGet, path: "/v1/compute-hosts", query: query, wait: novaWait})
+	return list.Hosts, err
 }
 
 // ForcedDownHost is a compute host that is forced down in Nova, as a failover leaves a lost host.
@@ -32,9 +38,15 @@ type ForcedDownHost struct {
 	Reporting bool   `json:"reporting"` // its nova-compute sends heartbeats again
 }
 
+// ForcedDownHostList has the compute hosts that are forced down, by name.
+type ForcedDownHostList struct {
+	Hosts []ForcedDownHost `json:"hosts"`
+}
+
 // ForcedDownHosts asks Nova for the compute hosts that are forced down, sorted by name.
 func (c *Client) ForcedDownHosts(ctx context.Context) ([]ForcedDownHost, error) {
-	return askField[[]ForcedDownHost](ctx, c, "hosts", request{method: http.MethodGet, path: "/v1/forced-down-hosts", wait: novaWait})
+	list, err := ask[ForcedDownHostList](ctx, c, request{method: http.MethodGet, path: "/v1/forced-down-hosts", wait: novaWait})
+	return list.Hosts, err
 }
 
 // MarkHostUp clears the forced-down flag of a compute host. It is refused unless the host sends heartbeats.

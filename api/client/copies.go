@@ -39,9 +39,14 @@ type GroupReplication struct {
 	Replicas ReplicaCounts `json:"replicas,omitzero"` // as in [Replication]
 }
 
+// SettleRequest names the strays to bring back.
+type SettleRequest struct {
+	Volumes []string `json:"volumes"` // IDs
+}
+
 // Settle brings strays back to their site, and discards no data. It ignores other volumes.
 func (c *Client) Settle(ctx context.Context, cluster string, volumes []string) error {
-	return c.do(ctx, request{method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/settle", body: map[string]any{"volumes": volumes}}, nil)
+	return c.do(ctx, request{method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/settle", body: SettleRequest{Volumes: volumes}}, nil)
 }
 
 // LostCopy is a copy of a volume or a snapshot with data that only one site has.

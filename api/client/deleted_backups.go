@@ -23,6 +23,9 @@ type DeletedBackup struct {
 
 const deletedBackupsPath = "/v1/deleted-backups"
 
+// DeletedBackupPage is a page of deleted backups, newest first.
+type DeletedBackupPage = BackupPage[DeletedBackup]
+
 // DeletedBackups returns those of all projects, newest first.
 func (c *Client) DeletedBackups(ctx context.Context) ([]DeletedBackup, error) {
 	return collectBackupPages[DeletedBackup](ctx, c, request{method: http.MethodGet, path: deletedBackupsPath})

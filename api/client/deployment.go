@@ -20,15 +20,15 @@ type Status struct {
 	AppliedIndex        uint64   `json:"applied_index"`
 	CommitIndex         uint64   `json:"commit_index"`
 	Ready               bool     `json:"ready"`
-	NotReady            string   `json:"not_ready"`             // why the node is not ready; empty if it is
-	NotStarted          string   `json:"not_started,omitempty"` // why the deployment has not started; empty once this node has joined it
-	Expelled            bool     `json:"expelled"`              // the other nodes reject this one, which will stop soon
+	NotReady            string   `json:"not_ready"`                               // why the node is not ready; empty if it is
+	NotStarted          string   `json:"not_started,omitempty" schema:"required"` // why the deployment has not started; empty once this node has joined it
+	Expelled            bool     `json:"expelled"`                                // the other nodes reject this one, which will stop soon
 	Clusters            int      `json:"clusters"`
 	Services            int      `json:"services"`
 	Volumes             int      `json:"volumes"`
 	UnfinishedFailovers []string `json:"unfinished_failovers"`
 	FailureTolerance    int      `json:"failure_tolerance"` // how many more voters may be lost; -1: too many are lost already
-	Disk                Disk     `json:"disk,omitzero"`
+	Disk                Disk     `json:"disk,omitzero" schema:"required"`
 	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
 	Move                string   `json:"move,omitempty"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
 
@@ -43,9 +43,9 @@ type Status struct {
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
 	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
 
-	Notifications *Notifications `json:"notifications,omitempty"` // nil while they are off
-	Auto          []AutoPolicy   `json:"auto,omitempty"`          // without checks and history
-	StalledJobs   int            `json:"stalled_jobs,omitempty"`  // see [Job].Waits
+	Notifications *Notifications `json:"notifications,omitempty"`                  // nil while they are off
+	Auto          []AutoPolicy   `json:"auto,omitempty" schema:"required"`         // without checks and history
+	StalledJobs   int            `json:"stalled_jobs,omitempty" schema:"required"` // see [Job].Waits
 
 	UnavailableStores []string `json:"unavailable_stores,omitempty"` // backup stores that some member cannot use
 
@@ -60,6 +60,17 @@ type Status struct {
 	Retention RetentionStatus `json:"retention,omitzero"`
 
 	Guards GuardCounts `json:"guards,omitzero"`
+
+	RefusedPeers []RefusedPeer `json:"refused_peers,omitempty" schema:"required"` // since the node has started
+}
+
+// RefusedPeer is a node whose Raft messages this node rejected. It posed as another
+// node, is not a voter or sent an impossible term.
+type RefusedPeer struct {
+	Node   string    `json:"node"`
+	Reason string    `json:"reason"` // of the latest rejection
+	Count  uint64    `json:"count"`
+	At     time.Time `json:"at"` // of the latest rejection
 }
 
 // Quorum counts the voters, as one node sees them. It needs no leader.
@@ -125,18 +136,26 @@ type Peer struct {
 	Upkeep *Upkeep `json:"upkeep,omitempty"`
 }
 
+// PeerList has the nodes of the deployment.
+type PeerList struct {
+	Peers []Peer `json:"peers"`
+}
+
 // Peers returns the nodes of the deployment.
 func (c *Client) Peers(ctx context.Context) ([]Peer, error) {
-	return askField[[]Peer](ctx, c, "peers", request{method: http.MethodGet, path: "/v1/peers"})
+	list, err := ask[PeerList](ctx, c, request{method: http.MethodGet, path: "/v1/peers"})
+	return list.Peers, err
+}
+
+// PeerRevocation says which certificates of a node to revoke.
+type PeerRevocation struct {
+	Key string `json:"key,omitempty"` // the SHA-256 of a SubjectPublicKeyInfo, in hex; default: all keys that the node has used
 }
 
 // RevokePeer makes all nodes refuse the certificates of a node that have a key: the SHA-256 of its
 // SubjectPublicKeyInfo, in hex. An empty key stands for all that the node has used.
 func (c *Client) RevokePeer(ctx context.Context, id, key string) error {
-	body := map[string]string{}
-	if key != "" {
-		body["key"] = key
-	}
+	body := PeerRevocation{Key: key}
 	return c.do(ctx, request{method: http.MethodPost, path: "/v1/peers/" + segment(id) + "/revoke", body: body}, nil)
 }
 
@@ -149,13 +168,20 @@ func (c *Client) RemovePeer(ctx context.Context, id string) error {
 // searchTime is how long the leader may look for a node, and wait until it is a member.
 const searchTime = 20 * time.Second
 
+// AddedPeer names a node that has become a member.
+type AddedPeer struct {
+	ID string `json:"id"`
+}
+
+// PeerAddress says where the leader looks for a node.
+type PeerAddress struct {
+	Address string `json:"address"` // the host:port at which the node gossips
+}
+
 // AddPeer lets the leader look for a node at its gossip address, a host:port. It returns the
 // node's ID once the node is a member, which it may have been before.
 func (c *Client) AddPeer(ctx context.Context, address string) (id string, err error) {
-	var added struct {
-		ID string `json:"id"`
-	}
-	err = c.do(ctx, request{method: http.MethodPost, path: "/v1/peers", body: map[string]string{"address": address}, wait: searchTime}, &added)
+	added, err := ask[AddedPeer](ctx, c, request{method: http.MethodPost, path: "/v1/peers", body: PeerAddress{Address: address}, wait: searchTime})
 	return added.ID, err
 }
 
@@ -228,6 +254,7 @@ type Cluster struct {
 
 	Name              string          `json:"name"`
 	Binary            string          `json:"binary"`
+	Single            bool            `json:"single,omitempty"` // a standalone service
 	Epoch             uint64          `json:"epoch"`
 	ActiveBackendID   string          `json:"active_backend_id"` // never empty
 	ReplicationStatus string          `json:"replication_status"`
@@ -235,10 +262,10 @@ type Cluster struct {
 	Disabled          bool            `json:"disabled"`
 	DisabledReason    string          `json:"disabled_reason"`
 	Targets           []string        `json:"targets"`
-	NotReady          []string        `json:"not_ready"`           // targets that were not ready when a member last looked
-	Unreached         []string        `json:"unreached,omitempty"` // sites that no live member has found, while the storage is ahead of the log
-	Held              bool            `json:"held"`                // gates are closed because another site may have been promoted
-	Failover          string          `json:"failover"`            // ID of the unfinished failover
+	NotReady          []string        `json:"not_ready"`                             // targets that were not ready when a member last looked
+	Unreached         []string        `json:"unreached,omitempty" schema:"required"` // sites that no live member has found, while the storage is ahead of the log
+	Held              bool            `json:"held"`                                  // gates are closed because another site may have been promoted
+	Failover          string          `json:"failover"`                              // ID of the unfinished failover
 	Members           []ClusterMember `json:"members"`
 	Index             uint64          `json:"index"`
 
@@ -405,7 +432,7 @@ type Report struct {
 	Epoch           uint64    `json:"epoch"`
 	ActiveBackendID string    `json:"active_backend_id"`
 	Error           string    `json:"error"`
-	At              time.Time `json:"at,omitzero"`
+	At              time.Time `json:"at,omitzero" schema:"nullable"`
 }
 
 // Cluster returns the state of a cluster by name, or of a standalone service by host.
@@ -422,10 +449,16 @@ const (
 	Stale        Consistency = "stale"        // the answering node's local state, which may be old
 )
 
+// ClusterList has all clusters and standalone services.
+type ClusterList struct {
+	Clusters []Cluster `json:"clusters"`
+}
+
 // AllClusters returns the state of all clusters and standalone services.
 func (c *Client) AllClusters(ctx context.Context, level Consistency) ([]Cluster, error) {
 	query := url.Values{"consistency": {string(level)}, "outlook": {"true"}}
-	return askField[[]Cluster](ctx, c, "clusters", request{method: http.MethodGet, path: "/v1/clusters", query: query})
+	list, err := ask[ClusterList](ctx, c, request{method: http.MethodGet, path: "/v1/clusters", query: query})
+	return list.Clusters, err
 }
 
 // Ready returns nil if the answering node has caught up and its drivers know the

@@ -101,17 +101,20 @@ func (e *UnreachableError) Unwrap() error { return e.Err }
 // maxText is the maximum length of a plain-text refusal in bytes.
 const maxText = 1000
 
-// problem is an error body of /v1 (RFC 9457).
-type problem struct {
-	Title   string   `json:"title"`
-	Detail  string   `json:"detail"`
-	Code    string   `json:"code"`
-	Field   string   `json:"field"`
-	Value   any      `json:"value"`
-	Allowed []string `json:"allowed"`
+// Problem is the body of an error of /v1, in the format of RFC 9457. Calls return it as an [Error].
+type Problem struct {
+	Type   string `json:"type"`
+	Title  string `json:"title"`
+	Status int    `json:"status"`
+	Detail string `json:"detail"`
+	Code   string `json:"code"`
 
-	Violation string `json:"violation"`
-	ExpiresIn string `json:"expires_in"`
+	Field   string   `json:"field,omitempty"`   // the invalid field of the request
+	Value   string   `json:"value,omitempty"`   // its value
+	Allowed []string `json:"allowed,omitempty"` // its valid values
+
+	Violation string `json:"violation,omitempty"`
+	ExpiresIn string `json:"expires_in,omitempty"`
 }
 
 // newError parses a refusal in the format of /v1 or of Cinder. Cinder's has a single
@@ -123,7 +126,13 @@ func newError(resp *http.Response, body []byte) *Error {
 	}
 
 	// Try the format of /v1 first.
-	var p problem
+	var p struct {
+		Problem
+
+		// A proxy may give these another type.
+		Status any `json:"status"`
+		Value  any `json:"value"`
+	}
 	if json.Unmarshal(body, &p) == nil && (p.Code != "" || p.Detail != "" || p.Title != "") {
 		e.Code, e.Field, e.Allowed, e.Message = p.Code, p.Field, p.Allowed, p.Detail
 		e.Violation = p.Violation

@@ -20,6 +20,20 @@ type Event struct {
 	Data  json.RawMessage // the record, in the format of its own route
 }
 
+// ServiceEvent is the data of an [Event] of the type service.
+type ServiceEvent struct {
+	ClusterMember
+
+	Cluster string `json:"cluster"` // empty for a standalone service
+	Index   uint64 `json:"index"`
+}
+
+// NamesEvent is the data of an [Event] of the type present or removed.
+type NamesEvent struct {
+	Clusters []string `json:"clusters"` // names of clusters, and hosts of standalone services
+	Services []string `json:"services"` // hosts
+}
+
 // Events yields all changes after a log index until ctx ends. An index of 0 means from
 // now on. If the stream breaks, Events resumes it at any node. A refusal is the last
 // value that it yields.

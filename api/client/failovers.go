@@ -28,10 +28,10 @@ type Failover struct {
 	Reason      string           `json:"reason"`
 	RequestedBy string           `json:"requested_by"`
 	Error       string           `json:"error"`
-	RequestedAt time.Time        `json:"requested_at,omitzero"`
-	PromotingAt time.Time        `json:"promoting_at,omitzero"` // start of the first attempt
-	SwitchedAt  time.Time        `json:"switched_at,omitzero"`
-	FinishedAt  time.Time        `json:"finished_at,omitzero"`
+	RequestedAt time.Time        `json:"requested_at,omitzero" schema:"nullable"`
+	PromotingAt time.Time        `json:"promoting_at,omitzero" schema:"nullable"` // start of the first attempt
+	SwitchedAt  time.Time        `json:"switched_at,omitzero" schema:"nullable"`
+	FinishedAt  time.Time        `json:"finished_at,omitzero" schema:"nullable"`
 	Epoch       uint64           `json:"epoch"` // epoch that the switch created; 0 before it
 	Results     FailoverResults  `json:"results"`
 	Index       uint64           `json:"index"` // log index of its last change
@@ -126,10 +126,10 @@ func (a Awaited) Left() time.Duration {
 type Attempt struct {
 	Number     uint64    `json:"number"`
 	Executor   string    `json:"executor"`
-	AssignedAt time.Time `json:"assigned_at,omitzero"`
-	ClaimedAt  time.Time `json:"claimed_at,omitzero"`
+	AssignedAt time.Time `json:"assigned_at,omitzero" schema:"nullable"`
+	ClaimedAt  time.Time `json:"claimed_at,omitzero" schema:"nullable"`
 	ClaimIndex uint64    `json:"claim_index"` // second half of the fencing token
-	EndedAt    time.Time `json:"ended_at,omitzero"`
+	EndedAt    time.Time `json:"ended_at,omitzero" schema:"nullable"`
 	End        string    `json:"end"` // one of the Attempt constants; empty while it is under way
 	Error      string    `json:"error"`
 }
@@ -229,7 +229,7 @@ type FailoverMember struct {
 	Epoch           uint64    `json:"epoch"`
 	ActiveBackendID string    `json:"active_backend_id"`
 	Error           string    `json:"error"`
-	At              time.Time `json:"at,omitzero"`
+	At              time.Time `json:"at,omitzero" schema:"nullable"`
 	Up              *bool     `json:"up"` // nil if no leader answered
 
 	// Reports holds the states of the member until the failover ended.
@@ -239,7 +239,7 @@ type FailoverMember struct {
 // MemberReport is one state of a member during a failover.
 type MemberReport struct {
 	State string    `json:"state"` // one of the Member constants
-	At    time.Time `json:"at,omitzero"`
+	At    time.Time `json:"at,omitzero" schema:"nullable"`
 	Error string    `json:"error"`
 }
 
@@ -313,12 +313,19 @@ type Plan struct {
 // Check is one thing that decides how a failover would go.
 type Check struct {
 	Name       string    `json:"name"`
-	Result     string    `json:"result"`               // ok, warning or failed
-	Value      string    `json:"value"`                // what was found, in a few words
-	Threshold  string    `json:"threshold"`            // the values that pass
-	Message    string    `json:"message"`              // what was found, and what to do about it
-	MeasuredAt time.Time `json:"measured_at,omitzero"` // zero if the replicated state says so
+	Result     string    `json:"result"`                                 // ok, warning or failed
+	Value      string    `json:"value"`                                  // what was found, in a few words
+	Threshold  string    `json:"threshold"`                              // the values that pass
+	Message    string    `json:"message"`                                // what was found, and what to do about it
+	MeasuredAt time.Time `json:"measured_at,omitzero" schema:"nullable"` // zero if the replicated state says so
 }
+
+// Results of a [Check].
+const (
+	CheckOK      = "ok"
+	CheckWarning = "warning"
+	CheckFailed  = "failed"
+)
 
 // Label returns the name of the check for people, in the words of the commands.
 func (c Check) Label() string {
@@ -332,7 +339,7 @@ func (c Check) Label() string {
 }
 
 // Strands reports whether the check has found volumes that stay at the old site.
-func (c Check) Strands() bool { return c.Name == "volumes" && c.Result == "warning" }
+func (c Check) Strands() bool { return c.Name == "volumes" && c.Result == CheckWarning }
 
 // PlanFailover returns what a failover would do, and starts none.
 func (c *Client) PlanFailover(ctx context.Context, r FailoverRequest) (Plan, error) {
@@ -369,16 +376,18 @@ func (c *Client) FollowFailover(ctx context.Context, id string) iter.Seq2[Failov
 	return follow(ctx, c, "/v1/failovers/"+segment(id), func(f Failover) (uint64, bool) { return f.Index, f.Settled() })
 }
 
+// FailoverPage is a page of failovers, newest first.
+type FailoverPage struct {
+	Failovers []Failover `json:"failovers"`
+	Next      string     `json:"next"` // marker of the next page; empty on the last one
+}
+
 // Failovers yields the failovers of a cluster, newest first. An empty name selects all
 // clusters. An error is the last value that it yields.
 func (c *Client) Failovers(ctx context.Context, cluster string) iter.Seq2[Failover, error] {
 	return pages(func(marker string) ([]Failover, string, error) {
 		query := given("cluster", cluster, "marker", marker)
-		var page struct {
-			Failovers []Failover `json:"failovers"`
-			Next      string     `json:"next"`
-		}
-		err := c.do(ctx, request{method: http.MethodGet, path: "/v1/failovers", query: query}, &page)
+		page, err := ask[FailoverPage](ctx, c, request{method: http.MethodGet, path: "/v1/failovers", query: query})
 		return page.Failovers, page.Next, err
 	})
 }

@@ -19,9 +19,15 @@ type CachedImage struct {
 	UsedAt   time.Time `json:"used_at,omitzero"`
 }
 
+// CachedImageList has the cached images of all backends.
+type CachedImageList struct {
+	Images []CachedImage `json:"images"`
+}
+
 // ImageCache returns the cached images of all backends.
 func (c *Client) ImageCache(ctx context.Context) ([]CachedImage, error) {
-	return askField[[]CachedImage](ctx, c, "images", request{method: http.MethodGet, path: "/v1/image-cache"})
+	list, err := ask[CachedImageList](ctx, c, request{method: http.MethodGet, path: "/v1/image-cache"})
+	return list.Images, err
 }
 
 // ClearImageCache has them deleted.

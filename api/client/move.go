@@ -103,6 +103,24 @@ type ExportedConnection struct {
 	Problem      string          `json:"problem,omitempty"`         // why no driver has told it
 }
 
+// MovePage is a page of one of the lists of a move.
+type MovePage[T any] struct {
+	Items []T    `json:"items"`
+	Next  string `json:"next"` // marker of the next page; empty on the last one; any page may be short
+}
+
+// RecordHashPage is a page of the keys and hashes of the records.
+type RecordHashPage = MovePage[RecordHash]
+
+// ImportFindingPage is a page of what the last round of checks has found.
+type ImportFindingPage = MovePage[ImportFinding]
+
+// ExportedConnectionPage is a page of the connections of a paused deployment.
+type ExportedConnectionPage = MovePage[ExportedConnection]
+
+// RecordPage is a page of records. Each item has several, encoded as in an [ImportBatch].
+type RecordPage = MovePage[[]byte]
+
 // Move returns the state of the move.
 func (c *Client) Move(ctx context.Context) (Move, error) {
 	return ask[Move](ctx, c, request{method: http.MethodGet, path: "/v1/move"})
@@ -139,9 +157,15 @@ func (c *Client) ImportFindings(ctx context.Context) iter.Seq2[ImportFinding, er
 	return moveList[ImportFinding](ctx, c, http.MethodGet, "findings")
 }
 
+// ImportOpening lets the deployment serve after a round of checks.
+type ImportOpening struct {
+	Round          uint64 `json:"round"`
+	AcceptFindings bool   `json:"accept_findings"`
+}
+
 // OpenImport lets the deployment serve, after a round of checks has ended.
 func (c *Client) OpenImport(ctx context.Context, round uint64, acceptFindings bool) (Move, error) {
-	return ask[Move](ctx, c, moveStep("open", map[string]any{"round": round, "accept_findings": acceptFindings}))
+	return ask[Move](ctx, c, moveStep("open", ImportOpening{Round: round, AcceptFindings: acceptFindings}))
 }
 
 // ReplicationCorrection says whether the storage replicates a volume.
@@ -166,10 +190,15 @@ func (c *Client) ExportConnections(ctx context.Context) iter.Seq2[ExportedConnec
 	return moveList[ExportedConnection](ctx, c, http.MethodPost, "connections")
 }
 
+// StorageRelease makes the drivers of a paused deployment leave the storage alone.
+type StorageRelease struct {
+	Index uint64 `json:"index"` // of the pause in which the connections were read
+}
+
 // ReleaseStorage makes the drivers of a paused deployment leave the storage alone. Pause is the
 // index of the move in which the connections were read.
 func (c *Client) ReleaseStorage(ctx context.Context, pause uint64) (Move, error) {
-	return ask[Move](ctx, c, moveStep("release", map[string]uint64{"index": pause}))
+	return ask[Move](ctx, c, moveStep("release", StorageRelease{Index: pause}))
 }
 
 // ExportRecords yields all records in batches, each encoded as in an [ImportBatch]. They are of
@@ -189,10 +218,7 @@ func moveStep(name string, body any) request {
 
 func moveList[T any](ctx context.Context, c *Client, method, name string, query ...string) iter.Seq2[T, error] {
 	return pages(func(marker string) ([]T, string, error) {
-		page, err := ask[struct {
-			Items []T    `json:"items"`
-			Next  string `json:"next"`
-		}](ctx, c, request{method: method, path: "/v1/move/" + name, query: given(append([]string{"marker", marker}, query...)...), wait: moveTime})
+		page, err := ask[MovePage[T]](ctx, c, request{method: method, path: "/v1/move/" + name, query: given(append([]string{"marker", marker}, query...)...), wait: moveTime})
 		return page.Items, page.Next, err
 	})
 }

@@ -56,9 +56,14 @@ func (n Naming) SitePhrase(id string) string {
 	return unnamedPrimary
 }
 
+// PrimarySite names the primary site of a cluster.
+type PrimarySite struct {
+	Name string `json:"name"` // "default" removes the name
+}
+
 // NamePrimary gives the primary site of a cluster a name. The name "default" removes it.
 func (c *Client) NamePrimary(ctx context.Context, cluster, name string) (Cluster, error) {
 	return ask[Cluster](ctx, c, request{
-		method: http.MethodPut, path: "/v1/clusters/" + segment(cluster) + "/primary-site", body: map[string]string{"name": name},
+		method: http.MethodPut, path: "/v1/clusters/" + segment(cluster) + "/primary-site", body: PrimarySite{Name: name},
 	})
 }

@@ -293,10 +293,16 @@ func (c *Client) DiscardHistory(ctx context.Context, h PointHistory) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: h.path() + "/history"}, nil)
 }
 
+// PointRestore asks that volumes return to a recovery point.
+type PointRestore struct {
+	Point   string   `json:"point"`
+	Volumes []string `json:"volumes"` // must repeat [Point].Restores
+}
+
 // RestorePoint locks the stopped instances of a set in Nova, and begins to return their volumes to a point.
 // Call [Client.UnlockRestored] once the rollback has ended. Until then, a repeat only returns that rollback.
 func (c *Client) RestorePoint(ctx context.Context, h PointHistory, p Point) (Rollback, error) {
-	body := map[string]any{"point": p.ID, "volumes": append([]string{}, p.Restores...)}
+	body := PointRestore{Point: p.ID, Volumes: append([]string{}, p.Restores...)}
 	return ask[Rollback](ctx, c, request{method: http.MethodPost, path: h.path() + "/rollback", body: body, needs: PointsTime})
 }
 
@@ -310,10 +316,17 @@ func (c *Client) UnlockRestored(ctx context.Context, h PointHistory) error {
 	return c.do(ctx, request{method: http.MethodPost, path: h.path() + "/unlock", needs: PointsTime}, nil)
 }
 
+// PointCopy asks for a new volume with the data that a volume had at a recovery point.
+type PointCopy struct {
+	Point    string `json:"point"`
+	VolumeID string `json:"volume_id"`
+}
+
 // CopyPoint begins to create a volume with the data that a volume had at a point, and returns its ID.
 func (c *Client) CopyPoint(ctx context.Context, h PointHistory, point, volume string) (string, error) {
-	body := map[string]any{"point": point, "volume_id": volume}
-	return askField[string](ctx, c, "volume_id", request{method: http.MethodPost, path: h.path() + "/copies", body: body})
+	body := PointCopy{Point: point, VolumeID: volume}
+	created, err := ask[NewVolume](ctx, c, request{method: http.MethodPost, path: h.path() + "/copies", body: body})
+	return created.VolumeID, err
 }
 
 // DiscardKeptWrites destroys the data from before a rollback.

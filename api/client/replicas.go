@@ -83,16 +83,18 @@ type UnverifiedVolume struct {
 	ComparedAt time.Time `json:"compared_at,omitzero"` // zero if the replica was never verified
 }
 
+// UnverifiedVolumePage is a page of volumes with unverified changes, by ID.
+type UnverifiedVolumePage struct {
+	Volumes []UnverifiedVolume `json:"volumes"`
+	Next    string             `json:"next"` // marker of the next page; empty on the last one
+}
+
 // UnverifiedVolumes yields the volumes that a failover has promoted with unverified changes, by ID. An error
 // is the last value that it yields.
 func (c *Client) UnverifiedVolumes(ctx context.Context, failover string) iter.Seq2[UnverifiedVolume, error] {
 	return pages(func(marker string) ([]UnverifiedVolume, string, error) {
-		var page struct {
-			Volumes []UnverifiedVolume `json:"volumes"`
-			Next    string             `json:"next"`
-		}
 		path := "/v1/failovers/" + segment(failover) + "/unverified-volumes"
-		err := c.do(ctx, request{method: http.MethodGet, path: path, query: given("marker", marker)}, &page)
+		page, err := ask[UnverifiedVolumePage](ctx, c, request{method: http.MethodGet, path: path, query: given("marker", marker)})
 		return page.Volumes, page.Next, err
 	})
 }

@@ -31,18 +31,28 @@ func (c *Client) RescueCopy(ctx context.Context, cluster, site string, r RescueR
 	return ask[RescueOutcome](ctx, c, request{method: http.MethodPost, path: lostWritesPath(cluster, site), body: r, wait: LostWritesTime})
 }
 
+// RescueOutcomeList has an outcome for each copy of a request.
+type RescueOutcomeList struct {
+	Outcomes []RescueOutcome `json:"outcomes"`
+}
+
+// RescueBatch asks for a new volume for each of some lost copies.
+type RescueBatch struct {
+	References []string `json:"references"`
+}
+
 // RescueCopies starts the rescues of some copies at a site. A copy that is refused does not stop the others.
 // With an error, it returns the outcomes of the requests that have succeeded. A repeat continues with the rest.
 func (c *Client) RescueCopies(ctx context.Context, cluster, site string, references []string) (all []RescueOutcome, err error) {
 	for batch := range slices.Chunk(references, MaxRescues) {
-		outcomes, err := askField[[]RescueOutcome](ctx, c, "outcomes", request{
+		list, err := ask[RescueOutcomeList](ctx, c, request{
 			method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/sites/" + segment(site) + "/rescues",
-			body: map[string]any{"references": batch}, wait: LostWritesTime,
+			body: RescueBatch{References: batch}, wait: LostWritesTime,
 		})
 		if err != nil {
 			return all, err
 		}
-		all = append(all, outcomes...)
+		all = append(all, list.Outcomes...)
 	}
 	return all, nil
 }

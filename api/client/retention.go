@@ -44,9 +44,15 @@ type DelayedChange struct {
 	DueAt       time.Time `json:"due_at"` // an estimate, because the delay stands still without a leader
 }
 
+// DelayedChangeList has the changes that wait for the retention lock, the earliest first.
+type DelayedChangeList struct {
+	Changes []DelayedChange `json:"changes"`
+}
+
 // DelayedChanges returns the changes that wait for the retention lock, the earliest first.
 func (c *Client) DelayedChanges(ctx context.Context) ([]DelayedChange, error) {
-	return askField[[]DelayedChange](ctx, c, "changes", request{method: http.MethodGet, path: "/v1/retention/changes"})
+	list, err := ask[DelayedChangeList](ctx, c, request{method: http.MethodGet, path: "/v1/retention/changes"})
+	return list.Changes, err
 }
 
 // CancelDelayedChanges cancels all changes that wait for the retention lock.

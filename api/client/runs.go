@@ -217,11 +217,16 @@ func (c *Client) Run(ctx context.Context, id string) (Run, error) {
 	return ask[Run](ctx, c, blockingRead("/v1/runs/"+segment(id), 0, 0))
 }
 
+// RunList has the runs that are not drills, newest first.
+type RunList struct {
+	Runs []Run `json:"runs"`
+}
+
 // Runs yields the runs of a cluster, like [Client.Failovers]. It leaves out drills.
 func (c *Client) Runs(ctx context.Context, cluster string) iter.Seq2[Run, error] {
 	return pages(func(string) ([]Run, string, error) {
-		all, err := askField[[]Run](ctx, c, "runs", request{method: http.MethodGet, path: "/v1/runs", query: given("cluster", cluster)})
-		return all, "", err
+		list, err := ask[RunList](ctx, c, request{method: http.MethodGet, path: "/v1/runs", query: given("cluster", cluster)})
+		return list.Runs, "", err
 	})
 }
 

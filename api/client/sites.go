@@ -13,9 +13,9 @@ type StorageSite struct {
 	InUse     bool      `json:"in_use"` // the committed site, or the storage's own claim while the storage is ahead of the log
 	Epoch     uint64    `json:"epoch"`  // with Claim: the highest fencing token that the site had seen at SeenAt
 	Claim     uint64    `json:"claim"`
-	Volumes   uint64    `json:"volumes"`          // at SeenAt
-	SeenAt    time.Time `json:"seen_at,omitzero"` // time of the last report by a member
-	SeenBy    string    `json:"seen_by"`          // member that sent the last report
+	Volumes   uint64    `json:"volumes"`                            // at SeenAt
+	SeenAt    time.Time `json:"seen_at,omitzero" schema:"nullable"` // time of the last report by a member
+	SeenBy    string    `json:"seen_by"`                            // member that sent the last report
 	BoundBy   string    `json:"bound_by"`
 
 	Aside Aside `json:"set_aside,omitzero"`
@@ -41,13 +41,13 @@ type GroupSite struct {
 // OldSite is a site that a failover has left, and that does not follow the active one yet.
 type OldSite struct {
 	BackendID string    `json:"backend_id"`
-	State     string    `json:"state"`            // unreachable, open, closed, resyncing or forgotten
-	Message   string    `json:"message"`          // what that means, and what to do
-	Owner     string    `json:"owner"`            // the member that closes and resynchronises the site
-	LeftAt    time.Time `json:"left_at,omitzero"` // time of the switch to another site
-	AskedBy   string    `json:"asked_by"`         // the user who requested the resync
-	Remaining uint64    `json:"remaining"`        // volumes that do not follow yet
-	Note      string    `json:"note"`             // what the driver is waiting for
+	State     string    `json:"state"`                              // unreachable, open, closed, resyncing or forgotten
+	Message   string    `json:"message"`                            // what that means, and what to do
+	Owner     string    `json:"owner"`                              // the member that closes and resynchronises the site
+	LeftAt    time.Time `json:"left_at,omitzero" schema:"nullable"` // time of the switch to another site
+	AskedBy   string    `json:"asked_by"`                           // the user who requested the resync
+	Remaining uint64    `json:"remaining"`                          // volumes that do not follow yet
+	Note      string    `json:"note"`                               // what the driver is waiting for
 
 	// DamageRisk is about the volumes that have replaced those of the site.
 	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
@@ -94,16 +94,23 @@ func (c *Client) ForgetSite(ctx context.Context, cluster, site string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: "/v1/clusters/" + segment(cluster) + "/sites/" + segment(site)}, nil)
 }
 
+// Adoption commits the state that a cluster's storage reports.
+type Adoption struct {
+	Confirm string `json:"confirm"`        // the name of the cluster
+	Shown   string `json:"shown"`          // must repeat [Cluster].Shown
+	Site    string `json:"site,omitempty"` // the active site; only with [Cluster].SiteUnknown
+}
+
 // AdoptCluster commits the state that a cluster's storage reports. Confirm must repeat
 // the cluster's name, and shown must repeat [Cluster.Shown].
 func (c *Client) AdoptCluster(ctx context.Context, cluster, confirm, shown string) error {
 	return c.do(ctx, request{
-		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/adopt", body: map[string]string{"confirm": confirm, "shown": shown},
+		method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/adopt", body: Adoption{Confirm: confirm, Shown: shown},
 	}, nil)
 }
 
 // AdoptSite is [Client.AdoptCluster] with the active site, which [Cluster].SiteUnknown asks for.
 func (c *Client) AdoptSite(ctx context.Context, cluster, site, shown string) error {
-	body := map[string]string{"confirm": cluster, "shown": shown, "site": site}
+	body := Adoption{Confirm: cluster, Shown: shown, Site: site}
 	return c.do(ctx, request{method: http.MethodPost, path: "/v1/clusters/" + segment(cluster) + "/adopt", body: body}, nil)
 }

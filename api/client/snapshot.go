@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -48,20 +49,34 @@ const partSize = 512 << 10
 // million volumes.
 const restoreTime = 2 * time.Minute
 
+// RestorePart is a part of a backup of the state.
+type RestorePart struct {
+	Offset uint64 `json:"offset"` // in bytes
+	Part   string `json:"part"`   // at most 512 KiB, in Base64
+}
+
+// StateRestore replaces the state by the backup whose parts were sent.
+type StateRestore struct {
+	Confirm string `json:"confirm"` // the name of the deployment
+	Size    uint64 `json:"size"`    // of all parts, in bytes
+	Reason  string `json:"reason"`
+}
+
 // RestoreSnapshot replaces the state of the running deployment by a backup. Deployment is
 // its name, as a confirmation. If the call fails before its end, the old state stays, and
 // the call can be repeated.
 func (c *Client) RestoreSnapshot(ctx context.Context, backup io.Reader, deployment, reason string) error {
 	path := "/v1/restores/" + uuid.NewString()
-	part, size := make([]byte, partSize), 0
+	part := make([]byte, partSize)
+	var size uint64
 	for {
 		n, err := io.ReadFull(backup, part)
 		if n > 0 {
-			body := map[string]any{"offset": size, "part": part[:n]} // JSON has bytes in Base64
+			body := RestorePart{Offset: size, Part: base64.StdEncoding.EncodeToString(part[:n])}
 			if err := c.do(ctx, request{method: http.MethodPost, path: path + "/parts", body: body}, nil); err != nil {
 				return err
 			}
-			size += n
+			size += uint64(n)
 		}
 
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -72,6 +87,6 @@ func (c *Client) RestoreSnapshot(ctx context.Context, backup io.Reader, deployme
 		}
 	}
 
-	body := map[string]any{"confirm": deployment, "size": size, "reason": reason}
+	body := StateRestore{Confirm: deployment, Size: size, Reason: reason}
 	return c.do(ctx, request{method: http.MethodPost, path: path, body: body, wait: restoreTime}, nil)
 }

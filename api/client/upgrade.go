@@ -28,10 +28,15 @@ func (c *Client) Upgrade(ctx context.Context) (Upgrade, error) {
 	return ask[Upgrade](ctx, c, request{method: http.MethodGet, path: "/v1/upgrade"})
 }
 
+// Finalization lets the deployment use a log format.
+type Finalization struct {
+	Format uint8 `json:"format"`
+}
+
 // FinalizeUpgrade lets the deployment use a log format. Afterwards a release that does not
 // read the format cannot be started any more.
 func (c *Client) FinalizeUpgrade(ctx context.Context, format uint8) (Upgrade, error) {
 	return ask[Upgrade](ctx, c, request{
-		method: http.MethodPost, path: "/v1/upgrade/finalize", body: map[string]uint8{"format": format},
+		method: http.MethodPost, path: "/v1/upgrade/finalize", body: Finalization{Format: format},
 	})
 }

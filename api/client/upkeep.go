@@ -74,8 +74,13 @@ type Certificate struct {
 	DaysLeft int       `json:"days_left"` // rounded down, so negative once it has ended
 }
 
+// CertificateRenewal has a new certificate for the key of a node.
+type CertificateRenewal struct {
+	Certificate string `json:"certificate"` // in PEM
+}
+
 // RenewCertificate hands the answering node a certificate in PEM for the key that it has. The node
 // uses it if it outlasts the present one. This needs no leader. Use a client with a single address.
 func (c *Client) RenewCertificate(ctx context.Context, certificate []byte) error {
-	return c.do(ctx, request{method: http.MethodPut, path: "/v1/certificate", body: map[string]string{"certificate": string(certificate)}}, nil)
+	return c.do(ctx, request{method: http.MethodPut, path: "/v1/certificate", body: CertificateRenewal{Certificate: string(certificate)}}, nil)
 }

@@ -290,9 +290,9 @@ func (n *Node) ConfiguredAutopilot(ctx context.Context) (string, fsm.Autopilot, 
 func (n *Node) Upgrade(context.Context) (api.Upgrade, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	u := api.Upgrade{Finalized: n.State.Format(), Next: 2, Nodes: []api.NodeFormat{{ID: "vol1", Release: "v2", Format: 2, Alive: true}, {ID: "vol2", Release: "v2", Format: 2, Alive: true}}}
+	u := api.Upgrade{Finalized: n.State.Format(), Next: 2, Nodes: []api.NodeFormat{{ID: "vol1", Version: "v2", Format: 2, Alive: true}, {ID: "vol2", Version: "v2", Format: 2, Alive: true}}}
 	if n.Previous {
-		u.Nodes[1] = api.NodeFormat{ID: "vol2", Release: "v1", Format: 1, Alive: true, Problem: "install the new release"}
+		u.Nodes[1] = api.NodeFormat{ID: "vol2", Version: "v1", Format: 1, Alive: true, Problem: "install the new release"}
 	} else if u.Finalized < u.Next {
 		u.Due = time.Hour
 	}

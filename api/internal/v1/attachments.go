@@ -34,7 +34,7 @@ func (h *Handlers) listAttachments(x *web.Exchange) error {
 	}
 
 	rows, next := attachments(x.State, before, only, min(limit, web.MaxLimit))
-	return x.JSON(http.StatusOK, map[string]any{"attachments": rows, "next": next})
+	return x.JSON(http.StatusOK, client.AttachmentPage{Attachments: rows, Next: next})
 }
 
 // attachments returns up to limit attachments, newest first. If more follow, next is the

@@ -40,7 +40,7 @@ func (h *Handlers) listAuto(x *web.Exchange) (any, error) {
 		}
 		all = append(all, currentAutoView(t.State, &p))
 	}
-	return map[string]any{"policies": all}, nil
+	return client.AutoPolicyList{Policies: all}, nil
 }
 
 // autoSummaries returns the policies as the status has them, without checks and history.
@@ -230,9 +230,7 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 
 // pauseAuto answers POST /v1/auto/{name}/pause.
 func (h *Handlers) pauseAuto(x *web.Exchange) error {
-	var asked struct {
-		Duration string `json:"duration"`
-	}
+	var asked client.AutoPause
 	if err := x.Decode(h.schemas, "auto_pause", &asked); err != nil {
 		return err
 	}

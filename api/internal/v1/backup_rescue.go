@@ -101,7 +101,7 @@ func (h *Handlers) listFallbacks(x *web.Exchange) (any, error) {
 	for _, f := range found {
 		views = append(views, r.view(&f, rescues))
 	}
-	return map[string]any{"fallbacks": views}, nil
+	return client.FallbackList{Fallbacks: views}, nil
 }
 
 func (r *backupRescue) earlierRescues() rescueIndex {
@@ -216,7 +216,7 @@ func (h *Handlers) rescueFallback(x *web.Exchange) error {
 			return err
 		}
 	}
-	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+	return x.JSON(http.StatusAccepted, client.NewVolume{VolumeID: id})
 }
 
 func (h *Handlers) commitFallback(r *backupRescue, id string) error {

@@ -24,7 +24,7 @@ func listBackupSchedules(x *web.Exchange) (any, error) {
 	for _, health := range preflight.CheckSchedules(x.State, fsm.TimeOf(time.Now()), func(*fsm.Volume) bool { return true }) {
 		views = append(views, backupScheduleView(x.State, &health))
 	}
-	return map[string]any{"schedules": views}, nil
+	return client.BackupScheduleList{Schedules: views}, nil
 }
 
 func backupScheduleView(state *fsm.State, health *preflight.ScheduleHealth) client.BackupSchedule {

@@ -88,7 +88,7 @@ func (h *Handlers) listCatalog(x *web.Exchange) (any, error) {
 	if err := readers.Wait(); err != nil {
 		return nil, storeFault(store, err)
 	}
-	return map[string]any{"backups": page, "next": next}, nil
+	return client.CatalogPage{Backups: page, Next: next}, nil
 }
 
 func catalogEntryView(state *fsm.State, entry *fsm.CatalogEntry) client.CatalogEntry {
@@ -151,7 +151,7 @@ func (h *Handlers) importCatalogEntry(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusAccepted, map[string]string{"backup_id": x.Param("id")})
+	return x.JSON(http.StatusAccepted, client.ImportedBackup{BackupID: x.Param("id")})
 }
 
 // checkCatalogEntry answers GET /v1/backup-stores/{name}/catalog/{id}/check.
@@ -208,9 +208,7 @@ func (h *Handlers) checkImportedBackup(ctx context.Context, state *fsm.State, cl
 
 // restoreCatalogEntry answers POST /v1/backup-stores/{name}/catalog/{id}/restore.
 func (h *Handlers) restoreCatalogEntry(x *web.Exchange) error {
-	var asked struct {
-		Cluster string `json:"cluster"`
-	}
+	var asked client.CatalogRestore
 	if err := x.Decode(h.schemas, "catalog_restore", &asked); err != nil {
 		return err
 	}
@@ -236,7 +234,7 @@ func (h *Handlers) restoreCatalogEntry(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+	return x.JSON(http.StatusAccepted, client.NewVolume{VolumeID: id})
 }
 
 // volumeForEntry returns a new volume like the original. The restore adds its name and its metadata.

@@ -69,7 +69,7 @@ func listBackupStores(x *web.Exchange) (any, error) {
 		}
 	}
 
-	return map[string]any{"stores": views}, nil
+	return client.BackupStoreList{Stores: views}, nil
 }
 
 // isAtVolumeSite reports whether the loss of one site would take both a backup and its volume.
@@ -137,5 +137,5 @@ func listBackupPlacements(x *web.Exchange) (any, error) {
 			break
 		}
 	}
-	return map[string]any{"backups": page, "next": next}, nil
+	return client.BackupPlacementPage{Backups: page, Next: next}, nil
 }

@@ -94,10 +94,7 @@ func showBlock(x *web.Exchange) (any, error) {
 
 // acceptVolume answers POST /v1/volumes/{id}/accept.
 func (h *Handlers) acceptVolume(x *web.Exchange) error {
-	var asked struct {
-		Causes    []string `json:"causes"`
-		ProjectID string   `json:"project_id"`
-	}
+	var asked client.VolumeAcceptance
 	if err := x.Decode(h.schemas, "volume_accept", &asked); err != nil {
 		return err
 	}

@@ -16,92 +16,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// reportedSite is the last site that a member reported for its driver.
-type reportedSite struct {
-	client.Site
-	Error string     `json:"error"`
-	At    *time.Time `json:"at"`
-}
-
-// memberView is one member of a cluster as /v1 shows it.
-type memberView struct {
-	Host           string              `json:"host"`
-	Node           string              `json:"node"`
-	Up             *bool               `json:"up"` // null if no leader answered
-	Disabled       bool                `json:"disabled"`
-	DisabledReason string              `json:"disabled_reason"`
-	Committed      client.Site         `json:"committed"`
-	Reported       reportedSite        `json:"reported"`
-	State          preflight.Condition `json:"state"`
-	Error          string              `json:"error"` // why the member cannot work; empty if it can
-	Age            string              `json:"age"`   // time since the report
-}
-
-// clusterView is a cluster as /v1 shows it.
-type clusterView struct {
-	client.Naming
-
-	Name              string                    `json:"name"`
-	Binary            string                    `json:"binary"`
-	Single            bool                      `json:"single,omitempty"` // a standalone service
-	Move              string                    `json:"move,omitempty"`
-	Epoch             uint64                    `json:"epoch"`
-	ActiveBackendID   string                    `json:"active_backend_id"`
-	ReplicationStatus fsm.ReplicationStatus     `json:"replication_status"`
-	Frozen            bool                      `json:"frozen"`
-	Disabled          bool                      `json:"disabled"`
-	DisabledReason    string                    `json:"disabled_reason"`
-	Targets           []string                  `json:"targets"`
-	NotReady          []string                  `json:"not_ready"` // targets that were not ready when a member last looked
-	Held              bool                      `json:"held"`
-	HeldGroup         client.GroupSite          `json:"held_group,omitzero"`
-	HeldTarget        string                    `json:"held_target,omitempty"`
-	Error             string                    `json:"error"`     // why the storage is unusable until an operator decides
-	Shown             string                    `json:"shown"`     // what an adoption must repeat: site in use, epoch and claim of the storage; empty unless the storage is ahead
-	Unreached         []string                  `json:"unreached"` // sites that no live member has found; empty unless the storage is ahead
-	Sites             []siteView                `json:"sites"`
-	OldSites          []oldSiteView             `json:"old_sites"`    // sites that failovers have left, and that do not follow the active one yet
-	Replication       []client.Replication      `json:"replication"`  // the last measurement, preferably by the member on this node; empty without one
-	Volumes           uint64                    `json:"volumes"`      // volumes in the replicated state
-	OutOfReach        uint64                    `json:"out_of_reach"` // those that failovers have left at other sites
-	Pending           []client.PendingVolumes   `json:"pending,omitempty"`
-	Groups            []client.GroupSite        `json:"groups"`   // replication groups that work at another site
-	Failover          string                    `json:"failover"` // ID of the unfinished failover
-	Rescuable         int                       `json:"rescuable,omitempty"`
-	LastFailover      string                    `json:"last_failover,omitempty"`
-	Run               *client.Run               `json:"run,omitempty"` // the newest one
-	Promise           *client.Promise           `json:"promise,omitempty"`
-	Drill             *client.Run               `json:"drill,omitempty"` // the newest one
-	Cleaning          []client.Run              `json:"cleaning,omitempty"`
-	MissingSteps      []string                  `json:"missing_steps,omitempty"`
-	Strays            *client.Strays            `json:"strays,omitempty"`
-	GroupReplication  []client.GroupReplication `json:"group_replication,omitempty"`
-	SetupFaults       []client.SetupFault       `json:"setup_faults,omitempty"`
-	Journals          []client.Journals         `json:"journals,omitempty"`
-	Nova              bool                      `json:"nova,omitempty"`
-	SiteHosts         bool                      `json:"site_hosts,omitempty"`
-	PreviousSite      string                    `json:"previous_site,omitempty"`
-	Members           []memberView              `json:"members"`
-	StaleAttachments  int                       `json:"stale_attachments,omitempty"`
-	StaleDisks        int                       `json:"stale_disks,omitempty"`
-	Outlook           []client.Outlook          `json:"outlook,omitempty"`
-	Index             uint64                    `json:"index"`
-
-	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
-
-	Disks           uint64 `json:"disks,omitempty"`
-	DisksOutOfReach uint64 `json:"disks_out_of_reach,omitempty"`
-
-	SiteUnknown bool `json:"site_unknown,omitempty"`
-
-	Situation string `json:"situation,omitempty"`
-
-	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"`
-
-	Coverage     *client.Coverage        `json:"coverage,omitempty"`
-	LastFinished *client.FailoverSummary `json:"last_finished,omitempty"`
-}
-
 func (t viewContext) isUp(host string) *bool {
 	if t.live == nil {
 		return nil
@@ -110,15 +24,15 @@ func (t viewContext) isUp(host string) *bool {
 	return &up
 }
 
-func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) memberView {
-	m := memberView{
+func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) client.ClusterMember {
+	m := client.ClusterMember{
 		Host: svc.Host, Node: svc.Node, Up: t.isUp(svc.Host), Disabled: svc.Disabled, DisabledReason: svc.DisabledReason,
 		Committed: client.Site{Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID},
-		Reported: reportedSite{
-			Site:  client.Site{Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID},
-			Error: svc.Reported.Error, At: timeOf(svc.Reported.At),
+		Reported: client.Report{
+			Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID,
+			Error: svc.Reported.Error, At: svc.Reported.At.Time(),
 		},
-		State: preflight.ConditionOf(t.State, cl, svc, t.live),
+		State: string(preflight.ConditionOf(t.State, cl, svc, t.live)),
 		Error: explain.NamedRefusal(preflight.ProblemOf(t.State, cl, svc), web.NamingOf(t.State, cl.Name)),
 	}
 	if svc.Reported.At != 0 {
@@ -146,14 +60,14 @@ func (t viewContext) groupsElsewhere(cl *fsm.Cluster) []client.GroupSite {
 	return all
 }
 
-func (t viewContext) cluster(cl *fsm.Cluster) clusterView {
+func (t viewContext) cluster(cl *fsm.Cluster) client.Cluster {
 	naming := web.NamingOf(t.State, cl.Name)
-	v := clusterView{
+	v := client.Cluster{
 		Naming: naming, Error: explain.NamedRefusal(t.AheadReason(cl.Name), naming),
 		Name: cl.Name, Binary: fsm.Binary, Single: cl.Single, Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID,
-		ReplicationStatus: cl.ReplicationStatus, Frozen: cl.Frozen, Disabled: cl.Disabled, DisabledReason: cl.DisabledReason,
+		ReplicationStatus: string(cl.ReplicationStatus), Frozen: cl.Frozen, Disabled: cl.Disabled, DisabledReason: cl.DisabledReason,
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held,
-		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []memberView{}, Index: cl.Index,
+		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []client.ClusterMember{}, Index: cl.Index,
 	}
 
 	v.Disks = t.DisksIn(cl.Name)
@@ -227,13 +141,13 @@ func (h *Handlers) allClusters(x *web.Exchange) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := []clusterView{}
+	all := []client.Cluster{}
 	for cl := range t.Clusters() {
 		v := t.cluster(&cl)
 		outlook(&v, &cl)
 		all = append(all, v)
 	}
-	return map[string]any{"clusters": all}, nil
+	return client.ClusterList{Clusters: all}, nil
 }
 
 // namedCluster is the answer to GET /v1/clusters/{name}. For a standalone service the name is its
@@ -259,7 +173,7 @@ func (h *Handlers) namedCluster(x *web.Exchange) (any, error) {
 // adoptCluster answers POST /v1/clusters/{name}/adopt. To prevent mistakes, the body
 // must repeat the cluster's name and the state that the caller saw.
 func (h *Handlers) adoptCluster(x *web.Exchange) error {
-	var asked struct{ Confirm, Shown, Site string }
+	var asked client.Adoption
 	if err := x.Decode(h.schemas, "cluster_adopt", &asked); err != nil {
 		return err
 	}

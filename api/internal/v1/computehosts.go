@@ -37,7 +37,7 @@ func (h *Handlers) listComputeHosts(x *web.Exchange) error {
 			Reporting: host.IsReporting(), UpdatedAt: host.Updated,
 		})
 	}
-	return x.JSON(http.StatusOK, map[string]any{"hosts": views})
+	return x.JSON(http.StatusOK, client.ComputeHostList{Hosts: views})
 }
 
 // forcedDownHosts asks Nova, and sorts the hosts by name.
@@ -66,7 +66,7 @@ func (h *Handlers) listForcedDownHosts(x *web.Exchange) error {
 	for _, host := range hosts {
 		views = append(views, client.ForcedDownHost{Name: host.Name, Reporting: host.IsReporting()})
 	}
-	return x.JSON(http.StatusOK, map[string]any{"hosts": views})
+	return x.JSON(http.StatusOK, client.ForcedDownHostList{Hosts: views})
 }
 
 // markHostUp answers DELETE /v1/forced-down-hosts/{host}.

@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -90,18 +89,10 @@ func (h *Handlers) refuseDiscard(x *web.Exchange, cluster string) error {
 		return err
 	}
 	cl, sites := t.currentSites(x, cluster)
-	view := t.cluster(cl)
-	view.Outlook = sites
 
 	// Judge the cluster as a client gets it, so that no screen offers what the node refuses.
-	var shown client.Cluster
-	encoded, err := json.Marshal(view)
-	if err == nil {
-		err = json.Unmarshal(encoded, &shown)
-	}
-	if err != nil {
-		return fmt.Errorf("convert cluster %s: %w", cluster, err)
-	}
+	shown := t.cluster(cl)
+	shown.Outlook = sites
 	why := advice.WhyKeep(shown)
 	if why == "" { //mutant:last-copy-discarded
 		return nil

@@ -62,7 +62,7 @@ func doubts(x *web.Exchange, v *fsm.Volume, naming client.Naming) (all []string)
 
 // settle answers POST /v1/clusters/{name}/settle.
 func (h *Handlers) settle(x *web.Exchange) error {
-	var asked struct{ Volumes []string }
+	var asked client.SettleRequest
 	if err := x.Decode(h.schemas, "cluster_settle", &asked); err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func listDeletedBackups(x *web.Exchange) (any, error) {
 			break
 		}
 	}
-	return map[string]any{"backups": page, "next": next}, nil
+	return client.DeletedBackupPage{Backups: page, Next: next}, nil
 }
 
 func deletedBackupOf(x *web.Exchange, b *fsm.VolumeBackup) client.DeletedBackup {

@@ -31,10 +31,7 @@ type event struct {
 
 // names are the sorted names of all clusters and services. The state forgets removed
 // ones, so a stream finds removals by comparing names.
-type names struct {
-	Clusters []string `json:"clusters"` // includes standalone services by host
-	Services []string `json:"services"` // hosts
-}
+type names client.NamesEvent
 
 func namesIn(state *fsm.State) names {
 	n := names{Clusters: []string{}, Services: []string{}}
@@ -55,7 +52,7 @@ func (n names) without(now names) names {
 			return there
 		})
 	}
-	return names{gone(n.Clusters, now.Clusters), gone(n.Services, now.Services)}
+	return names{Clusters: gone(n.Clusters, now.Clusters), Services: gone(n.Services, now.Services)}
 }
 
 func (n names) none() bool { return len(n.Clusters)+len(n.Services) == 0 }
@@ -250,8 +247,8 @@ func (t viewContext) eventsAfter(last uint64) []event {
 	for svc := range t.Services() {
 		cl, ok := t.Cluster(svc.ClusterName())
 		if ok && svc.Index > last {
-			fresh = append(fresh, event{index: svc.Index, name: "service", data: serviceEvent{
-				memberView: t.member(&cl, &svc), Cluster: svc.Cluster, Index: svc.Index,
+			fresh = append(fresh, event{index: svc.Index, name: "service", data: client.ServiceEvent{
+				ClusterMember: t.member(&cl, &svc), Cluster: svc.Cluster, Index: svc.Index,
 			}})
 		}
 	}
@@ -293,20 +290,13 @@ func serverEvents(r *fsm.Run, sent []fsm.RunServer) (fresh []event) {
 	return fresh
 }
 
-// serviceEvent is a service as the event stream shows it.
-type serviceEvent struct {
-	memberView
-	Cluster string `json:"cluster"` // empty for a standalone service
-	Index   uint64 `json:"index"`
-}
-
 // encodeEvents formats events as server-sent events. One command can change several
 // records, so only the last event of an index carries it as its ID. A client that loses
 // its connection in between then gets all of them again.
 func encodeEvents(events []event) []byte {
 	var buf bytes.Buffer
 	for i, e := range events {
-		data, err := json.Marshal(e.data)
+		data, err := json.Marshal(wholeAnswer{e.data})
 		if err != nil {
 			panic(err) // serve recovers: a view that does not encode is a bug
 		}

@@ -89,7 +89,7 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 			return err
 		}
 	}
-	if err := h.samePlan(x, before, asked.Plan); err != nil {
+	if err := h.samePlan(x, before, asked.PlanVersion); err != nil {
 		return err
 	}
 	if err := h.vetoServers(x, before.Request()); err != nil {
@@ -106,29 +106,20 @@ func (h *Handlers) startFailover(x *web.Exchange, id string, asked failoverReque
 
 // failoverRequest is the body of POST /v1/failovers.
 type failoverRequest struct {
-	fsm.RunOptions
+	client.RunRequest
 
-	Cluster, Host, Group string
-	Target               string `json:"backend_id"`
-	Mode                 fsm.Mode
-	Reason               string
-	Attached             bool   `json:"allow_attached_volume"`
-	Plan                 string `json:"plan_version"`
-	Recovery             fsm.RecoveryChoice
-	Point                string
-	AllowGap             bool `json:"allow_gap"`
-	AllowWorkingSite     bool `json:"allow_working_site"`
+	Point string `json:"point"` // as text, so that an error can name the field
 }
 
 // mode makes a failback planned unless the request says otherwise, because both sites should be up.
 func (r *failoverRequest) mode() fsm.Mode {
-	if r.Target == fsm.DefaultBackendID {
-		return cmp.Or(r.Mode, fsm.Planned)
+	if r.BackendID == fsm.DefaultBackendID {
+		return cmp.Or(fsm.Mode(r.Mode), fsm.Planned)
 	}
-	return cmp.Or(r.Mode, fsm.Forced)
+	return cmp.Or(fsm.Mode(r.Mode), fsm.Forced)
 }
 
-// command validates a request and returns its command. It also changes the request: Target becomes
+// command validates a request and returns its command. It also changes the request: BackendID becomes
 // the ID of the site, and With is dropped if the log format cannot hold it.
 func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) {
 	if err := x.EnsureFresh(); err != nil {
@@ -137,7 +128,7 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 
 	// SiteID also selects the site names that errors use, so it comes before any error is returned.
 	cluster, err := r.cluster(x.State)
-	r.Target = x.SiteID(cluster, r.Target)
+	r.BackendID = x.SiteID(cluster, r.BackendID)
 	if err != nil {
 		return fsm.RequestFailover{}, err
 	}
@@ -161,13 +152,13 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 	}
 
 	cmd := fsm.RequestFailover{
-		Cluster: cluster, Group: r.Group, Target: r.Target, Mode: r.mode(), Reason: r.Reason, Attached: r.Attached,
+		Cluster: cluster, Group: r.Group, Target: r.BackendID, Mode: r.mode(), Reason: r.Reason, Attached: r.AllowAttached,
 		Moment: moment,
 	}
 
 	// A plain request gets no run options, because it must fit older log formats.
 	if r.hasRunOptions() {
-		cmd.Run = &r.RunOptions
+		cmd.Run = new(fsm.RunOptions(r.RunOptions))
 		if err := x.State.Supports(cmd); err != nil { // or a dry run would call it possible
 			return fsm.RequestFailover{}, err
 		}
@@ -199,7 +190,7 @@ func (r *failoverRequest) recoveryMoment(state *fsm.State) (fsm.RecoveryMoment, 
 		return fsm.RecoveryMoment{}, err
 	}
 
-	moment := fsm.RecoveryMoment{Choice: r.Recovery, Before: before}
+	moment := fsm.RecoveryMoment{Choice: fsm.RecoveryChoice(r.Recovery), Before: before}
 	moment.AllowGap = r.AllowGap && before != 0 && state.Supports(fsm.DiscardHistory{}) == nil // an older log format knows no gaps
 	wantsNewest := moment == fsm.RecoveryMoment{Choice: fsm.RecoverNewest}
 	if wantsNewest && !preflight.HasPoints(state) {
@@ -301,13 +292,13 @@ func (h *Handlers) listFailovers(x *web.Exchange) error {
 		before = last.RequestedIn
 	}
 	views, next := t.failovers(before, x.Query.Get("cluster"), min(limit, web.MaxLimit))
-	return x.JSON(http.StatusOK, map[string]any{"failovers": views, "next": next})
+	return x.JSON(http.StatusOK, client.FailoverPage{Failovers: views, Next: next})
 }
 
 // failovers returns up to limit failovers, optionally of one cluster. If more follow,
 // next is the marker of the next page.
-func (t viewContext) failovers(before uint64, cluster string, limit int) (views []failoverView, next string) {
-	views = []failoverView{}
+func (t viewContext) failovers(before uint64, cluster string, limit int) (views []client.Failover, next string) {
+	views = []client.Failover{}
 	for f := range t.Failovers(before) {
 		if cluster != "" && f.Cluster != cluster {
 			continue

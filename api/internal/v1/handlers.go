@@ -1,6 +1,6 @@
 // Package v1 is Lockstep's own API, under /v1: failovers, the committed site of every
 // cluster beside what its members report, the nodes, and a stream of all changes. It answers
-// with the types of package client where they have the same fields.
+// with the types of package client.
 package v1
 
 import (
@@ -286,15 +286,6 @@ func (h *Handlers) withPresence(x *web.Exchange) (viewContext, error) {
 		t.live = web.Live(up)
 	}
 	return t, err
-}
-
-// timeOf converts a time of the state, with nil for zero.
-func timeOf(t fsm.Time) *time.Time {
-	if t == 0 {
-		return nil
-	}
-	at := t.Time()
-	return &at
 }
 
 // shown returns a handler that answers with what view returns.

@@ -22,7 +22,7 @@ func listImageCache(x *web.Exchange) (any, error) {
 			})
 		}
 	}
-	return map[string]any{"images": images}, nil
+	return client.CachedImageList{Images: images}, nil
 }
 
 // clearImageCache answers DELETE /v1/image-cache.

@@ -21,7 +21,7 @@ func listJobs(x *web.Exchange) (any, error) {
 	for _, op := range slices.SortedFunc(x.State.Jobs(), func(a, b fsm.Operation) int { return cmp.Compare(a.ID, b.ID) }) {
 		jobs = append(jobs, jobView(x.State, &op))
 	}
-	return map[string]any{"jobs": append(jobs, migrationJobs(x.State)...)}, nil
+	return client.JobList{Jobs: append(jobs, migrationJobs(x.State)...)}, nil
 }
 
 func jobView(state *fsm.State, op *fsm.Operation) client.Job {

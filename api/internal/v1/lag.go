@@ -71,7 +71,7 @@ func siteLagOf(id string, steps []preflight.LagStep) client.SiteLag {
 
 // withPastLags adds the lag of the last hour to the measurements of one cluster. Lists and events leave it
 // out, because it is long.
-func (h *Handlers) withPastLags(v clusterView, now time.Time) clusterView {
+func (h *Handlers) withPastLags(v client.Cluster, now time.Time) client.Cluster {
 	const minutes = 60
 	lags := h.Lags(v.Name, now)
 	for i := range v.Replication {

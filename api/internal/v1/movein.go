@@ -36,10 +36,11 @@ func (h *Handlers) listHashes(x *web.Exchange) error {
 // importBatch answers POST /v1/move/batches.
 func (h *Handlers) importBatch(x *web.Exchange) error {
 	var asked struct {
-		Source  struct{ Cloud, At string }
-		Replace bool
-		Put     string
-		Drop    []fsm.RecordKey
+		client.ImportBatch
+
+		// These are read as text, so that an error can name the field.
+		Source struct{ Cloud, At string } `json:"source"`
+		Put    string                     `json:"put"`
 	}
 	if err := x.Decode(h.schemas, "move_batch", &asked); err != nil {
 		return err
@@ -60,7 +61,10 @@ func (h *Handlers) importBatch(x *web.Exchange) error {
 		}
 	}
 
-	batch := fsm.ImportRecords{Put: put, Drop: asked.Drop, Source: fsm.ImportSource{Cloud: asked.Source.Cloud, At: fsm.TimeOf(at)}, Replace: asked.Replace}
+	batch := fsm.ImportRecords{Put: put, Source: fsm.ImportSource{Cloud: asked.Source.Cloud, At: fsm.TimeOf(at)}, Replace: asked.Replace}
+	for _, key := range asked.Drop {
+		batch.Drop = append(batch.Drop, fsm.RecordKey{Kind: fsm.RecordKind(key.Kind), ID: key.ID})
+	}
 	if err := x.Commit("the move", batch); err != nil {
 		return err
 	}
@@ -161,7 +165,8 @@ func listFindings(x *web.Exchange) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	p, seen := page[client.ImportFinding]{Items: []client.ImportFinding{}}, 0
+	p := client.ImportFindingPage{Items: []client.ImportFinding{}}
+	seen := 0
 	for f := range x.State.Findings() {
 		if len(p.Items) == web.MaxLimit {
 			p.Next = strconv.Itoa(seen)
@@ -176,14 +181,11 @@ func listFindings(x *web.Exchange) error {
 
 // openImport answers POST /v1/move/open.
 func (h *Handlers) openImport(x *web.Exchange) error {
-	var asked struct {
-		Round  uint64 `json:"round"`
-		Accept bool   `json:"accept_findings"`
-	}
+	var asked client.ImportOpening
 	if err := x.Decode(h.schemas, "move_open", &asked); err != nil {
 		return err
 	}
-	return advanceMove(x, fsm.OpenImport{Round: asked.Round, Accept: asked.Accept, By: x.User})
+	return advanceMove(x, fsm.OpenImport{Round: asked.Round, Accept: asked.AcceptFindings, By: x.User})
 }
 
 // correctReplication answers POST /v1/move/corrections.

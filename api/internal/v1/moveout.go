@@ -59,9 +59,7 @@ func (h *Handlers) connectionOf(x *web.Exchange, a *fsm.Attachment) client.Expor
 
 // releaseStorage answers POST /v1/move/release.
 func (h *Handlers) releaseStorage(x *web.Exchange) error {
-	var asked struct {
-		Index uint64 `json:"index"`
-	}
+	var asked client.StorageRelease
 	if err := x.Decode(h.schemas, "move_release", &asked); err != nil {
 		return err
 	}
@@ -91,5 +89,5 @@ func (h *Handlers) exportRecords(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusOK, page[[]byte]{Items: [][]byte{encoded}, Next: p.Next})
+	return x.JSON(http.StatusOK, client.RecordPage{Items: [][]byte{encoded}, Next: p.Next})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -21,8 +22,7 @@ const (
 
 // page is a part of one of the lists of a move.
 type page[T any] struct {
-	Items []T    `json:"items"`
-	Next  string `json:"next"`
+	client.MovePage[T]
 
 	bytes int // of the items that can be large
 }
@@ -48,7 +48,7 @@ func answerPage[T any](x *web.Exchange, records iter.Seq[fsm.Record], add func(*
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusOK, p)
+	return x.JSON(http.StatusOK, p.MovePage)
 }
 
 // markedRecords returns the records after the marker of the request.

@@ -10,7 +10,7 @@ import (
 
 // namePrimary answers PUT /v1/clusters/{name}/primary-site.
 func (h *Handlers) namePrimary(x *web.Exchange) error {
-	var asked struct{ Name string }
+	var asked client.PrimarySite
 	if err := x.Decode(h.schemas, "primary_site_set", &asked); err != nil {
 		return err
 	}

@@ -16,79 +16,57 @@ import (
 func (h *Handlers) showStatus(x *web.Exchange) error {
 	st := x.NodeStatus()
 	x.SetAge()
-	unfinished, clusters, services, notReady := []string{}, 0, 0, ""
-	if err := h.Ready(); err != nil {
-		notReady = err.Error()
-	}
-
 	state := x.Known()
+	answer := client.Status{
+		Node: st.Node, Deployment: h.Deployment, Version: h.Version, Keys: h.Keys(), Disk: st.Disk,
+		Leader: st.Leader, Leading: st.Leader != "" && st.Leader == st.Node, Term: st.Term,
+		AppliedIndex: st.AppliedIndex, CommitIndex: st.CommitIndex, FailureTolerance: st.Tolerance,
+		NotStarted: st.NotStarted, Expelled: st.Expelled, RefusedPeers: append([]client.RefusedPeer{}, st.Refused...),
+
+		Volumes: state.VolumeCount(), UnfinishedFailovers: []string{}, Move: movePhase(state),
+		Auto: autoSummaries(state, st.Leader), Guards: h.GuardCounts(state), Retention: retentionStatus(state),
+		StalledJobs: stalledJobs(state), UnavailableStores: cover.UnavailableStores(state),
+		UnconfirmedVolumes: state.DoubtCount(), UntransferredVolumes: untransferredVolumes(state),
+		UnreplicatedDefaultType: unreplicatedDefault(state),
+	}
+	if err := h.Ready(); err != nil {
+		answer.NotReady = err.Error()
+	}
+	answer.Ready = answer.NotReady == ""
+
 	for cl := range state.Clusters() {
 		if !cl.Single {
-			clusters++
+			answer.Clusters++
 		}
 		if f, ok := state.Unfinished(cl.Name); ok {
-			unfinished = append(unfinished, f.ID)
+			answer.UnfinishedFailovers = append(answer.UnfinishedFailovers, f.ID)
 		}
 	}
 	for range state.Services() {
-		services++
-	}
-
-	answer := map[string]any{
-		"node": st.Node, "deployment": h.Deployment, "version": h.Version,
-		"leader": st.Leader, "leading": st.Leader != "" && st.Leader == st.Node, "term": st.Term,
-		"applied_index": st.AppliedIndex, "commit_index": st.CommitIndex, "failure_tolerance": st.Tolerance, "ready": notReady == "", "not_ready": notReady, "disk": st.Disk, "expelled": st.Expelled, "refused_peers": append([]web.RefusedPeer{}, st.Refused...),
-		"not_started": st.NotStarted, "clusters": clusters, "services": services, "volumes": state.VolumeCount(), "unfinished_failovers": unfinished,
-		"stalled_jobs": stalledJobs(state), "auto": autoSummaries(state, st.Leader),
+		answer.Services++
 	}
 
 	// The remaining fields appear only where they apply.
-	if stores := cover.UnavailableStores(state); len(stores) > 0 {
-		answer["unavailable_stores"] = stores
-	}
-	if name := unreplicatedDefault(state); name != "" {
-		answer["unreplicated_default_type"] = name
-	}
-	if retention := retentionStatus(state); retention != (client.RetentionStatus{}) {
-		answer["retention"] = retention
-	}
-	if guards := h.GuardCounts(state); guards != (client.GuardCounts{}) {
-		answer["guards"] = guards
-	}
-	if closed := state.DoubtCount(); closed > 0 {
-		answer["unconfirmed_volumes"] = closed
-	}
-	if closed := untransferredVolumes(state); closed.Count > 0 {
-		answer["untransferred_volumes"] = closed
-	}
 	if st.NotStarted != "" {
-		answer["awaited_nodes"] = st.AwaitedNodes
+		answer.AwaitedNodes = &st.AwaitedNodes
 	}
 	if left, expires := x.Expiry(); expires {
-		answer["requests_expire_in"] = left.String()
+		answer.RequestsExpireIn = left.String()
 	}
 	if !st.LastContact.IsZero() {
-		answer["last_contact"] = max(time.Since(st.LastContact), 0).Round(time.Millisecond).String()
+		answer.LastContact = max(time.Since(st.LastContact), 0).Round(time.Millisecond).String()
 	}
 	if peers, err := h.Node.Peers(x.Context()); err == nil { // a node that is stopping still tells the rest
 		votes := preflight.CountVotes(Nodes(peers))
-		answer["quorum"] = client.Quorum{Voters: len(votes), Able: votes.Able(), Needed: votes.Needed()}
-	}
-	if keys := h.Keys(); len(keys) > 0 {
-		answer["keys"] = keys
-	}
-	if phase := movePhase(state); phase != "" {
-		answer["move"] = phase
+		answer.Quorum = client.Quorum{Voters: len(votes), Able: votes.Able(), Needed: votes.Needed()}
 	}
 	if o := state.Outbox(); o.On {
-		answer["notifications"] = client.Notifications{
+		answer.Notifications = &client.Notifications{
 			Waiting: o.Waiting, Oldest: o.Oldest.Time(), Percent: int(100 * o.Full()), Lost: o.Lost, LostAt: o.LostAt.Time(), AuditedUntil: o.Audit.Reported.Time(),
 		}
 	}
 	if r, ok := state.Recovered(); ok {
-		answer["recovered"] = map[string]any{
-			"incarnation": r.Incarnation, "node": r.Node, "at": r.At.Time(), "by": r.By, "reason": r.Reason, "backup": r.Backup,
-		}
+		answer.Recovered = client.Recovery{Incarnation: r.Incarnation, Node: r.Node, At: r.At.Time(), By: r.By, Reason: r.Reason, Backup: r.Backup}
 	}
 
 	return x.JSON(http.StatusOK, answer)
@@ -155,7 +133,7 @@ func (h *Handlers) listPeers(x *web.Exchange) error {
 		}
 		all = append(all, v)
 	}
-	return x.JSON(http.StatusOK, map[string]any{"peers": all})
+	return x.JSON(http.StatusOK, client.PeerList{Peers: all})
 }
 
 // changed lets the leader change the deployment, and answers without a body.
@@ -169,9 +147,7 @@ func changed(x *web.Exchange, change func(request string) error) error {
 
 // addPeer answers POST /v1/peers.
 func (h *Handlers) addPeer(x *web.Exchange) error {
-	var asked struct {
-		Address string `json:"address"`
-	}
+	var asked client.PeerAddress
 	if err := x.Decode(h.schemas, "peer_add", &asked); err != nil {
 		return err
 	}
@@ -179,7 +155,7 @@ func (h *Handlers) addPeer(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusOK, map[string]any{"id": id})
+	return x.JSON(http.StatusOK, client.AddedPeer{ID: id})
 }
 
 // removePeer answers DELETE /v1/peers/{id}.
@@ -209,9 +185,7 @@ func (h *Handlers) leadPeer(x *web.Exchange) error {
 
 // renewCertificate answers PUT /v1/certificate.
 func (h *Handlers) renewCertificate(x *web.Exchange) error {
-	var asked struct {
-		Certificate string `json:"certificate"`
-	}
+	var asked client.CertificateRenewal
 	if err := x.Decode(h.schemas, "certificate_renew", &asked); err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package v1
 import (
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -11,26 +10,12 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// oldSiteView is a former primary to which replication has not resumed yet.
-type oldSiteView struct {
-	BackendID string           `json:"backend_id"`
-	State     fsm.OldSiteState `json:"state"`
-	Message   string           `json:"message"`  // what that means, and what to do
-	Owner     string           `json:"owner"`    // the member that closes and resynchronises the site
-	LeftAt    *time.Time       `json:"left_at"`  // time of the switch to another site
-	AskedBy   string           `json:"asked_by"` // the user who requested the resync
-	Remaining uint64           `json:"remaining"`
-	Note      string           `json:"note"`
-
-	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
-}
-
-func oldSitesOf(state *fsm.State, cluster string) []oldSiteView {
-	all := []oldSiteView{}
+func oldSitesOf(state *fsm.State, cluster string) []client.OldSite {
+	all := []client.OldSite{}
 	naming := web.NamingOf(state, cluster)
 	for old := range state.OldSites(cluster) {
-		all = append(all, oldSiteView{
-			BackendID: old.BackendID, State: old.State, Message: meaningOf(old, naming), Owner: old.Owner, LeftAt: timeOf(old.LeftAt),
+		all = append(all, client.OldSite{
+			BackendID: old.BackendID, State: string(old.State), Message: meaningOf(old, naming), Owner: old.Owner, LeftAt: old.LeftAt.Time(),
 			AskedBy: old.AskedBy, Remaining: old.Remaining, Note: old.Note, DamageRisk: damageRiskOf(old.DamageRisk),
 		})
 	}

@@ -13,9 +13,9 @@ import (
 
 // outlooks returns a function that adds the failover readiness of each site to the view of a cluster. That needs
 // trial failovers and counts of records, so the function does nothing unless the request asks for it.
-func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, *fsm.Cluster), error) {
+func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*client.Cluster, *fsm.Cluster), error) {
 	if wanted, err := x.Flag("outlook"); !wanted {
-		return func(*clusterView, *fsm.Cluster) {}, err
+		return func(*client.Cluster, *fsm.Cluster) {}, err
 	}
 
 	// These are shared by all clusters of the response.
@@ -23,7 +23,7 @@ func (h *Handlers) outlooks(x *web.Exchange, t viewContext) (func(*clusterView, 
 	staleDisks := sync.OnceValue(t.staleDisks)
 	coverage := h.coverages(x.Context(), t, private)
 
-	return func(v *clusterView, cl *fsm.Cluster) {
+	return func(v *client.Cluster, cl *fsm.Cluster) {
 		evidence := x.Evidence(cl.Name, t.live)
 		sites := preflight.Survey(t.State, private, cl, evidence)
 		v.Outlook = outlookOf(t.State, cl, sites)

@@ -16,64 +16,29 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// planView is what a failover would do, as /v1 shows it.
-type planView struct {
-	client.Naming
-
-	Version  string      `json:"version"` // changes with the request, the cluster's site, any result, and what stays behind
-	Cluster  string      `json:"cluster"`
-	Group    string      `json:"group"`
-	From     string      `json:"from"`
-	Target   string      `json:"target"`
-	Mode     fsm.Mode    `json:"mode"`
-	Possible bool        `json:"possible"` // no check has failed
-	Expected string      `json:"expected"` // median duration of the last failovers like it; empty without one
-	Checks   []checkView `json:"checks"`
-	MadeAt   *time.Time  `json:"made_at"`
-
-	Situation string             `json:"situation"`
-	Completes bool               `json:"completes,omitempty"`
-	Servers   *client.ServerPlan `json:"servers,omitempty"`
-
-	AttachedClients uint64 `json:"attached_clients,omitempty"`
-}
-
-// checkView is one thing that decides how a failover would go.
-type checkView struct {
-	Name       string           `json:"name"`
-	Result     preflight.Result `json:"result"`
-	Value      string           `json:"value"`
-	Threshold  string           `json:"threshold"`
-	Message    string           `json:"message"`
-	MeasuredAt *time.Time       `json:"measured_at"` // null if the replicated state says so
-}
-
 // plan gathers the rest of the evidence, and returns what the failover would do.
-func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (planView, error) {
+func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (client.Plan, error) {
 	t, err := h.fresh(x)
 	if err != nil {
-		return planView{}, err
+		return client.Plan{}, err
 	}
 	peers, err := h.Node.Peers(x.Context())
 	if err != nil {
-		return planView{}, err
+		return client.Plan{}, err
 	}
 
 	p := before.Plan(Nodes(peers), t.live)
-	v := planView{
+	v := client.Plan{
 		Naming:  web.NamingOf(t.State, p.Cluster),
-		Version: p.Version, Cluster: p.Cluster, Group: p.Group, From: p.From, Target: p.To, Mode: p.Mode,
-		Possible: p.Possible, Completes: p.Completes, MadeAt: &t.now, Expected: t.expected(p.RequestFailover),
+		Version: p.Version, Cluster: p.Cluster, Group: p.Group, From: p.From, Target: p.To, Mode: string(p.Mode),
+		Possible: p.Possible, Completes: p.Completes, MadeAt: t.now, Expected: t.expected(p.RequestFailover),
 	}
 
 	for _, c := range p.Checks {
 		w := explain.Finding(c.Finding, p.Mode, v.Naming)
-		shown := checkView{Name: c.Name, Result: c.Result, Value: w.Value, Threshold: w.Threshold, Message: w.Message}
+		shown := client.Check{Name: c.Name, Result: string(c.Result), Value: w.Value, Threshold: w.Threshold, Message: w.Message, MeasuredAt: w.MeasuredAt}
 		if found, ok := c.Finding.(preflight.Volumes); ok && found.Unreplicated > 0 {
 			shown.Message += "; " + describeUnreplicated(t.State, &v, found.Unreplicated)
-		}
-		if !w.MeasuredAt.IsZero() {
-			shown.MeasuredAt = &w.MeasuredAt
 		}
 		v.Checks = append(v.Checks, shown)
 	}
@@ -81,7 +46,7 @@ func (h *Handlers) plan(x *web.Exchange, before *web.Preflight) (planView, error
 }
 
 // describeUnreplicated names the first of the volumes that a plan leaves behind. Only a site that works can retype them.
-func describeUnreplicated(state *fsm.State, p *planView, count int) string {
+func describeUnreplicated(state *fsm.State, p *client.Plan, count int) string {
 	const maxNamed = 3
 	var names []string
 	for left := range state.LeftBehind(p.Cluster, p.Target) {
@@ -95,7 +60,7 @@ func describeUnreplicated(state *fsm.State, p *planView, count int) string {
 	if count > len(names) {
 		text += fmt.Sprintf(" and %d more", count-len(names))
 	}
-	if p.Mode == fsm.Planned {
+	if p.Mode == client.Planned {
 		text += "; to take a volume along, first give it a replicated type: lockstep volume retype VOLUME TYPE --migrate --wait"
 	}
 	return text
@@ -137,7 +102,7 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 	// The capacity is measured beside the other checks, and is outside the version too.
 	before := x.Preflight(cmd)
 	state := x.Known()
-	var capacity []checkView
+	var capacity []client.Check
 	var measuring sync.WaitGroup
 	defer measuring.Wait()
 	measuring.Go(func() { capacity = h.checkCapacity(x.Context(), state, before.Request()) })
@@ -149,7 +114,9 @@ func (h *Handlers) planFailover(x *web.Exchange, asked failoverRequest) error {
 	p.Situation = situation
 	if r := before.Request(); movesServers(r) { // outside the version, or a forced request would have to ask Nova
 		c, plan := h.checkServers(x, r)
-		p.Checks, p.Servers, p.Possible = append(p.Checks, c), plan, p.Possible && c.Result != preflight.Failed
+		p.Checks = append(p.Checks, c)
+		p.Servers = plan
+		p.Possible = p.Possible && c.Result != client.CheckFailed
 	}
 
 	measuring.Wait()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -12,7 +13,7 @@ import (
 
 // checkCapacity returns the check of the capacity that a request's returns to recovery points need. It returns
 // none if no volume returns, or if the driver cannot tell.
-func (h *Handlers) checkCapacity(ctx context.Context, state *fsm.State, r preflight.Request) []checkView {
+func (h *Handlers) checkCapacity(ctx context.Context, state *fsm.State, r preflight.Request) []client.Check {
 	scope, returns := r.ReturnScope(state)
 	if !returns || h.EstimateReturns == nil {
 		return nil
@@ -27,5 +28,5 @@ func (h *Handlers) checkCapacity(ctx context.Context, state *fsm.State, r prefli
 	}
 
 	w := explain.ReturnCapacity(found, scope, naming)
-	return []checkView{{Name: "capacity", Result: found.Result(), Value: w.Value, Threshold: w.Threshold, Message: w.Message, MeasuredAt: new(time.Now())}}
+	return []client.Check{{Name: "capacity", Result: string(found.Result()), Value: w.Value, Threshold: w.Threshold, Message: w.Message, MeasuredAt: time.Now()}}
 }

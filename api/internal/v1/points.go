@@ -119,10 +119,7 @@ func noPoint(h *fsm.PointHistory, id string) error {
 
 // copyPoint answers POST /v1/clusters/{name}/points/{set}/copies.
 func (h *Handlers) copyPoint(x *web.Exchange) error {
-	var asked struct {
-		Point    string `json:"point"`
-		VolumeID string `json:"volume_id"`
-	}
+	var asked client.PointCopy
 	if err := x.Decode(h.schemas, "points_copy", &asked); err != nil {
 		return err
 	}
@@ -140,7 +137,7 @@ func (h *Handlers) copyPoint(x *web.Exchange) error {
 		}
 	}
 
-	return x.JSON(http.StatusAccepted, map[string]string{"volume_id": id})
+	return x.JSON(http.StatusAccepted, client.NewVolume{VolumeID: id})
 }
 
 // volumeFromPoint returns the new volume for the data that a volume had at a point.

@@ -15,12 +15,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// restoreRequest is the body of POST /v1/clusters/{name}/points/{set}/rollback.
-type restoreRequest struct {
-	Point   string   `json:"point"`
-	Volumes []string `json:"volumes"`
-}
-
 // showRollback answers GET /v1/clusters/{name}/points/{set}/rollback.
 func showRollback(x *web.Exchange) (any, error) {
 	history, err := historyOf(x)
@@ -35,7 +29,7 @@ func showRollback(x *web.Exchange) (any, error) {
 
 // restorePoint answers POST /v1/clusters/{name}/points/{set}/rollback.
 func (h *Handlers) restorePoint(x *web.Exchange) error {
-	var asked restoreRequest
+	var asked client.PointRestore
 	if err := x.Decode(h.schemas, "points_restore", &asked); err != nil {
 		return err
 	}
@@ -53,7 +47,7 @@ func (h *Handlers) restorePoint(x *web.Exchange) error {
 
 // requestRollback commits a rollback, unless an earlier request has. Nova can start a stopped instance without
 // asking Cinder, so only a lock keeps a guest from booting on disks that are half returned.
-func (h *Handlers) requestRollback(x *web.Exchange, asked restoreRequest) error {
+func (h *Handlers) requestRollback(x *web.Exchange, asked client.PointRestore) error {
 	history, locks, err := h.locksOf(x)
 	if err != nil {
 		return err
@@ -98,7 +92,7 @@ func (h *Handlers) requestRollback(x *web.Exchange, asked restoreRequest) error 
 }
 
 // checkRestore refuses volumes that are not those of the set, because only its instances get locked.
-func checkRestore(state *fsm.State, history *fsm.PointHistory, asked restoreRequest) error {
+func checkRestore(state *fsm.State, history *fsm.PointHistory, asked client.PointRestore) error {
 	p, exists := history.Point(asked.Point)
 	if !exists {
 		return noPoint(history, asked.Point)

@@ -11,110 +11,14 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// failoverMember is the progress of one cluster member in a failover.
-type failoverMember struct {
-	Host string `json:"host"`
-	client.Site
-	State fsm.MemberState `json:"state"`
-	Error string          `json:"error"`
-	At    *time.Time      `json:"at"`
-	Up    *bool           `json:"up"` // null if no leader answered
-
-	Reports []memberReport `json:"reports"` // during the failover
-}
-
-// memberReport is one state of a member during a failover.
-type memberReport struct {
-	State fsm.MemberState `json:"state"`
-	At    *time.Time      `json:"at"`
-	Error string          `json:"error"`
-}
-
-// failoverAttempt is one assignment of a failover to an executor.
-type failoverAttempt struct {
-	Number     uint64         `json:"number"`
-	Executor   string         `json:"executor"`
-	AssignedAt *time.Time     `json:"assigned_at"`
-	ClaimedAt  *time.Time     `json:"claimed_at"`
-	ClaimIndex uint64         `json:"claim_index"`
-	EndedAt    *time.Time     `json:"ended_at"`
-	End        fsm.AttemptEnd `json:"end"` // empty while it is under way
-	Error      string         `json:"error"`
-}
-
-// failoverView is a failover as /v1 shows it.
-type failoverView struct {
-	client.Naming
-
-	ID          string                 `json:"id"`
-	Cluster     string                 `json:"cluster,omitempty"`
-	Host        string                 `json:"host,omitempty"`  // set instead of Cluster for a standalone service
-	Group       string                 `json:"group,omitempty"` // set if only this group of the cluster fails over
-	Target      string                 `json:"target"`
-	From        string                 `json:"from"`
-	Mode        fsm.Mode               `json:"mode"`
-	Phase       fsm.Phase              `json:"phase"`
-	Attempt     uint64                 `json:"attempt"`
-	Executor    string                 `json:"executor"`
-	Reason      string                 `json:"reason"`
-	RequestedBy string                 `json:"requested_by"`
-	Error       string                 `json:"error"`
-	RequestedAt *time.Time             `json:"requested_at"`
-	PromotingAt *time.Time             `json:"promoting_at"`
-	SwitchedAt  *time.Time             `json:"switched_at"`
-	FinishedAt  *time.Time             `json:"finished_at"`
-	Epoch       uint64                 `json:"epoch"`
-	Results     client.FailoverResults `json:"results"`
-	Members     []failoverMember       `json:"members"`
-	Index       uint64                 `json:"index"`
-
-	Attempts []failoverAttempt `json:"attempts"` // the last ones
-	Unknown  bool              `json:"unknown"`  // some attempt may have promoted the target
-
-	Expired bool `json:"expired,omitempty"` // it was aborted because its request was committed late
-
-	Completes bool `json:"completes,omitempty"`
-
-	Contact  client.Contact           `json:"last_contact,omitzero"` // absent if no member knew one
-	Recovery *client.FailoverRecovery `json:"recovery,omitempty"`
-
-	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
-	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
-	ClosedSnapshotCount  uint64   `json:"closed_snapshot_count,omitempty"`
-	ClosedSnapshots      []string `json:"closed_snapshots,omitempty"`
-
-	Returned []client.ReturnedInstance `json:"returned,omitempty"`
-
-	DamageRisk client.DamageRisk `json:"damage_risk,omitzero"`
-
-	Unverified []client.UnverifiedVolume `json:"unverified_volumes,omitempty"` // lists and events leave them out
-
-	AttachedClients uint64 `json:"attached_clients,omitempty"`
-
-	Blocked client.BlockedVolumes `json:"blocked,omitzero"`
-
-	Returning client.Returning `json:"returning,omitzero"` // lists and events leave it out
-
-	// Record is the frozen part of a failover that has ended, see [Record]. Lists and events
-	// leave it out.
-	Record json.RawMessage `json:"record,omitempty"`
-
-	// Now is how an unfinished failover stands. Lists and events leave it out, because it
-	// changes all the time.
-	Now *client.Moment `json:"now,omitempty"`
-
-	Run  string       `json:"run,omitempty"`
-	Runs []client.Run `json:"runs,omitempty"` // lists and events leave them out
-}
-
-func (t viewContext) failover(f *fsm.Failover) failoverView {
+func (t viewContext) failover(f *fsm.Failover) client.Failover {
 	naming := web.NamingOf(t.State, f.Cluster)
-	v := failoverView{
-		ID: f.ID, Cluster: f.Cluster, Group: f.Group, Target: f.Target, From: f.From, Mode: f.Mode, Phase: f.Phase, Attempt: f.Attempt,
+	v := client.Failover{
+		ID: f.ID, Cluster: f.Cluster, Group: f.Group, Target: f.Target, From: f.From, Mode: string(f.Mode), Phase: string(f.Phase), Attempt: f.Attempt,
 		Executor: f.Executor, Reason: f.Reason, RequestedBy: f.RequestedBy, Error: explain.NamedRefusal(f.Error, naming),
-		RequestedAt: timeOf(f.RequestedAt), PromotingAt: timeOf(f.PromotingAt), SwitchedAt: timeOf(f.SwitchedAt), FinishedAt: timeOf(f.FinishedAt), Epoch: f.Epoch,
-		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []failoverMember{}, Index: f.Index,
-		Attempts: []failoverAttempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
+		RequestedAt: f.RequestedAt.Time(), PromotingAt: f.PromotingAt.Time(), SwitchedAt: f.SwitchedAt.Time(), FinishedAt: f.FinishedAt.Time(), Epoch: f.Epoch,
+		Results: client.FailoverResults{Staged: f.Results, Failed: f.FailedCount, Volumes: []client.FailedVolume{}, Unreplicated: f.Unreplicated}, Members: []client.FailoverMember{}, Index: f.Index,
+		Attempts: []client.Attempt{}, Unknown: f.Unknown, Expired: f.Error != nil && f.Error.Reason == fsm.RequestExpired,
 		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Completes: f.Completes, AttachedClients: f.AttachedClients,
 		ChangedSnapshotCount: f.ChangedSnapshotCount, ChangedSnapshots: f.ChangedSnapshots, DamageRisk: damageRiskOf(f.DamageRisk),
 		ClosedSnapshotCount: f.ClosedSnapshotCount, ClosedSnapshots: f.ClosedSnapshots,
@@ -136,9 +40,9 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 	}
 
 	for _, a := range f.Attempts {
-		v.Attempts = append(v.Attempts, failoverAttempt{
-			Number: a.Number, Executor: a.Executor, AssignedAt: timeOf(a.AssignedAt), ClaimedAt: timeOf(a.ClaimedAt),
-			ClaimIndex: a.ClaimIndex, EndedAt: timeOf(a.EndedAt), End: a.End, Error: explain.NamedRefusal(a.Error, naming),
+		v.Attempts = append(v.Attempts, client.Attempt{
+			Number: a.Number, Executor: a.Executor, AssignedAt: a.AssignedAt.Time(), ClaimedAt: a.ClaimedAt.Time(),
+			ClaimIndex: a.ClaimIndex, EndedAt: a.EndedAt.Time(), End: string(a.End), Error: explain.NamedRefusal(a.Error, naming),
 		})
 	}
 	for _, m := range f.Members {
@@ -148,22 +52,22 @@ func (t viewContext) failover(f *fsm.Failover) failoverView {
 	return v
 }
 
-func (t viewContext) follower(m *fsm.Member, naming client.Naming) failoverMember {
+func (t viewContext) follower(m *fsm.Member, naming client.Naming) client.FailoverMember {
 	svc, _ := t.Service(m.Host)
-	v := failoverMember{
-		Host: m.Host, State: m.State, Error: explain.NamedRefusal(m.Error, naming), At: timeOf(m.At), Up: t.isUp(m.Host),
-		Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID, Reports: []memberReport{},
+	v := client.FailoverMember{
+		Host: m.Host, State: string(m.State), Error: explain.NamedRefusal(m.Error, naming), At: m.At.Time(), Up: t.isUp(m.Host),
+		Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID, Reports: []client.MemberReport{},
 	}
 	for _, r := range m.Reports {
-		v.Reports = append(v.Reports, memberReport{State: r.State, At: timeOf(r.At), Error: explain.NamedRefusal(r.Error, naming)})
+		v.Reports = append(v.Reports, client.MemberReport{State: string(r.State), At: r.At.Time(), Error: explain.NamedRefusal(r.Error, naming)})
 	}
 	return v
 }
 
-// moment returns the current progress of an unfinished failover, or nil after its end.
-func (t viewContext) moment(f *fsm.Failover) *client.Moment {
+// moment returns the current progress of an unfinished failover, or zero after its end.
+func (t viewContext) moment(f *fsm.Failover) client.Moment {
 	if f.Phase.Terminal() {
-		return nil
+		return client.Moment{}
 	}
 	now := client.Moment{At: t.now, WaitsFor: []client.Awaited{}}
 	for svc := range t.Members(f.Cluster) {
@@ -171,12 +75,12 @@ func (t viewContext) moment(f *fsm.Failover) *client.Moment {
 			now.WaitsFor = append(now.WaitsFor, client.Awaited{Host: svc.Host, GivenUpIn: left.Round(time.Millisecond).String()})
 		}
 	}
-	return &now
+	return now
 }
 
 // withRecord returns the view of one failover: with its record if it has ended, and
 // otherwise with how it stands now.
-func (t viewContext) withRecord(f *fsm.Failover) (v failoverView, err error) {
+func (t viewContext) withRecord(f *fsm.Failover) (v client.Failover, err error) {
 	v = t.failover(f)
 	v.Now = t.moment(f)
 	v.Returning = returningAfter(t.State, f)
@@ -207,7 +111,7 @@ func Recorded(record []byte) ([]byte, error) {
 	if err := json.Unmarshal(record, &f); err != nil {
 		return nil, fmt.Errorf("record of a failover: %w", err)
 	}
-	return json.Marshal(viewContext{State: fsm.NewState()}.failover(&f))
+	return json.Marshal(wholeAnswer{viewContext{State: fsm.NewState()}.failover(&f)})
 }
 
 // Failover returns a failover of a state as GET /v1/failovers/{id} shows it, without a
@@ -221,5 +125,5 @@ func Failover(state *fsm.State, id string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(v)
+	return json.Marshal(wholeAnswer{v})
 }

@@ -11,9 +11,7 @@ import (
 
 // rescueMany answers POST /v1/clusters/{name}/sites/{site}/rescues.
 func (h *Handlers) rescueMany(x *web.Exchange) error {
-	var asked struct {
-		References []string `json:"references"`
-	}
+	var asked client.RescueBatch
 	if err := x.Decode(h.schemas, "lost_writes_rescues", &asked); err != nil {
 		return err
 	}
@@ -35,7 +33,7 @@ func (h *Handlers) rescueMany(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return x.JSON(http.StatusAccepted, map[string]any{"outcomes": outcomes})
+	return x.JSON(http.StatusAccepted, client.RescueOutcomeList{Outcomes: outcomes})
 }
 
 // rescueEach ends early only if the log takes no command. Any other refusal concerns one copy.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -12,10 +13,7 @@ import (
 // takeBackupPart answers POST /v1/restores/{id}/parts. Only the restore itself needs a
 // record, because a part changes nothing that anybody sees.
 func (h *Handlers) takeBackupPart(x *web.Exchange) error {
-	var asked struct {
-		Offset uint64 `json:"offset"`
-		Part   string `json:"part"`
-	}
+	var asked client.RestorePart
 	if err := x.Decode(h.schemas, "restore_part", &asked); err != nil {
 		return err
 	}
@@ -34,11 +32,7 @@ func (h *Handlers) takeBackupPart(x *web.Exchange) error {
 
 // restoreBackup answers POST /v1/restores/{id}.
 func (h *Handlers) restoreBackup(x *web.Exchange) error {
-	var asked struct {
-		Confirm string `json:"confirm"`
-		Size    uint64 `json:"size"`
-		Reason  string `json:"reason"`
-	}
+	var asked client.StateRestore
 	if err := x.Decode(h.schemas, "restore", &asked); err != nil {
 		return err
 	}

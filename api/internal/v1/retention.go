@@ -137,7 +137,7 @@ func listDelayedChanges(x *web.Exchange) (any, error) {
 		})
 	}
 	slices.SortStableFunc(views, func(a, b client.DelayedChange) int { return a.DueAt.Compare(b.DueAt) })
-	return map[string]any{"changes": views}, nil
+	return client.DelayedChangeList{Changes: views}, nil
 }
 
 // describeChange adds the names of volumes and types to the description of a change.

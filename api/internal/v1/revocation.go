@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
@@ -11,9 +12,7 @@ import (
 
 // revokePeer answers POST /v1/peers/{id}/revoke.
 func (h *Handlers) revokePeer(x *web.Exchange) error {
-	var asked struct {
-		Key string `json:"key"`
-	}
+	var asked client.PeerRevocation
 	if err := x.Decode(h.schemas, "peer_revoke", &asked); err != nil {
 		return err
 	}

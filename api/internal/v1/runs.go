@@ -42,7 +42,7 @@ func listRuns(x *web.Exchange) error {
 			views = append(views, runView(x.State, &r))
 		}
 	}
-	return x.JSON(http.StatusOK, map[string]any{"runs": views})
+	return x.JSON(http.StatusOK, client.RunList{Runs: views})
 }
 
 // showRun answers GET /v1/runs/{id}, and waits as showFailover does.

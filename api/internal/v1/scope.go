@@ -42,7 +42,7 @@ func scoped(routes []web.Route) []web.Route {
 			continue
 		}
 		routes[i].Handle = func(x *web.Exchange) error {
-			x.Restrict = func(body any) any { return scopeOf(x).restrict(body) } //mutant:reports-of-other-projects
+			x.Restrict = func(body any) any { return wholeAnswer{scopeOf(x).restrict(body)} } //mutant:reports-of-other-projects
 			return rt.Handle(x)
 		}
 	}

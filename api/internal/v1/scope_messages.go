@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
-	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -49,8 +48,8 @@ func isOperatorInput(name string) bool {
 func publicMessages() map[reflect.Type][]string {
 	return map[reflect.Type][]string{
 		// Nodes.
-		reflect.TypeFor[map[string]any]():        {"not_ready", "not_started", "version", "unreplicated_default_type"},
-		reflect.TypeFor[web.Disk]():              {"dir"},
+		reflect.TypeFor[client.Status]():         {"not_ready", "not_started", "version", "unreplicated_default_type"},
+		reflect.TypeFor[client.Disk]():           {"dir"},
 		reflect.TypeFor[client.Peer]():           {"error", "no_vote", "version"},
 		reflect.TypeFor[client.Upkeep]():         {"lost_entries"},
 		reflect.TypeFor[client.Backups]():        {"directory", "error"},
@@ -59,14 +58,14 @@ func publicMessages() map[reflect.Type][]string {
 		reflect.TypeFor[client.Catalog]():        {"error"},
 		reflect.TypeFor[client.VolumeEndpoint](): {"error"},
 		reflect.TypeFor[client.Guard]():          {"problem"},
-		reflect.TypeFor[NodeFormat]():            {"problem", "version"},
+		reflect.TypeFor[client.NodeFormat]():     {"problem", "version"},
 
 		// Clusters and their sites.
-		reflect.TypeFor[clusterView]():             {"error", "shown", "missing_steps"},
-		reflect.TypeFor[memberView]():              {"error"},
-		reflect.TypeFor[reportedSite]():            {"error"},
-		reflect.TypeFor[siteView]():                {"identity"},
-		reflect.TypeFor[oldSiteView]():             {"message", "note"},
+		reflect.TypeFor[client.Cluster]():          {"error", "shown", "missing_steps"},
+		reflect.TypeFor[client.ClusterMember]():    {"error"},
+		reflect.TypeFor[client.Report]():           {"error"},
+		reflect.TypeFor[client.StorageSite]():      {"identity"},
+		reflect.TypeFor[client.OldSite]():          {"message", "note"},
 		reflect.TypeFor[client.Aside]():            {"where", "message"},
 		reflect.TypeFor[client.Replication]():      {"error"},
 		reflect.TypeFor[client.GroupReplication](): {"error"},
@@ -81,13 +80,13 @@ func publicMessages() map[reflect.Type][]string {
 		reflect.TypeFor[client.DiskPlan]():         {"problem"},
 
 		// Failovers and auto-failover policies.
-		reflect.TypeFor[failoverAttempt]():    {"error"},
-		reflect.TypeFor[failoverMember]():     {"error"},
-		reflect.TypeFor[memberReport]():       {"error"},
-		reflect.TypeFor[checkView]():          {"value", "threshold"},
-		reflect.TypeFor[client.AutoPolicy]():  {"command"},
-		reflect.TypeFor[client.AutoVerdict](): {"why"},
-		reflect.TypeFor[client.AutoCheck]():   {"message"},
+		reflect.TypeFor[client.Attempt]():        {"error"},
+		reflect.TypeFor[client.FailoverMember](): {"error"},
+		reflect.TypeFor[client.MemberReport]():   {"error"},
+		reflect.TypeFor[client.Check]():          {"value", "threshold"},
+		reflect.TypeFor[client.AutoPolicy]():     {"command"},
+		reflect.TypeFor[client.AutoVerdict]():    {"why"},
+		reflect.TypeFor[client.AutoCheck]():      {"message"},
 
 		// The protection reports, which are built for the caller.
 		reflect.TypeFor[client.Protection]():  {"warnings"},
@@ -103,7 +102,7 @@ func (s *scope) rebuildMessages(row any) {
 	case *client.Run:
 		v.Causes = nil // each may describe instances of several projects
 		s.rebuildRun(v)
-	case *failoverView:
+	case *client.Failover:
 		if f, ok := findFailover(s.state, v.ID); ok && v.Error != "" {
 			run, _ := s.state.RunOnRecord(v.ID)
 			v.Error = explain.NamedRefusal(s.redact(f.Error, f.Cluster, &run), v.Naming)

@@ -115,12 +115,12 @@ func (h *Handlers) patienceBeforeKnown() time.Duration {
 
 // question reads the query of planServers. The failover need not be possible now.
 func question(x *web.Exchange) (instances.Question, error) {
-	asked := failoverRequest{Cluster: x.Query.Get("cluster"), Target: x.Query.Get("backend_id"), Mode: fsm.Mode(x.Query.Get("mode"))}
+	asked := failoverRequest{Cluster: x.Query.Get("cluster"), BackendID: x.Query.Get("backend_id"), Mode: x.Query.Get("mode")}
 	off, errOff := x.Flag("hosts_off")
 	removed, errRemoved := x.Flag("old_disks_removed")
 	o := fsm.RunOptions{LostHosts: x.Query["lost_hosts"], Leave: x.Query["leave"], HostsOff: off, OldDisksRemoved: removed}
 	q := following(asked.Cluster, o)
-	if err := cmp.Or(errOff, errRemoved, knownCluster(x, q.Cluster)); err != nil || (asked.Target == "" && asked.Mode == "") {
+	if err := cmp.Or(errOff, errRemoved, knownCluster(x, q.Cluster)); err != nil || (asked.BackendID == "" && asked.Mode == "") {
 		return q, err
 	}
 
@@ -166,7 +166,7 @@ func (h *Handlers) vetoServers(x *web.Exchange, r preflight.Request) error {
 	if !h.novaDecides(r) {
 		return nil
 	}
-	if c, _ := h.checkServers(x, r); c.Result == preflight.Failed {
+	if c, _ := h.checkServers(x, r); c.Result == client.CheckFailed {
 		return &web.Fault{
 			Code: fsm.ErrConflict, Field: "servers", Value: "true",
 			Message: fmt.Sprintf("planned failover of %q refused, nothing was stopped: %s", r.Cluster, c.Message),
@@ -176,17 +176,18 @@ func (h *Handlers) vetoServers(x *web.Exchange, r preflight.Request) error {
 }
 
 // checkServers returns the check of a request's servers, and their plan if Nova has answered.
-func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView, *client.ServerPlan) {
+func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (client.Check, *client.ServerPlan) {
 	// A problem is only a warning, unless Nova's answer can refuse the request.
-	c := checkView{Name: "servers", Result: preflight.Warning, Value: "unknown", Threshold: "all can be recovered", MeasuredAt: new(time.Now())}
+	c := client.Check{Name: "servers", Result: client.CheckWarning, Value: "unknown", Threshold: "all can be recovered", MeasuredAt: time.Now()}
 	q, limit := questionOf(r, *r.Run), novaGlance
 	if h.novaDecides(r) {
-		c.Result, limit = preflight.Failed, min(novaPatience, h.Timeout*2/3) // the commit needs the rest
+		c.Result = client.CheckFailed
+		limit = min(novaPatience, h.Timeout*2/3) // the commit needs the rest
 	}
 
 	p, err := h.look(x, q, limit)
 	if errors.Is(err, instances.ErrSlow) { // a large cloud; the run stops no server before its own list
-		c.Result = preflight.Warning
+		c.Result = client.CheckWarning
 	}
 	if err != nil {
 		c.Message = err.Error()
@@ -202,9 +203,11 @@ func (h *Handlers) checkServers(x *web.Exchange, r preflight.Request) (checkView
 	case withoutConsent != nil && !r.Attached:
 		c.Message = explain.Error(withoutConsent)
 	case len(caveats) > 0:
-		c.Result, c.Message = preflight.Warning, c.Value+"; "+strings.Join(caveats, "; ")
+		c.Result = client.CheckWarning
+		c.Message = c.Value + "; " + strings.Join(caveats, "; ")
 	default:
-		c.Result, c.Message = preflight.Passed, c.Value
+		c.Result = client.CheckOK
+		c.Message = c.Value
 	}
 	return c, shown
 }

@@ -14,21 +14,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// siteView is a site of a cluster as its storage last described itself.
-type siteView struct {
-	BackendID string     `json:"backend_id"`
-	Identity  string     `json:"identity"`
-	InUse     bool       `json:"in_use"`
-	Epoch     uint64     `json:"epoch"` // with Claim: the highest fencing token that the site had seen at SeenAt
-	Claim     uint64     `json:"claim"`
-	Volumes   uint64     `json:"volumes"` // at SeenAt
-	SeenAt    *time.Time `json:"seen_at"` // time of the last report by a member
-	SeenBy    string     `json:"seen_by"`
-	BoundBy   string     `json:"bound_by"`
-
-	Aside client.Aside `json:"set_aside,omitzero"` // data that only this site had when it began to follow again
-}
-
 // asideOf returns what a site has set aside, and what to do about it.
 func asideOf(s fsm.Site, naming client.Naming) client.Aside {
 	is := s.Seen.Aside
@@ -50,17 +35,17 @@ func asideOf(s fsm.Site, naming client.Naming) client.Aside {
 // sitesOf returns the sites of a cluster. Members report a site when they open a driver,
 // not at each switch, so the committed state decides which one is in use. The exception
 // is a storage ahead of the log: its own claim counts until an operator decides.
-func sitesOf(state *fsm.State, cl *fsm.Cluster) []siteView {
-	all := []siteView{}
+func sitesOf(state *fsm.State, cl *fsm.Cluster) []client.StorageSite {
+	all := []client.StorageSite{}
 	_, ahead := state.Ahead(cl.Name)
 	for s := range state.Sites(cl.Name) {
 		inUse := s.BackendID == cl.ActiveBackendID //mutant:site-in-use-of-long-ago
 		if ahead {
 			inUse = s.Seen.InUse
 		}
-		all = append(all, siteView{
+		all = append(all, client.StorageSite{
 			BackendID: s.BackendID, Identity: s.Identity, Epoch: s.Seen.Epoch, Claim: s.Seen.Claim,
-			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: timeOf(s.SeenAt), SeenBy: s.Reporter, BoundBy: s.BoundBy,
+			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: s.SeenAt.Time(), SeenBy: s.Reporter, BoundBy: s.BoundBy,
 			Aside: asideOf(s, web.NamingOf(state, cl.Name)),
 		})
 	}

@@ -27,7 +27,7 @@ func (h *Handlers) listUnverified(x *web.Exchange) error {
 	}
 
 	rows, next := unverifiedVolumes(x.State, &f, x.Sees, x.Query.Get("marker"), min(limit, web.MaxLimit))
-	return x.JSON(http.StatusOK, map[string]any{"volumes": rows, "next": next})
+	return x.JSON(http.StatusOK, client.UnverifiedVolumePage{Volumes: rows, Next: next})
 }
 
 // unverifiedVolumes returns up to limit of the volumes that a failover has promoted with unverified changes.

@@ -4,15 +4,14 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // setVolumeKey answers PUT /v1/volumes/{id}/key.
 func (h *Handlers) setVolumeKey(x *web.Exchange) error {
-	var asked struct {
-		KeyID string `json:"encryption_key_id"`
-	}
+	var asked client.VolumeKey
 	if err := x.Decode(h.schemas, "volume_key", &asked); err != nil {
 		return err
 	}

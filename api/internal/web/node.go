@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
@@ -58,27 +59,10 @@ type Status struct {
 	CommitIndex  uint64
 	Ready        bool      // the node has caught up and its drivers know the committed sites
 	LastContact  time.Time // last message from the leader, or now on the leader itself; zero if unknown
-	Disk         Disk
-	Refused      []RefusedPeer
+	Disk         client.Disk
+	Refused      []client.RefusedPeer
 	Tolerance    int    // how many more voters the deployment may lose; -1 if it has no majority
 	Expelled     bool   // the other nodes reject this one, which will stop soon
 	NotStarted   string // why the deployment has not started; empty once it has
 	AwaitedNodes int    // how many more nodes with bootstrap_expect must start before the deployment does
-}
-
-// RefusedPeer is a node whose Raft messages this node rejected. It posed as another
-// node, is not a voter or sent an impossible term.
-type RefusedPeer struct {
-	Node   string    `json:"node"`
-	Reason string    `json:"reason"` // of the latest rejection
-	Count  uint64    `json:"count"`
-	At     time.Time `json:"at"` // of the latest rejection
-}
-
-// Disk is the condition of the disk that holds the data directory.
-type Disk struct {
-	Dir          string    `json:"dir"`
-	StalledSince time.Time `json:"stalled_since,omitzero"` // start of the current stall; zero if the disk responds
-	FreeBytes    uint64    `json:"free_bytes"`
-	ReserveBytes uint64    `json:"reserve_bytes"` // below this much free space the node rejects new data
 }

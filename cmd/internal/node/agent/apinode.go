@@ -128,7 +128,7 @@ func (n *apiNode) Upgrade(context.Context) (api.Upgrade, error) {
 	u, err := n.Process.Upgrade()
 	nodes := make([]api.NodeFormat, len(u.Nodes))
 	for i, node := range u.Nodes {
-		nodes[i] = api.NodeFormat(node)
+		nodes[i] = api.NodeFormat{ID: node.ID, Version: node.Release, Format: node.Format, Alive: node.Alive, Problem: node.Problem}
 	}
 	return api.Upgrade{Finalized: u.Finalized, Next: u.Next, Due: u.Due, Nodes: nodes}, err
 }

@@ -43,7 +43,7 @@
 - name: reports-of-other-projects
   guarantee: trust
   rule: no report names a record of a project that its caller may not see
-  new: 'x.Restrict = nil'
+  new: 'x.Restrict = func(body any) any { return wholeAnswer{body} }'
   tests: [./api NoPageOrReportShowsAnotherProject]
 
 - name: messages-of-other-projects
