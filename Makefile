@@ -72,6 +72,7 @@ PROTO    := driverhost/process/driverpb/driver.proto
 .PHONY: generate
 generate: ## Generated code, and the references of commands, configuration, metrics and states
 	$(PROTOGEN) $(PROTO) driverhost/python/lockstep_driver
+	go run ./scripts/dev/schemagen
 	go run ./cmd/internal/cli/manual -references
 
 #step 300 demo; all: demo

@@ -9,6 +9,8 @@ import (
 )
 
 // Attachment says which server has a connection to a volume, and where that leads.
+//
+//openapi:name attachment_site
 type Attachment struct {
 	Naming
 
@@ -25,8 +27,8 @@ type Attachment struct {
 
 	// Connection is how to reach the volume now, in Cinder's form. It may hold secrets. Only
 	// [Client.Connection] sets it.
-	Connection json.RawMessage `json:"connection_info,omitempty"`
-	Error      string          `json:"error,omitempty"` // why the command line has no Connection
+	Connection json.RawMessage `json:"connection_info,omitempty" schema:"-"`
+	Error      string          `json:"error,omitempty" schema:"-"` // why the command line has no Connection
 }
 
 // AttachmentPage is a page of attachments, newest first.

@@ -7,25 +7,27 @@ import (
 )
 
 // AutoTerms is what an operator asks of a policy for automatic failovers.
+//
+//openapi:request auto_set
 type AutoTerms struct {
-	Clusters []string `json:"clusters"` // in the order in which they fail over
-	Target   string   `json:"target"`
-	Mode     string   `json:"mode,omitempty"`  // off, advise or on; default: off
-	After    string   `json:"after,omitempty"` // how long the site must be silent; default: 1m
+	Clusters []string `json:"clusters" request:"required,minItems=1,maxItems=256"` // in the order in which they fail over
+	Target   string   `json:"target" request:"required"`
+	Mode     string   `json:"mode,omitempty" schema:"required" enum:"off,advise,on"` // default: off
+	After    string   `json:"after,omitempty" schema:"required"`                     // how long the site must be silent; default: 1m
 	Servers  bool     `json:"servers"`
 	Enable   bool     `json:"enable"`
 
 	// A request that leaves these two empty keeps their values.
-	Site     string `json:"site,omitempty"`     // the physical site to fence; default: inferred from the nodes
-	Tolerate string `json:"tolerate,omitempty"` // late or faulty replicas per cluster, as in 3 or 5%; default: 5%
+	Site     string `json:"site,omitempty"`                       // the physical site to fence; default: inferred from the nodes, and empty if that is ambiguous
+	Tolerate string `json:"tolerate,omitempty" schema:"required"` // late or faulty replicas per cluster, as in 3 or 5%; default: 5%
 
 	// AcceptDowntime consents to a fence that stops clusters and instances which the policy does not
 	// recover. Only requests have it.
-	AcceptDowntime bool `json:"accept_downtime,omitempty"`
+	AcceptDowntime bool `json:"accept_downtime,omitempty" schema:"-"`
 
 	// AcceptNoDrill gives or withdraws the consent to fail over clusters whose driver cannot run
 	// drills. Nil keeps the earlier answer. Only requests have it.
-	AcceptNoDrill *bool `json:"accept_no_drill,omitempty"`
+	AcceptNoDrill *bool `json:"accept_no_drill,omitempty" schema:"-"`
 }
 
 // AutoPolicy is such a policy, with the leader's last verdict.
@@ -37,10 +39,10 @@ type AutoPolicy struct {
 	Name        string        `json:"name"`
 	ChangedBy   string        `json:"changed_by"`
 	PausedUntil time.Time     `json:"paused_until,omitzero"`
-	Run         string        `json:"run,omitempty"`     // the last one that it has opened
-	Command     string        `json:"command"`           // does its failover by hand
-	Fence       string        `json:"fence,omitempty"`   // while that run waits for an operator: [FenceFailed] or [FenceInDoubt]
-	History     []AutoVerdict `json:"history,omitempty"` // about a silent site, the newest first
+	Run         string        `json:"run,omitempty"`                       // the last one that it has opened
+	Command     string        `json:"command"`                             // does its failover by hand
+	Fence       string        `json:"fence,omitempty" schema:"auto_fence"` // while that run waits for an operator: [FenceFailed] or [FenceInDoubt]
+	History     []AutoVerdict `json:"history,omitempty"`                   // about a silent site, the newest first
 
 	AcceptedClusters  []string `json:"accepted_clusters,omitempty"`  // its fence may stop their instances
 	UndrilledClusters []string `json:"undrilled_clusters,omitempty"` // they fail over without a drill, by consent
@@ -51,7 +53,7 @@ type AutoPolicy struct {
 	WaitsFor string `json:"waits_for,omitempty"` // the step that its run retries, and the fault
 
 	// TimeoutIn is the rest of the detection timeout in the state waiting. The policy does not act earlier.
-	TimeoutIn string `json:"timeout_in,omitempty"`
+	TimeoutIn string `json:"timeout_in,omitempty" schema:"duration"`
 
 	// Failover is set from the policy's failover until it is armed again. Of several, it is the one with the greatest loss.
 	Failover *FailoverSummary `json:"failover,omitempty"`
@@ -59,7 +61,7 @@ type AutoPolicy struct {
 
 // AutoVerdict is what the leader has found. It is recorded when the result of a check changes.
 type AutoVerdict struct {
-	State    string      `json:"state"`         // off, unknown, ready, unready, paused, disarmed, waiting, refused, due or acting
+	State    string      `json:"state" enum:"off,unknown,ready,unready,paused,disarmed,waiting,refused,due,acting"`
 	Why      string      `json:"why,omitempty"` // for unready, disarmed and refused
 	JudgedAt time.Time   `json:"judged_at,omitzero"`
 	Checks   []AutoCheck `json:"checks,omitempty"`
@@ -79,6 +81,8 @@ type AutoCheck struct {
 const AutoUnknown = "unknown"
 
 // Why the fence of a policy needs an operator.
+//
+//openapi:enum auto_fence
 const (
 	FenceFailed  = "failed"   // and the site is still silent
 	FenceInDoubt = "in_doubt" // the site does not count as silent any more
@@ -106,8 +110,10 @@ func (c *Client) RemoveAuto(ctx context.Context, name string) error {
 }
 
 // AutoPause keeps a policy from acting for a while.
+//
+//openapi:request auto_pause
 type AutoPause struct {
-	Duration string `json:"duration"` // such as 2h
+	Duration string `json:"duration" request:"required"` // such as 2h
 }
 
 // PauseAuto keeps a policy from acting for a duration, such as 2h. It is refused if the policy has acted already.

@@ -8,9 +8,9 @@ import (
 // AutopilotRules are the rules by which the leader changes the votes and the members of the
 // deployment by itself.
 type AutopilotRules struct {
-	Voters            int    `json:"voters"`              // at most
-	ReplaceVoterAfter string `json:"replace_voter_after"` // silence after which a spare takes a vote
-	RemoveNodeAfter   string `json:"remove_node_after"`   // silence after which a node without a vote is removed; 0s: never
+	Voters            int    `json:"voters"`                                // how many nodes vote at most
+	ReplaceVoterAfter string `json:"replace_voter_after" schema:"duration"` // a voter's silence after which a spare takes its vote
+	RemoveNodeAfter   string `json:"remove_node_after" schema:"duration"`   // silence after which a node without a vote is removed; 0s: never
 }
 
 // Autopilot holds the rules in force, and where they come from.
@@ -23,12 +23,14 @@ type Autopilot struct {
 }
 
 // AutopilotChange sets and unsets rules for all nodes. Rules that it does not name stay.
+//
+//openapi:request autopilot_set
 type AutopilotChange struct {
-	Voters            *int     `json:"voters,omitempty"`              // 1 to 7
-	ReplaceVoterAfter string   `json:"replace_voter_after,omitempty"` // 1s to 24h
-	RemoveNodeAfter   string   `json:"remove_node_after,omitempty"`   // 0s: never; or 1h to 8760h
-	Unset             []string `json:"unset,omitempty"`               // names of rules that the configuration gives again
-	Reason            string   `json:"reason,omitempty"`              // for the audit records
+	Voters            *int     `json:"voters,omitempty"`                                    // 1 to 7
+	ReplaceVoterAfter string   `json:"replace_voter_after,omitempty" request:"minLength=1"` // 1s to 24h
+	RemoveNodeAfter   string   `json:"remove_node_after,omitempty" request:"minLength=1"`   // 0s: never; or 1h to 8760h
+	Unset             []string `json:"unset,omitempty" request:"maxItems=3"`                // names of rules that the configuration gives again
+	Reason            string   `json:"reason,omitempty"`                                    // for the audit records
 }
 
 // Autopilot returns the rules by which the leader changes the votes and members.

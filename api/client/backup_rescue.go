@@ -7,6 +7,8 @@ import (
 )
 
 // The scopes of a [BackupRescue].
+//
+//openapi:enum rescue_scope
 const (
 	RescueStranded = "stranded" // the volumes that a failover has left behind, or torn in a restore
 	RescueAll      = "all"      // every volume of the cluster
@@ -16,9 +18,11 @@ const (
 const BackupCheckTime = time.Minute
 
 // BackupRescue says which volumes a rescue restores from their backups, and where.
+//
+//openapi:request fallback_rescue
 type BackupRescue struct {
-	Scope    string `json:"scope,omitempty"` // default: [RescueStranded]
-	VolumeID string `json:"volume_id"`
+	Scope    string `json:"scope,omitempty" schema:"rescue_scope"` // default: [RescueStranded]
+	VolumeID string `json:"volume_id" request:"required,minLength=1"`
 	BackupID string `json:"backup_id,omitempty"`   // default: the newest restorable one
 	Into     string `json:"into,omitempty"`        // the cluster of the new volume; default: the same
 	Type     string `json:"volume_type,omitempty"` // of the new volume; default: that of the original
@@ -46,7 +50,7 @@ func (c *Client) PlanBackupRescue(ctx context.Context, cluster string, r BackupR
 
 // NewVolume names the volume that a request has begun to create.
 type NewVolume struct {
-	VolumeID string `json:"volume_id"`
+	VolumeID string `json:"volume_id" schema:"uuid"`
 }
 
 // StartBackupRescue starts to restore one volume for its owner, and returns the id of the new volume.
@@ -58,8 +62,10 @@ func (c *Client) StartBackupRescue(ctx context.Context, cluster string, r Backup
 }
 
 // VolumeKey names the key of an encrypted volume.
+//
+//openapi:request volume_key
 type VolumeKey struct {
-	KeyID string `json:"encryption_key_id"` // in Barbican
+	KeyID string `json:"encryption_key_id" request:"required,pattern=^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$,unbounded"` // in Barbican
 }
 
 // SetVolumeKey corrects the id of an encrypted volume's key in Barbican. It changes no data.

@@ -7,22 +7,26 @@ import (
 
 // BackupScheduleSettings selects volumes, and says how often they are backed up. A volume must match
 // each of VolumeID, ProjectID and VolumeType that is set.
+//
+//openapi:request backup_schedule
 type BackupScheduleSettings struct {
 	VolumeID   string `json:"volume_id,omitempty"`
 	ProjectID  string `json:"project_id,omitempty"`
 	VolumeType string `json:"volume_type,omitempty"`
 
-	Every     string `json:"every"`      // a duration, such as 24h
-	At        string `json:"at"`         // a time in UTC at which a period begins, such as 02:00
-	Keep      int    `json:"keep"`       // restorable backups of each volume
-	FullEvery int    `json:"full_every"` // the length of a chain
+	Every     string `json:"every" schema:"duration" request:"required,maxLength=64"` // a duration, such as 24h
+	At        string `json:"at" request:"maxLength=64"`                               // a time in UTC at which a period begins, such as 02:00
+	Keep      int    `json:"keep" request:"required,minimum=1,maximum=1000"`          // restorable backups of each volume
+	FullEvery int    `json:"full_every" request:"required,minimum=1,maximum=1000"`    // the length of a chain
 
 	// ExpireOrphaned says whether the backups of a deleted or transferred volume expire after Keep periods.
 	// Nil keeps the setting. A new schedule then has it, unless backups with its name exist.
-	ExpireOrphaned *bool `json:"expire_orphaned,omitempty"`
+	ExpireOrphaned *bool `json:"expire_orphaned,omitempty" schema:"required"`
 }
 
 // BackupSchedule is a schedule with its health.
+//
+//openapi:name backup_schedule_health
 type BackupSchedule struct {
 	BackupScheduleSettings
 
@@ -38,8 +42,8 @@ type BackupSchedule struct {
 	Orphaned    int `json:"orphaned"`     // backups whose project no longer has the volume
 	Undeletable int `json:"undeletable"`  // backups whose deletion has failed
 
-	OnSiteExample      string `json:"on_site_example,omitempty"` // the id of one such volume
-	UnscheduledExample string `json:"unscheduled_example,omitempty"`
+	OnSiteExample      string `json:"on_site_example,omitempty"`     // the id of one such volume
+	UnscheduledExample string `json:"unscheduled_example,omitempty"` // one of those volumes
 
 	// Followed counts the volumes that it backs up only since a transfer, retype or rescue.
 	Followed        int    `json:"followed"`

@@ -90,14 +90,14 @@ type BackupChain struct {
 	SameSite bool   `json:"same_site,omitempty"` // the volume is at the store's site
 }
 
-// BackupDetail has what Cinder's answer about a backup omits.
-type BackupDetail struct {
+// BackupChainDetail has what Cinder's answer about a backup omits.
+type BackupChainDetail struct {
 	Chain BackupChain `json:"chain"`
 }
 
 // BackupChain returns the chain of a backup of any project.
 func (c *Client) BackupChain(ctx context.Context, id string) (BackupChain, error) {
-	detail, err := ask[BackupDetail](ctx, c, request{method: http.MethodGet, path: "/v1/volume-backups/" + segment(id)})
+	detail, err := ask[BackupChainDetail](ctx, c, request{method: http.MethodGet, path: "/v1/volume-backups/" + segment(id)})
 	return detail.Chain, err
 }
 
@@ -109,8 +109,8 @@ func (c *Client) ForgetVolumeBackup(ctx context.Context, id string) error {
 // Job is work on a backup, an image or a migration that has not ended.
 type Job struct {
 	ID        string    `json:"id"`
-	Kind      string    `json:"kind"`  // backup, restore, import or delete; download, upload or format; migrate or clean-up
-	State     string    `json:"state"` // waiting, running or ending
+	Kind      string    `json:"kind" enum:"backup,restore,import,delete,download,upload,format,migrate,clean-up"`
+	State     string    `json:"state" enum:"waiting,running,ending"`
 	BackupID  string    `json:"backup_id"`
 	VolumeID  string    `json:"volume_id"`
 	ImageID   string    `json:"image_id"`
@@ -121,8 +121,8 @@ type Job struct {
 	Store     string    `json:"store"`
 	Waits     string    `json:"waits"` // what is in its way, if anything
 	BeganAt   time.Time `json:"began_at,omitzero"`
-	Phase     string    `json:"phase,omitempty"`   // of a migration, or "verifying" before an overwrite
-	Cluster   string    `json:"cluster,omitempty"` // its destination, or the place of a clean-up
+	Phase     string    `json:"phase,omitempty" enum:"creating,queued,lending,copying,comparing,swapping,replicating,verifying"` // of a migration, or "verifying" before an overwrite
+	Cluster   string    `json:"cluster,omitempty"`                                                                               // its destination, or the place of a clean-up
 }
 
 // JobList has the jobs of all projects.
@@ -137,9 +137,11 @@ func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
 }
 
 // JobChange cancels a job, or sets its bandwidth.
+//
+//openapi:request job_change
 type JobChange struct {
 	Cancel    bool   `json:"cancel,omitempty"`
-	Bandwidth *int64 `json:"bandwidth_mib,omitempty"` // see [Job]
+	Bandwidth *int64 `json:"bandwidth_mib,omitempty" request:"minimum=0,maximum=1048576"` // see [Job]
 }
 
 // SteerJob changes a job.
@@ -157,8 +159,8 @@ type Fallback struct {
 	RescuedID  string    `json:"rescued_id"` // the volume that is made of this backup already, if any
 
 	ProjectID string         `json:"project_id"`
-	Scope     string         `json:"scope"` // as in [BackupRescue]
-	Skipped   SkippedBackups `json:"skipped,omitzero"`
+	Scope     string         `json:"scope"`            // as in [BackupRescue]
+	Skipped   SkippedBackups `json:"skipped,omitzero"` // how many newer backups were passed over, and the newest of them
 
 	// NeedsConsent says that the rescue would block the volume, although its cluster still works.
 	NeedsConsent bool `json:"needs_consent,omitempty"`

@@ -73,7 +73,7 @@ type CatalogEntry struct {
 	Status       string `json:"status"`        // of the backup's record; empty without one
 	NeedsImport  bool   `json:"needs_import"`  // there is no record, or that of a failed import
 	VolumeExists bool   `json:"volume_exists"` // this deployment has the original volume
-	RestoredID   string `json:"restored_id"`   // the volume that [Client.RestoreCatalogEntry] has created, if any
+	RestoredID   string `json:"restored_id"`   // the volume that was restored from this entry, if any
 }
 
 // LogPosition orders the backups of one volume without a clock, first by Incarnation.
@@ -105,7 +105,7 @@ func (c *Client) ImportCatalogEntry(ctx context.Context, store, backup string) e
 	return c.do(ctx, request{method: http.MethodPost, path: path, wait: CatalogTime}, nil)
 }
 
-// CatalogCheck is the result of [Client.CheckCatalogEntry].
+// CatalogCheck says whether an imported backup can be restored.
 type CatalogCheck struct {
 	Fault       string `json:"fault"`       // empty if the backup has passed
 	Unconfirmed bool   `json:"unconfirmed"` // the fault is an earlier finding, and may have been repaired
@@ -119,8 +119,10 @@ func (c *Client) CheckCatalogEntry(ctx context.Context, store, backup, cluster s
 }
 
 // CatalogRestore says where an imported backup is restored.
+//
+//openapi:request catalog_restore
 type CatalogRestore struct {
-	Cluster string `json:"cluster"`
+	Cluster string `json:"cluster" request:"required,minLength=1"`
 }
 
 // RestoreCatalogEntry starts to restore an available backup into a new volume with the project and the type

@@ -10,7 +10,7 @@ import (
 type BlockedVolume struct {
 	ID     string   `json:"id"`
 	Name   string   `json:"name,omitempty"`
-	Causes []string `json:"causes"` // transfer, offer, damage, restore, reimage, revert, new_key, first_copy, superseded or storage_transfer
+	Causes []string `json:"causes" enum:"transfer,offer,damage,restore,reimage,revert,new_key,first_copy,rollback,superseded,storage_transfer"`
 }
 
 // BlockedVolumes are those of a cluster, or of a failover.
@@ -30,7 +30,7 @@ type VolumeBlock struct {
 	// Acceptable is false if the volume may have the data of two projects. Otherwise Recipient is the project that
 	// has the volume once it is accepted: the former owner of a transferred volume, and else the present one.
 	Acceptable bool   `json:"acceptable"`
-	Recipient  string `json:"recipient"`
+	Recipient  string `json:"recipient"` // the project that has the volume once it is accepted
 
 	IntactAt string `json:"intact_at,omitempty"` // a former primary that still has the volume as it was before the failover
 }
@@ -41,9 +41,11 @@ func (c *Client) VolumeBlock(ctx context.Context, id string) (VolumeBlock, error
 }
 
 // VolumeAcceptance repeats what an operator has seen of a [VolumeBlock].
+//
+//openapi:request volume_accept
 type VolumeAcceptance struct {
-	Causes    []string `json:"causes"`
-	ProjectID string   `json:"project_id"` // the recipient
+	Causes    []string `json:"causes" request:"required,minItems=1,maxItems=16,maxLength=32"`
+	ProjectID string   `json:"project_id" request:"required"` // the recipient
 }
 
 // AcceptVolume makes a blocked volume usable as it is. It is refused if the causes or the recipient have changed.

@@ -27,21 +27,25 @@ type Stray struct {
 }
 
 // GroupReplication says how a site follows a group that works at another site than its cluster.
+//
+//openapi:name group_protection
 type GroupReplication struct {
 	Naming
 
 	Group     GroupSite `json:"group"`
 	BackendID string    `json:"backend_id"`
-	Health    string    `json:"health"` // follows, broken, untold, stale or unmeasured
-	Lag       string    `json:"lag"`    // empty if unknown
+	Health    string    `json:"health" enum:"follows,broken,untold,stale,unmeasured"`
+	Lag       string    `json:"lag"` // empty if unknown
 	Error     string    `json:"error"`
 
 	Replicas ReplicaCounts `json:"replicas,omitzero"` // as in [Replication]
 }
 
 // SettleRequest names the strays to bring back.
+//
+//openapi:request cluster_settle
 type SettleRequest struct {
-	Volumes []string `json:"volumes"` // IDs
+	Volumes []string `json:"volumes" request:"required,minItems=1,maxItems=1000"` // IDs
 }
 
 // Settle brings strays back to their site, and discards no data. It ignores other volumes.
@@ -54,16 +58,15 @@ type LostCopy struct {
 	Naming
 
 	BackendID string    `json:"backend_id"`
-	Reference string    `json:"reference"` // the driver's name for it
-	ID        string    `json:"id"`        // of the volume or snapshot
-	Kind      string    `json:"kind"`      // volume, snapshot, or disk of an instance; empty if that has no record any more
+	Reference string    `json:"reference"`                         // the driver's name for it
+	ID        string    `json:"id"`                                // of the volume or snapshot
+	Kind      string    `json:"kind" enum:"volume,snapshot,disk,"` // volume, snapshot, or disk of an instance; empty if that has no record any more
 	Name      string    `json:"name"`
 	ProjectID string    `json:"project_id"` // empty if it is not certain whose the data are
 	Size      int64     `json:"size"`       // GiB
 	WrittenAt time.Time `json:"written_at,omitzero"`
 
-	// The volume into which this very copy was rescued, if that is known.
-	RescuedID   string `json:"rescued_id,omitempty"`
+	RescuedID   string `json:"rescued_id,omitempty"` // the volume into which this very copy was rescued, if that is known
 	RescuedName string `json:"rescued_name,omitempty"`
 
 	// RescuingID is the volume that is still getting the data of this copy. It is empty if RescuedID is set.
@@ -80,8 +83,10 @@ type LostWrites struct {
 }
 
 // RescueRequest asks for a new volume with the content of a [LostCopy].
+//
+//openapi:request lost_writes_rescue nullable
 type RescueRequest struct {
-	Reference string `json:"reference"`
+	Reference string `json:"reference" request:"required,minLength=1"`
 	Name      string `json:"name,omitempty"`       // default: that of the original, and "-rescued"
 	ProjectID string `json:"project_id,omitempty"` // for a copy without one; only administrators may set it
 }

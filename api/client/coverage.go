@@ -6,17 +6,17 @@ import "time"
 // instance is unknown unless a volume decides its verdict, or the node's periodic check has included it.
 type Coverage struct {
 	// Age is the time since the count. It is empty in a small deployment, where each request counts.
-	Age string `json:"age,omitempty"`
+	Age string `json:"age,omitempty" schema:"duration"`
 
 	Volumes  ProtectionCount `json:"volumes"`
 	Unsynced int             `json:"unsynced"` // the unknown volumes that are new or changed, and await their next sync
 	Servers  ProtectionCount `json:"servers"`  // only those with a volume or a selected disk of the cluster
 
 	// ServersAge is the age of the periodic check on which Servers rests. It is empty below 5 minutes.
-	ServersAge string `json:"servers_age,omitempty"`
+	ServersAge string `json:"servers_age,omitempty" schema:"duration"`
 
-	// UnselectedServers have only disks of Nova that no cluster replicates. They belong to no cluster, so each
-	// one shows the same number. It is 0 until the node's periodic check has listed them.
+	// UnselectedServers counts the instances that have only disks of Nova that no cluster replicates. They belong to no
+	// cluster, so each one shows the same number. It is 0 until the node's periodic check has listed them.
 	UnselectedServers int `json:"unselected_servers,omitempty"`
 
 	StaleAttachments int `json:"stale_attachments"` // they lead to a former primary
@@ -48,10 +48,10 @@ type FailoverSummary struct {
 	RequestedBy string    `json:"requested_by"`
 	At          time.Time `json:"at"` // of the switch, or else of its end
 
-	Lag         string `json:"lag,omitempty"`           // as in [Failover.LostWrites]
-	MayLoseMore bool   `json:"may_lose_more,omitempty"` // its record names losses that Lag does not cover
-	LeftBehind  uint64 `json:"left_behind,omitempty"`   // as in [FailoverResults.NotFollowed]
+	Lag         string `json:"lag,omitempty" schema:"duration"` // the lost writes of a forced failover; absent if unknown
+	MayLoseMore bool   `json:"may_lose_more,omitempty"`         // its record names losses that Lag does not cover
+	LeftBehind  uint64 `json:"left_behind,omitempty"`           // volumes and disks of Nova that did not follow
 
-	LeftBehindDisks uint64 `json:"left_behind_disks,omitempty"` // as in [FailoverResults].Disks
-	AttachedClients uint64 `json:"attached_clients,omitempty"`  // as in [Failover]
+	LeftBehindDisks uint64 `json:"left_behind_disks,omitempty"` // the disks among the first of them
+	AttachedClients uint64 `json:"attached_clients,omitempty"`  // clients that a planned failover has not stopped; their last writes may be lost
 }

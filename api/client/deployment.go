@@ -15,7 +15,7 @@ type Status struct {
 	Version             string   `json:"version"`
 	Leader              string   `json:"leader"` // empty if unknown
 	Leading             bool     `json:"leading"`
-	LastContact         string   `json:"last_contact,omitempty"` // time since the node heard from a leader; empty if unknown
+	LastContact         string   `json:"last_contact,omitempty" schema:"duration"` // time since the node heard from a leader; empty if unknown
 	Term                uint64   `json:"term"`
 	AppliedIndex        uint64   `json:"applied_index"`
 	CommitIndex         uint64   `json:"commit_index"`
@@ -26,33 +26,34 @@ type Status struct {
 	Clusters            int      `json:"clusters"`
 	Services            int      `json:"services"`
 	Volumes             int      `json:"volumes"`
-	UnfinishedFailovers []string `json:"unfinished_failovers"`
-	FailureTolerance    int      `json:"failure_tolerance"` // how many more voters may be lost; -1: too many are lost already
+	UnfinishedFailovers []string `json:"unfinished_failovers" schema:"uuid"`
+	FailureTolerance    int      `json:"failure_tolerance" schema:"signed,minimum=-1"` // how many more voters may be lost; -1: too many are lost already
 	Disk                Disk     `json:"disk,omitzero" schema:"required"`
-	Keys                []string `json:"keys,omitempty"` // ids of the node's keys for the secrets of drivers
-	Move                string   `json:"move,omitempty"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
+	Keys                []string `json:"keys,omitempty"`                     // ids of the node's keys for the secrets of drivers
+	Move                string   `json:"move,omitempty" schema:"move_phase"` // MoveImporting, MoveChecking or MovePaused; empty while the deployment serves
 
 	// AwaitedNodes is how many more nodes with bootstrap_expect must start before the deployment does.
 	// It is nil without NotStarted.
-	AwaitedNodes *int `json:"awaited_nodes,omitempty"`
+	AwaitedNodes *int `json:"awaited_nodes,omitempty" schema:"signed"`
 
 	// RequestsExpireIn is how long a failover or run may still begin after its caller has given up.
 	// It is empty if requests do not expire.
-	RequestsExpireIn string `json:"requests_expire_in,omitempty"`
+	RequestsExpireIn string `json:"requests_expire_in,omitempty" schema:"duration"`
 
 	Recovered Recovery `json:"recovered,omitzero"` // zero if the deployment was never recovered
 	Quorum    Quorum   `json:"quorum,omitzero"`    // zero if the node's release does not report it
 
 	Notifications *Notifications `json:"notifications,omitempty"`                  // nil while they are off
-	Auto          []AutoPolicy   `json:"auto,omitempty" schema:"required"`         // without checks and history
-	StalledJobs   int            `json:"stalled_jobs,omitempty" schema:"required"` // see [Job].Waits
+	Auto          []AutoPolicy   `json:"auto,omitempty" schema:"required"`         // the policies for automatic failovers, without checks and history
+	StalledJobs   int            `json:"stalled_jobs,omitempty" schema:"required"` // jobs that wait for a store or a service
 
 	UnavailableStores []string `json:"unavailable_stores,omitempty"` // backup stores that some member cannot use
 
-	// UnreplicatedDefaultType names the default volume type, if that should be replicated and is not.
+	// UnreplicatedDefaultType names the default volume type, if it neither replicates nor opts out although a cluster
+	// has a replication target.
 	UnreplicatedDefaultType string `json:"unreplicated_default_type,omitempty"`
 
-	UnconfirmedVolumes int `json:"unconfirmed_volumes,omitempty"` // see [Client.UnconfirmedVolumes]
+	UnconfirmedVolumes int `json:"unconfirmed_volumes,omitempty"` // volumes that are closed since a state restore or a quorum recovery
 
 	// UntransferredVolumes cannot be attached, because the storage has failed to give them to their new projects.
 	UntransferredVolumes BlockedVolumes `json:"untransferred_volumes,omitzero"`
@@ -110,29 +111,30 @@ type Peer struct {
 
 	ID          string `json:"id"`
 	Raft        string `json:"raft"`    // address in the Raft configuration
-	Dialled     string `json:"dialled"` // address that the answering node dials
+	Dialled     string `json:"dialled"` // the newest address that the peer has proved, and that the answering node dials
 	Error       string `json:"error"`   // why the peer does not answer that node; empty if it does
 	API         string `json:"api"`
 	Gossip      string `json:"gossip"`
-	Suffrage    string `json:"suffrage"` // voter or nonvoter
-	NoVote      string `json:"no_vote"`  // why it does not vote; empty for a voter
-	Site        string `json:"site"`     // where it stands; empty if that is not configured
+	Suffrage    string `json:"suffrage" enum:"voter,nonvoter"`
+	NoVote      string `json:"no_vote"` // why it does not vote; empty for a voter
+	Site        string `json:"site"`    // where it stands; empty if that is not configured
 	Leader      bool   `json:"leader"`
 	Alive       bool   `json:"alive"`
-	LastContact string `json:"last_contact"` // time since then; empty if unknown
-	LastTerm    uint64 `json:"last_term"`    // of the last entry in its log
-	LastIndex   uint64 `json:"last_index"`   // index of that entry, which may be uncommitted
+	LastContact string `json:"last_contact" schema:"duration"` // time since then; empty if unknown
+	LastTerm    uint64 `json:"last_term"`                      // of the last entry in its log
+	LastIndex   uint64 `json:"last_index"`                     // index of that entry, which may be uncommitted
 	Version     string `json:"version"`
 	Format      uint8  `json:"format"` // newest log format that the node can read
 
-	// Vote says whether a voter can vote: able, silent, emptied or incompatible. It is empty for
-	// a non-voter, and if the answering node's release does not report it.
-	Vote string `json:"vote,omitempty"`
+	// Vote says whether a voter can vote. It cannot if it does not answer, has lost its data directory, or runs a
+	// release that is too old. It is empty for a non-voter, and if the answering node's release does not report it.
+	Vote string `json:"vote,omitempty" enum:"able,silent,emptied,incompatible"`
 
 	// SlowSync is how long a sync of the node's disk takes. It is empty below 100ms.
-	SlowSync string `json:"slow_sync,omitempty"`
+	SlowSync string `json:"slow_sync,omitempty" schema:"duration"`
 
-	// Upkeep is nil if the node has not told it.
+	// Upkeep is what the node last said of itself, some seconds ago if it is alive. It is nil if the node has not told
+	// it.
 	Upkeep *Upkeep `json:"upkeep,omitempty"`
 }
 
@@ -148,8 +150,10 @@ func (c *Client) Peers(ctx context.Context) ([]Peer, error) {
 }
 
 // PeerRevocation says which certificates of a node to revoke.
+//
+//openapi:request peer_revoke
 type PeerRevocation struct {
-	Key string `json:"key,omitempty"` // the SHA-256 of a SubjectPublicKeyInfo, in hex; default: all keys that the node has used
+	Key string `json:"key,omitempty" request:"maxLength=64,pattern=^[0-9a-f]{64}$"` // the SHA-256 of a SubjectPublicKeyInfo, in hex; default: all keys that the node has used
 }
 
 // RevokePeer makes all nodes refuse the certificates of a node that have a key: the SHA-256 of its
@@ -174,8 +178,10 @@ type AddedPeer struct {
 }
 
 // PeerAddress says where the leader looks for a node.
+//
+//openapi:request peer_add
 type PeerAddress struct {
-	Address string `json:"address"` // the host:port at which the node gossips
+	Address string `json:"address" request:"required,minLength=1"` // the host:port at which the node gossips
 }
 
 // AddPeer lets the leader look for a node at its gossip address, a host:port. It returns the
@@ -213,27 +219,28 @@ func (c *Client) RemoveCluster(ctx context.Context, name string) error {
 }
 
 // Cluster is the detailed state of a cluster or of a standalone service.
+//
+//openapi:name cluster_truth
 type Cluster struct {
 	Naming
 
 	Error    string        `json:"error"` // why the storage is unusable until an operator decides
-	Shown    string        `json:"shown"` // what an adoption must repeat
+	Shown    string        `json:"shown"` // what an adoption must repeat: the site in use, the epoch and the claim of a storage that is ahead of the log
 	Sites    []StorageSite `json:"sites"`
 	OldSites []OldSite     `json:"old_sites"` // sites that failovers have left, and that do not follow the active one yet
 	Volumes  uint64        `json:"volumes"`   // volumes in the replicated state
 
-	Move string `json:"move,omitempty"` // as in [Status]
+	Move string `json:"move,omitempty" schema:"move_phase"` // as in [Status]
 
-	// SiteUnknown says that the cluster waits for [Client.AdoptSite], because its storage does not tell its active site.
+	// SiteUnknown says that an [Adoption] must name the active site, because the storage does not tell it.
 	SiteUnknown bool `json:"site_unknown,omitempty"`
 
 	// OutOfReach is how many volumes failovers have left at other sites.
 	OutOfReach uint64 `json:"out_of_reach"`
 
-	// Disks and DisksOutOfReach are how many of Volumes and of OutOfReach are disks that Nova keeps itself.
-	Disks           uint64 `json:"disks,omitempty"`
-	DisksOutOfReach uint64 `json:"disks_out_of_reach,omitempty"`
-	// Pending has those of them that a repeated failover can still promote.
+	Disks           uint64 `json:"disks,omitempty"`              // those of Volumes that Nova keeps itself
+	DisksOutOfReach uint64 `json:"disks_out_of_reach,omitempty"` // likewise of OutOfReach
+	// Pending has the volumes that are out of reach, and that a repeated forced failover can still promote.
 	Pending []PendingVolumes `json:"pending,omitempty"`
 
 	// Blocked are the volumes that wait for an operator's consent since a failover.
@@ -241,30 +248,31 @@ type Cluster struct {
 	// Rescuable is how many of those are unreplicated, have a restorable backup, and are not rescued yet.
 	Rescuable int `json:"rescuable,omitempty"`
 
-	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"` // as in [Verification]
+	ChangedSnapshotCount int `json:"changed_snapshot_count,omitempty"` // snapshots that replication has damaged; the cluster's verification lists them
 
 	// Groups are the replication groups that work at another site.
 	Groups []GroupSite `json:"groups"`
 
-	// HeldGroup is set if the cluster is held only because the failover of this group has failed.
+	// HeldGroup is set if the cluster is held only because the failover of this group has failed. A failover of that
+	// group alone ends the hold.
 	HeldGroup GroupSite `json:"held_group,omitzero"`
 
 	// HeldTarget is the target of the failover that has left the cluster held, if that was forced.
 	HeldTarget string `json:"held_target,omitempty"`
 
 	Name              string          `json:"name"`
-	Binary            string          `json:"binary"`
+	Binary            string          `json:"binary" enum:"cinder-volume"`
 	Single            bool            `json:"single,omitempty"` // a standalone service
 	Epoch             uint64          `json:"epoch"`
 	ActiveBackendID   string          `json:"active_backend_id"` // never empty
-	ReplicationStatus string          `json:"replication_status"`
+	ReplicationStatus string          `json:"replication_status" schema:"replication_status"`
 	Frozen            bool            `json:"frozen"`
 	Disabled          bool            `json:"disabled"`
 	DisabledReason    string          `json:"disabled_reason"`
-	Targets           []string        `json:"targets"`
+	Targets           []string        `json:"targets"`                               // the replication targets
 	NotReady          []string        `json:"not_ready"`                             // targets that were not ready when a member last looked
 	Unreached         []string        `json:"unreached,omitempty" schema:"required"` // sites that no live member has found, while the storage is ahead of the log
-	Held              bool            `json:"held"`                                  // gates are closed because another site may have been promoted
+	Held              bool            `json:"held"`                                  // a failed failover may have promoted another site, so gates are closed until another one succeeds
 	Failover          string          `json:"failover"`                              // ID of the unfinished failover
 	Members           []ClusterMember `json:"members"`
 	Index             uint64          `json:"index"`
@@ -276,8 +284,7 @@ type Cluster struct {
 	// LastFailover is the ID of the latest failover, which may have ended.
 	LastFailover string `json:"last_failover,omitempty"`
 
-	// Outlook has an entry for each site, the primary first. Only [Client.Cluster] and
-	// [Client.AllClusters] ask for it.
+	// Outlook has an entry for each site, the primary first. It comes only with outlook=true in the query.
 	Outlook []Outlook `json:"outlook,omitempty"`
 
 	// Situation comes with Outlook, and is opaque. See [HeaderSituation].
@@ -296,42 +303,40 @@ type Cluster struct {
 
 	MissingSteps []string `json:"missing_steps,omitempty"` // a clause for each program that some node cannot start
 
-	Strays           *Strays            `json:"strays,omitempty"`
-	GroupReplication []GroupReplication `json:"group_replication,omitempty"` // of Groups
+	Strays           *Strays            `json:"strays,omitempty"`            // volumes that someone has switched at the storage; it names the first 1000
+	GroupReplication []GroupReplication `json:"group_replication,omitempty"` // how each site follows each of Groups
 	SetupFaults      []SetupFault       `json:"setup_faults,omitempty"`
 	Journals         []Journals         `json:"journals,omitempty"`
 
-	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers; counted only with Outlook and Nova
+	StaleAttachments int `json:"stale_attachments,omitempty"` // of servers, that lead to a former primary; counted only with Outlook and Nova
 	StaleDisks       int `json:"stale_disks,omitempty"`       // Nova's own disks whose server is at a former primary; counted likewise
 
-	// These two come only with Outlook. Coverage is also nil without a leader,
-	// and while a large deployment counts anew after a change.
-	Coverage     *Coverage        `json:"coverage,omitempty"`
-	LastFinished *FailoverSummary `json:"last_finished,omitempty"` // the newest failover of the whole cluster that has ended
+	Coverage     *Coverage        `json:"coverage,omitempty"`      // nil without a leader, while a large deployment counts anew after a change, and without Outlook
+	LastFinished *FailoverSummary `json:"last_finished,omitempty"` // the newest failover of the whole cluster that has ended; only with Outlook
 }
 
 // Replication is a member's last measurement of one replication target.
 type Replication struct {
 	BackendID string `json:"backend_id"`
 	Reachable bool   `json:"reachable"`
-	Healthy   bool   `json:"healthy"` // the target follows the site in use
-	Lag       string `json:"lag"`     // age of the oldest write that the target may lack; empty if unknown
-	Error     string `json:"error"`   // why the target is not healthy
-	SeenBy    string `json:"seen_by"` // the member
-	Age       string `json:"age"`     // time since the measurement
+	Healthy   bool   `json:"healthy"`               // the target follows the site in use
+	Lag       string `json:"lag"`                   // age of the oldest write that the target may lack; empty if unknown
+	Error     string `json:"error"`                 // why the target is not healthy
+	SeenBy    string `json:"seen_by"`               // the member
+	Age       string `json:"age" schema:"duration"` // time since the measurement
 
 	Untold bool `json:"health_unknown,omitempty"` // the driver cannot tell whether the target follows
 
 	// If a forced failover would return a disk to a recovery point, Lag counts from the oldest such point, and
 	// ReplicaLag is the lag of the replicas themselves. Otherwise it is empty.
-	ReplicaLag string `json:"replica_lag,omitempty"`
+	ReplicaLag string `json:"replica_lag,omitempty" schema:"duration"`
 
 	// Replicas is zero unless the driver measures single volumes. Lag covers only the replicating ones.
 	Replicas ReplicaCounts `json:"replicas,omitzero"`
 
 	// Past is the longest lag in each of the last minutes, up to an hour, the newest last. It
 	// is empty for a minute in which the lag was unknown. Lists leave it out.
-	Past []string `json:"past,omitempty"`
+	Past []string `json:"past,omitempty" schema:"duration"`
 }
 
 // Outside reports whether the member's node is not one of the peers, as after a recovery. It
@@ -397,6 +402,8 @@ func (c Cluster) Way() string {
 }
 
 // ClusterMember compares the committed site with the one that a member has reported.
+//
+//openapi:name member
 type ClusterMember struct {
 	Host           string `json:"host"`
 	Node           string `json:"node"`
@@ -405,12 +412,14 @@ type ClusterMember struct {
 	DisabledReason string `json:"disabled_reason"`
 	Committed      Site   `json:"committed"`
 	Reported       Report `json:"reported"`
-	State          string `json:"state"` // one of the State constants
-	Error          string `json:"error"` // why the member cannot work; empty if it can
-	Age            string `json:"age"`   // time since the report
+	State          string `json:"state" schema:"member_state"`
+	Error          string `json:"error"`                 // why the member cannot work; empty if it can
+	Age            string `json:"age" schema:"duration"` // time since the report
 }
 
 // States of a cluster member.
+//
+//openapi:enum member_state
 const (
 	StateCurrent = "current" // its driver knows the committed site
 	StateBehind  = "behind"  // its driver does not know the committed site yet

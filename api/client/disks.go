@@ -11,6 +11,8 @@ import (
 )
 
 // The stages of an instance's disks, in their order.
+//
+//openapi:enum disk_stage
 const (
 	DisksWaiting    = "waiting"    // a problem keeps the replication from starting
 	DisksFlattening = "flattening" // a disk still shares data with its Glance image
@@ -19,6 +21,8 @@ const (
 )
 
 // The stages into which a failover can put an instance's disks.
+//
+//openapi:enum disk_stage
 const (
 	DisksLeftBehind     = "left_behind"      // only another site has the current disks
 	DisksPending        = "failover_pending" // a forced failover could not promote a replica
@@ -27,11 +31,13 @@ const (
 
 // DiskSelection says for which instances a cluster replicates the disks that Nova keeps itself. An instance
 // is selected if it meets any condition.
+//
+//openapi:request disks_select
 type DiskSelection struct {
-	All      bool     `json:"all"`
-	Projects []string `json:"projects"` // ids
-	Property string   `json:"property"` // KEY=VALUE, in the instance's metadata
-	Rate     int64    `json:"rate"`     // of flattening, in bytes per second; 0 in a request keeps the present one
+	All      bool     `json:"all" request:"required"`
+	Projects []string `json:"projects" request:"maxItems=1000,minLength=1"`   // ids
+	Property string   `json:"property" request:"maxLength=511"`               // KEY=VALUE, in the instance's metadata
+	Rate     int64    `json:"rate" request:"minimum=0,maximum=1099511627776"` // of flattening, in bytes per second; 0 in a request keeps the present one
 }
 
 // SelectsAny reports whether any instance could be selected.
@@ -44,9 +50,9 @@ type DiskReplication struct {
 	Instances []InstanceDisks `json:"instances"` // the first 1000: those with a problem, and then by stage
 
 	// These count all instances.
-	LeftBehind     int `json:"left_behind"`
-	Pending        int `json:"failover_pending"`
-	NotReprotected int `json:"not_reprotected"`
+	LeftBehind     int `json:"left_behind"`      // only another site has their current disks
+	Pending        int `json:"failover_pending"` // a forced failover could not promote one of their replicas
+	NotReprotected int `json:"not_reprotected"`  // their disks have failed over, and the former primary does not follow yet
 	Waiting        int `json:"waiting"`
 	Flattening     int `json:"flattening"`
 	Copying        int `json:"copying"`
@@ -68,7 +74,7 @@ type InstanceDisks struct {
 	Name    string         `json:"name"`
 	Project string         `json:"project"`
 	Host    string         `json:"host"` // empty if Nova no longer knows the instance
-	Stage   string         `json:"stage"`
+	Stage   string         `json:"stage" schema:"disk_stage"`
 	Problem string         `json:"problem"` // cause and remedy
 	Disks   []InstanceDisk `json:"disks"`
 }
@@ -80,10 +86,12 @@ type InstanceDisk struct {
 	DisplayName string `json:"display_name"` // with the name of the instance in place of its ID, as other reports show it
 	Size        int64  `json:"size"`         // GiB, rounded up
 	Replicated  bool   `json:"replicated"`   // its replication is enabled, but the replica may be incomplete
-	SharedBytes int64  `json:"shared_bytes"`
+	SharedBytes int64  `json:"shared_bytes"` // what it still shares with its image
 }
 
 // What a selection means for an instance.
+//
+//openapi:enum disk_change
 const (
 	DisksStart = "start" // it is selected, and not replicated yet
 	DisksKeep  = "keep"
@@ -97,10 +105,10 @@ type DiskPlan struct {
 	Instances []PlannedDisks `json:"instances"` // the first 1000: those with a problem, and then stop, start and keep
 
 	// These count all instances.
-	Start    int `json:"start"`
+	Start    int `json:"start"` // selected instances that are not replicated yet
 	Keep     int `json:"keep"`
-	Stop     int `json:"stop"`
-	Problems int `json:"problems"` // of those that start or stop
+	Stop     int `json:"stop"`     // instances that are no longer selected
+	Problems int `json:"problems"` // instances whose start or stop needs an operator
 
 	// Unmeasured counts the replicated instances with a disk whose protection is unknown, as it is
 	// until the driver's next measurement.
@@ -113,9 +121,9 @@ type DiskPlan struct {
 
 // DiskCost is what the disks cost whose replication has not begun.
 type DiskCost struct {
-	FlattenBytes int64  `json:"flatten_bytes"` // additional space at the active site
-	TargetBytes  int64  `json:"target_bytes"`  // of the replicas
-	FlattenTime  string `json:"flatten_time"`  // at the rate of the selection
+	FlattenBytes int64  `json:"flatten_bytes"`                  // additional space at the active site
+	TargetBytes  int64  `json:"target_bytes"`                   // of the replicas
+	FlattenTime  string `json:"flatten_time" schema:"duration"` // at the rate of the selection
 }
 
 // PlannedDisks is what a selection means for one instance.
@@ -124,7 +132,7 @@ type PlannedDisks struct {
 	Name    string    `json:"name"`
 	Project string    `json:"project"`
 	Host    string    `json:"host"`
-	Change  string    `json:"change"` // DisksStart, DisksKeep or DisksStop
+	Change  string    `json:"change" schema:"disk_change"`
 	Problem string    `json:"problem,omitempty"`
 	Cost    *DiskCost `json:"cost,omitempty"`
 }

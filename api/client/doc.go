@@ -3,4 +3,7 @@
 // A [Client] knows several nodes and uses any that answers. Every call takes a context.
 // Calls that change something carry an idempotency key, which makes it safe to retry
 // after a lost response.
+//
+// The nodes use the types of this package for the bodies of /v1, and the OpenAPI document is generated from their
+// tags and comments.
 package client

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// Drill is the part of a [Run] that only a drill has. [Client.Run], [Client.FollowRun] and
-// [Client.CancelRun] work on drills, too.
+// Drill is the part of a [Run] that only a drill has. The calls that show, follow and cancel a run
+// work on drills, too.
 type Drill struct {
 	Asked     DrillOptions `json:"asked"`
-	From      string       `json:"from"`      // the site that was in use
-	Scheduled bool         `json:"scheduled"` // the promise has started it
-	MaxLoss   string       `json:"max_loss"`  // as promised at its request; empty if nothing was
-	Passed    bool         `json:"passed"`    // all its tests have succeeded; its copies may still exist
+	From      string       `json:"from"`                       // the site that was in use
+	Scheduled bool         `json:"scheduled"`                  // the promise has started it
+	MaxLoss   string       `json:"max_loss" schema:"duration"` // as promised at its request; empty if nothing was
+	Passed    bool         `json:"passed"`                     // all its tests have succeeded; its copies may still exist
 
 	Chosen int `json:"chosen"` // volumes to copy
 	Tested int `json:"tested"`
@@ -23,13 +23,12 @@ type Drill struct {
 	// Drillable is how many volumes a drill of the whole cluster would have tested at that time, or 0 if that is
 	// unknown. DrillableDisks of them are disks that Nova keeps itself.
 	Drillable      int `json:"drillable,omitempty"`
-	DrillableDisks int `json:"drillable_disks,omitempty"`
+	DrillableDisks int `json:"drillable_disks,omitempty"` // those of Drillable that Nova keeps itself
 
 	KeptUntil    time.Time `json:"kept_until,omitzero"`      // only while its copies wait for a manual test
 	CleanUpError string    `json:"clean_up_error,omitempty"` // only while its clean-up fails
 
-	// Lists leave out the volumes, and the names of what would stay behind.
-	Volumes        []DrilledVolume `json:"volumes,omitempty"` // those that have failed first
+	Volumes        []DrilledVolume `json:"volumes,omitempty"` // those that have failed first; lists and events leave them out
 	StayingVolumes Stragglers      `json:"staying_volumes"`
 	StayingServers Stragglers      `json:"staying_servers"`
 	UnknownServers Stragglers      `json:"unknown_servers"` // they may follow or not
@@ -40,21 +39,21 @@ type Drill struct {
 	Boot  *DrillBoot `json:"boot,omitempty"` // as asked, with the servers' ids
 	Twins []Twin     `json:"twins,omitempty"`
 
-	Operator string `json:"operator,omitempty"` // the name of [Run.RequestedBy], if that is an id
-	Oldest   string `json:"oldest,omitempty"`   // the greatest age of its volumes; empty if unknown
+	Operator string `json:"operator,omitempty"`                 // the name of [Run.RequestedBy], if that is an id
+	Oldest   string `json:"oldest,omitempty" schema:"duration"` // the greatest age of its volumes; empty if unknown
 
 	// An old report is abridged: it lacks the volumes that have passed, and its other lists end after five
 	// entries. It may stand for more drills of its day, site and result, whose reports are gone.
 	Abridged bool `json:"abridged,omitempty"`
-	Alike    int  `json:"alike,omitempty"`
+	Alike    int  `json:"alike,omitempty"` // further drills of its day, site and result, whose reports are gone
 }
 
 // DrillBoot asks a drill to start twins of servers at its target, from the copies of their volumes.
 type DrillBoot struct {
-	Servers []string `json:"servers"`           // up to 32 ids, or names that only one server has
-	Network string   `json:"network,omitempty"` // id of an isolated network; empty: no network
-	Expect  string   `json:"expect,omitempty"`  // regular expression that each console must match
-	Timeout string   `json:"timeout,omitempty"` // empty: 10m
+	Servers []string `json:"servers" request:"required,minItems=1,maxItems=32,minLength=1"` // up to 32 ids, or names that only one server has
+	Network string   `json:"network,omitempty"`                                             // id of an isolated network; empty: no network
+	Expect  string   `json:"expect,omitempty"`                                              // regular expression that each console must match
+	Timeout string   `json:"timeout,omitempty" schema:"duration"`                           // empty: 10m
 }
 
 // Twin is a server that a drill boots. Its times count from when Nova took the request.
@@ -63,13 +62,15 @@ type Twin struct {
 	Name         string `json:"name"`   // of the original
 	ID           string `json:"id"`     // in Nova; empty until Nova takes the request
 	Host         string `json:"host"`
-	State        string `json:"state"`         // one of the Twin constants
-	StartedAfter string `json:"started_after"` // empty unless Nova has shown it as active
-	ReadyAfter   string `json:"ready_after"`   // empty unless its console has matched
+	State        string `json:"state" schema:"twin_state"`       // only `ready` says something about the guest
+	StartedAfter string `json:"started_after" schema:"duration"` // empty unless Nova has shown it as active
+	ReadyAfter   string `json:"ready_after" schema:"duration"`   // empty unless its console has matched
 	Problem      string `json:"problem"`
 }
 
 // States of a [Twin]. It keeps the last one after the clean-up.
+//
+//openapi:enum twin_state
 const (
 	TwinUnstarted = "unstarted"
 	TwinStarted   = "started" // says nothing about its guest
@@ -79,10 +80,10 @@ const (
 
 // DrillOptions says which volumes a drill copies, and for how long.
 type DrillOptions struct {
-	Project string `json:"project,omitempty"` // id
-	Group   string `json:"group,omitempty"`   // id
-	Sample  int    `json:"sample,omitempty"`  // at most so many volumes, others each time; 0: all
-	Keep    string `json:"keep,omitempty"`    // how long the copies stay after the tests, such as 2h
+	Project string `json:"project,omitempty"`                                  // id
+	Group   string `json:"group,omitempty"`                                    // id
+	Sample  int    `json:"sample,omitempty" request:"minimum=0,maximum=10000"` // at most so many volumes, others each time; 0: all
+	Keep    string `json:"keep,omitempty" schema:"duration"`                   // how long the copies stay after the tests, such as 2h
 
 	// Point copies the last recovery points up to this time. Such a drill does not count for the drill schedule.
 	Point time.Time `json:"point,omitzero"`
@@ -98,8 +99,8 @@ type DrilledVolume struct {
 	Writable bool   `json:"writable"`
 	Equal    bool   `json:"equal"`
 	Compared int64  `json:"compared_bytes"`
-	Age      string `json:"age"`     // how far its replica was behind, at most; empty if unknown
-	Problem  string `json:"problem"` // empty exactly if it has passed
+	Age      string `json:"age" schema:"duration"` // how far its replica was behind, at most; empty if unknown
+	Problem  string `json:"problem"`               // empty exactly if it has passed
 
 	PointAt time.Time `json:"point_at,omitzero"` // of the recovery point that was copied; zero for the replica
 }
@@ -107,7 +108,7 @@ type DrilledVolume struct {
 // Stragglers are the volumes or the servers that a forced failover would leave behind.
 type Stragglers struct {
 	Count int         `json:"count"`
-	Named []Straggler `json:"named,omitempty"` // the first 1,000
+	Named []Straggler `json:"named,omitempty"` // the first 1,000; lists and events leave them out
 }
 
 // Straggler is one of [Stragglers].
@@ -118,15 +119,17 @@ type Straggler struct {
 }
 
 // DrillRequest asks for a drill.
+//
+//openapi:request drill_request nullable
 type DrillRequest struct {
 	DrillOptions
 
-	Cluster   string `json:"cluster"`              // or the host of a standalone service
-	BackendID string `json:"backend_id,omitempty"` // empty selects the only site that is not in use
+	Cluster   string `json:"cluster" request:"required"` // or the host of a standalone service
+	BackendID string `json:"backend_id,omitempty"`       // empty selects the only site that is not in use
 	Reason    string `json:"reason,omitempty"`
 
 	Boot    *DrillBoot `json:"boot,omitempty"`
-	Backups int        `json:"backups,omitempty"` // of so many volumes, to read and check
+	Backups int        `json:"backups,omitempty" request:"minimum=0,maximum=10000"` // of so many volumes, to read and check
 }
 
 // RequestDrill starts a drill. The key works as in [Client.RequestFailover].
@@ -190,10 +193,12 @@ func (c *Client) AbandonDrill(ctx context.Context, id string) (Run, error) {
 }
 
 // Terms are what a promise says. The zero value promises nothing.
+//
+//openapi:request promise_set nullable
 type Terms struct {
-	MaxLoss    string `json:"max_loss,omitempty"`    // the longest span of writes that a forced failover may lose, such as 5m
-	DrillEvery string `json:"drill_every,omitempty"` // how often a drill of each target must pass, such as 24h
-	Sample     int    `json:"sample,omitempty"`      // volumes in those drills; 0: all
+	MaxLoss    string `json:"max_loss,omitempty" schema:"duration"`               // the longest span of writes that a forced failover may lose, such as 5m
+	DrillEvery string `json:"drill_every,omitempty" schema:"duration"`            // how often a drill of each target must pass, such as 24h
+	Sample     int    `json:"sample,omitempty" request:"minimum=0,maximum=10000"` // volumes in those drills; 0: all
 }
 
 // Promise is what the operators of a cluster vouch for, and whether its sites keep that.
@@ -218,11 +223,13 @@ type Standing struct {
 
 // Breach is a way in which a site fails its cluster.
 type Breach struct {
-	Kind    string `json:"kind"` // one of the Breach constants
+	Kind    string `json:"kind" schema:"breach_kind"`
 	Message string `json:"message"`
 }
 
 // Kinds of a [Breach].
+//
+//openapi:enum breach_kind
 const (
 	BreachLoss    = "loss"
 	BreachFailed  = "drill_failed"

@@ -101,20 +101,20 @@ func (e *UnreachableError) Unwrap() error { return e.Err }
 // maxText is the maximum length of a plain-text refusal in bytes.
 const maxText = 1000
 
-// Problem is the body of an error of /v1, in the format of RFC 9457. Calls return it as an [Error].
+// Problem is the body of an error of /v1, in the format of RFC 9457.
 type Problem struct {
-	Type   string `json:"type"`
+	Type   string `json:"type" enum:"about:blank"`
 	Title  string `json:"title"`
-	Status int    `json:"status"`
+	Status int    `json:"status" schema:"signed,minimum=400,maximum=599"`
 	Detail string `json:"detail"`
-	Code   string `json:"code"`
+	Code   string `json:"code" schema:"problem_code"`
 
 	Field   string   `json:"field,omitempty"`   // the invalid field of the request
 	Value   string   `json:"value,omitempty"`   // its value
 	Allowed []string `json:"allowed,omitempty"` // its valid values
 
-	Violation string `json:"violation,omitempty"`
-	ExpiresIn string `json:"expires_in,omitempty"`
+	Violation string `json:"violation,omitempty"`                    // the part of Detail that says how Field violates the schema of the request
+	ExpiresIn string `json:"expires_in,omitempty" schema:"duration"` // with `no_leader`: how long the failover or run may still begin; absent if the request does not expire
 }
 
 // newError parses a refusal in the format of /v1 or of Cinder. Cinder's has a single

@@ -21,6 +21,8 @@ type Event struct {
 }
 
 // ServiceEvent is the data of an [Event] of the type service.
+//
+//openapi:name member_event
 type ServiceEvent struct {
 	ClusterMember
 
@@ -29,6 +31,8 @@ type ServiceEvent struct {
 }
 
 // NamesEvent is the data of an [Event] of the type present or removed.
+//
+//openapi:name names
 type NamesEvent struct {
 	Clusters []string `json:"clusters"` // names of clusters, and hosts of standalone services
 	Services []string `json:"services"` // hosts

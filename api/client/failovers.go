@@ -15,14 +15,14 @@ import (
 type Failover struct {
 	Naming
 
-	ID          string           `json:"id"`
+	ID          string           `json:"id" schema:"uuid"`
 	Cluster     string           `json:"cluster,omitempty"` // empty for a standalone service, which sets Host
-	Host        string           `json:"host,omitempty"`
-	Group       string           `json:"group,omitempty"` // set if only this replication group fails over
+	Host        string           `json:"host,omitempty"`    // the service that fails over, if it is outside clusters
+	Group       string           `json:"group,omitempty"`   // set if only this replication group fails over
 	Target      string           `json:"target"`
 	From        string           `json:"from"`
-	Mode        string           `json:"mode"`  // forced or planned
-	Phase       string           `json:"phase"` // one of the Phase constants
+	Mode        string           `json:"mode" schema:"mode"`
+	Phase       string           `json:"phase" schema:"phase"`
 	Attempt     uint64           `json:"attempt"`
 	Executor    string           `json:"executor"`
 	Reason      string           `json:"reason"`
@@ -53,20 +53,18 @@ type Failover struct {
 	// Recovery is set by the switch of a forced failover, unless Contact tells everything.
 	Recovery *FailoverRecovery `json:"recovery,omitempty"`
 
-	// The snapshots that the switch has promoted with other bytes: their number, and the first ids.
-	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"`
-	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`
+	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"` // snapshots that the switch has promoted with other bytes
+	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`      // the IDs of the first 20
 
-	// Likewise for the snapshots that it has put into error, because their replicas had not been compared.
-	ClosedSnapshotCount uint64   `json:"closed_snapshot_count,omitempty"`
-	ClosedSnapshots     []string `json:"closed_snapshots,omitempty"`
+	ClosedSnapshotCount uint64   `json:"closed_snapshot_count,omitempty"` // snapshots that the switch has put into error, because their replicas had not been compared
+	ClosedSnapshots     []string `json:"closed_snapshots,omitempty"`      // the first of them
 
 	// Returned has the first 50 instances that go back to a recovery point, the one with the oldest point first.
 	Returned []ReturnedInstance `json:"returned,omitempty"`
 
 	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
 
-	// Unverified has the first of [Client.UnverifiedVolumes]. Lists leave it out.
+	// Unverified has the first of the volumes that DamageRisk counts. Lists leave it out.
 	Unverified []UnverifiedVolume `json:"unverified_volumes,omitempty"`
 
 	// AttachedClients counts the clients that a planned failover has not stopped. What they wrote during
@@ -87,7 +85,7 @@ type Failover struct {
 	Now Moment `json:"now,omitzero"`
 
 	// Run is the ID of the run around the failover, if it has one.
-	Run string `json:"run,omitempty"`
+	Run string `json:"run,omitempty" schema:"uuid"`
 
 	// Runs holds that run and the later ones in which servers followed, oldest first. Lists
 	// leave it out.
@@ -110,7 +108,7 @@ type Moment struct {
 // Awaited is a member that a failover waits for.
 type Awaited struct {
 	Host      string `json:"host"`
-	GivenUpIn string `json:"given_up_in"` // after that time at the latest, the failover continues without it
+	GivenUpIn string `json:"given_up_in" schema:"duration"` // after that time at the latest, the failover continues without it
 }
 
 // Left returns GivenUpIn as a duration, or 0 if it cannot be read.
@@ -123,6 +121,8 @@ func (a Awaited) Left() time.Duration {
 }
 
 // Attempt is one assignment of a failover to a member, the executor.
+//
+//openapi:name failover_attempt
 type Attempt struct {
 	Number     uint64    `json:"number"`
 	Executor   string    `json:"executor"`
@@ -130,11 +130,13 @@ type Attempt struct {
 	ClaimedAt  time.Time `json:"claimed_at,omitzero" schema:"nullable"`
 	ClaimIndex uint64    `json:"claim_index"` // second half of the fencing token
 	EndedAt    time.Time `json:"ended_at,omitzero" schema:"nullable"`
-	End        string    `json:"end"` // one of the Attempt constants; empty while it is under way
+	End        string    `json:"end" schema:"attempt_end"` // empty while it is under way
 	Error      string    `json:"error"`
 }
 
 // Ends of an attempt.
+//
+//openapi:enum attempt_end ""
 const (
 	AttemptSwitched  = "switched"  // the target is promoted
 	AttemptRefused   = "refused"   // the driver refused, and promoted nothing
@@ -145,8 +147,10 @@ const (
 )
 
 // Phases of a failover. The last three are final.
+//
+//openapi:enum phase
 const (
-	PhasePreparing = "preparing" // the steps of its run that come first have not ended
+	PhasePreparing = "preparing" // the steps of its run that come first have not ended; lists and events have only the run
 	PhaseDraining  = "draining"
 	PhasePromoting = "promoting"
 	PhaseSwitching = "switching"
@@ -156,6 +160,8 @@ const (
 )
 
 // Modes of a failover.
+//
+//openapi:enum mode
 const (
 	Forced  = "forced"  // presumes that the site in use is lost
 	Planned = "planned" // loses no data of the clients that are stopped
@@ -192,7 +198,7 @@ func (f Failover) Partial() bool {
 type FailoverResults struct {
 	Staged  uint64         `json:"staged"`
 	Failed  uint64         `json:"failed"`
-	Volumes []FailedVolume `json:"volumes"` // the first ones that did not follow
+	Volumes []FailedVolume `json:"volumes"` // the first 50 that did not follow
 
 	Unreplicated uint64 `json:"unreplicated"` // volumes left at another site because they are not replicated
 
@@ -206,7 +212,7 @@ func (r FailoverResults) NotFollowed() uint64 { return r.Failed + r.Unreplicated
 type FailedVolume struct {
 	ID     string `json:"id"`
 	Reason string `json:"reason"`         // the driver's message; may be empty
-	Name   string `json:"name,omitempty"` // see [Client.NameVolumes] and [Client.NameDisks]
+	Name   string `json:"name,omitempty"` // only of a pending disk that Nova keeps itself
 }
 
 // NameVolumes adds the present names to volumes that did not follow. A record omits them, because
@@ -225,7 +231,7 @@ func (c *Client) NameVolumes(ctx context.Context, volumes []FailedVolume) {
 // FailoverMember is the progress of one cluster member in a failover.
 type FailoverMember struct {
 	Host            string    `json:"host"`
-	State           string    `json:"state"` // one of the Member constants
+	State           string    `json:"state" schema:"member_progress"`
 	Epoch           uint64    `json:"epoch"`
 	ActiveBackendID string    `json:"active_backend_id"`
 	Error           string    `json:"error"`
@@ -238,7 +244,7 @@ type FailoverMember struct {
 
 // MemberReport is one state of a member during a failover.
 type MemberReport struct {
-	State string    `json:"state"` // one of the Member constants
+	State string    `json:"state" schema:"member_progress"`
 	At    time.Time `json:"at,omitzero" schema:"nullable"`
 	Error string    `json:"error"`
 }
@@ -249,6 +255,8 @@ func (m FailoverMember) Stayed() bool {
 }
 
 // States of a member in a failover.
+//
+//openapi:enum member_progress
 const (
 	MemberWaiting  = "waiting"
 	MemberDrained  = "drained"
@@ -263,19 +271,17 @@ const (
 type FailoverRequest struct {
 	Cluster       string `json:"cluster,omitempty"`
 	Host          string `json:"host,omitempty"`
-	Group         string `json:"group,omitempty"` // group ID
-	AllowAttached bool   `json:"allow_attached_volume,omitempty"`
-	BackendID     string `json:"backend_id,omitempty"` // may be empty if there is only one target
-	Mode          string `json:"mode,omitempty"`
+	Group         string `json:"group,omitempty"`                 // group ID
+	AllowAttached bool   `json:"allow_attached_volume,omitempty"` // fail over even if volumes of the group are attached, or if a planned failover has attached clients that it does not stop
+	BackendID     string `json:"backend_id,omitempty"`            // may be empty if there is only one target
+	Mode          string `json:"mode,omitempty" schema:"mode" request:"unchecked"`
 	Reason        string `json:"reason,omitempty"`
-	PlanVersion   string `json:"plan_version,omitempty"` // refuse unless the plan still has this version
+	PlanVersion   string `json:"plan_version,omitempty"` // refuse with CodeStale unless the plan still has this version
 
 	Situation string `json:"-"` // see [HeaderSituation]
 
-	// Only a forced failover takes these two. Recovery is one of the Recover constants, and replaces the choices of
-	// owners and of the cluster. Point returns each instance to its last recovery point up to that time.
-	Recovery string    `json:"recovery,omitempty"`
-	Point    time.Time `json:"point,omitzero"`
+	Recovery string    `json:"recovery,omitempty"`  // only if forced: consistent, point or newest, in place of the choices of owners and of the cluster
+	Point    time.Time `json:"point,omitzero"`      // only if forced: each instance returns to its last recovery point up to this time, in RFC 3339
 	AllowGap bool      `json:"allow_gap,omitempty"` // even if Point is in a gap of an instance's history
 
 	// AllowWorkingSite lets a forced failover leave a site that works. A Situation that shows the site working does too.
@@ -286,12 +292,12 @@ type FailoverRequest struct {
 type Plan struct {
 	Naming
 
-	Version  string    `json:"version"` // changes when a result changes
+	Version  string    `json:"version"` // changes with the request, the cluster's site, the result of any check, and what stays behind
 	Cluster  string    `json:"cluster"`
 	Group    string    `json:"group"`
 	From     string    `json:"from"`
 	Target   string    `json:"target"`
-	Mode     string    `json:"mode"`
+	Mode     string    `json:"mode" schema:"mode"`
 	Possible bool      `json:"possible"` // no check has failed
 	Expected string    `json:"expected"` // median duration of the last failovers like it; empty without one
 	Checks   []Check   `json:"checks"`
@@ -300,20 +306,23 @@ type Plan struct {
 	// Situation is that of the cluster when the plan was begun, see [HeaderSituation].
 	Situation string `json:"situation,omitempty"`
 
-	// Completes is as in [Failover].
+	// Completes says that the failover would promote only [PendingVolumes].
 	Completes bool `json:"completes,omitempty"`
 
-	// Servers is set if the request asks that servers follow, and Nova has answered.
+	// Servers is set if the request asks that servers follow, and Nova has answered. Version does not cover them.
 	Servers *ServerPlan `json:"servers,omitempty"`
 
-	// AttachedClients counts the clients that a planned failover would not stop. They need AllowAttached.
+	// AttachedClients counts the clients that a planned failover would not stop. They need
+	// [FailoverRequest].AllowAttached.
 	AttachedClients uint64 `json:"attached_clients,omitempty"`
 }
 
 // Check is one thing that decides how a failover would go.
+//
+//openapi:name plan_check
 type Check struct {
-	Name       string    `json:"name"`
-	Result     string    `json:"result"`                                 // ok, warning or failed
+	Name       string    `json:"name" enum:"request,quorum,reach,replication,points,copies,blocked,members,volumes,attachments,backups,migrations,keys,steps,servers,promise,replicas,setup,consistency,readiness,zone,capacity"`
+	Result     string    `json:"result" schema:"check_result"`
 	Value      string    `json:"value"`                                  // what was found, in a few words
 	Threshold  string    `json:"threshold"`                              // the values that pass
 	Message    string    `json:"message"`                                // what was found, and what to do about it
@@ -321,6 +330,8 @@ type Check struct {
 }
 
 // Results of a [Check].
+//
+//openapi:enum check_result
 const (
 	CheckOK      = "ok"
 	CheckWarning = "warning"

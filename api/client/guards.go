@@ -12,7 +12,7 @@ type Guard struct {
 
 	Host      string `json:"host"`
 	Site      string `json:"site"`
-	Mode      string `json:"mode"`      // observe, enforce or fenced
+	Mode      string `json:"mode" enum:"observe,enforce,fenced"`
 	Confirmed bool   `json:"confirmed"` // the guard has carried out its latest order
 	Enforcing bool   `json:"enforcing"` // the built-in fence can rely on it
 	Problem   string `json:"problem,omitempty"`
@@ -32,7 +32,7 @@ type GuardCounts struct {
 type UnguardedHost struct {
 	Cluster string `json:"cluster"`
 	Host    string `json:"host"`
-	Reason  string `json:"reason"` // no-guard, other-site, not-enforcing, exempt-volume or ignores-disks
+	Reason  string `json:"reason" enum:"no-guard,other-site,not-enforcing,exempt-volume,ignores-disks"`
 }
 
 // Guards lists the guards, and what they cover. Without guards, the first three lists are empty.
@@ -47,9 +47,11 @@ type Guards struct {
 }
 
 // GuardRegistration describes a new guard.
+//
+//openapi:request guard_add
 type GuardRegistration struct {
-	Site      string `json:"site"`
-	TokenHash string `json:"token_sha256"` // in hex
+	Site      string `json:"site" request:"required,minLength=1"`
+	TokenHash string `json:"token_sha256" request:"required,maxLength=64,pattern=^[0-9a-f]{64}$"` // in hex
 }
 
 func guardPath(host string) string { return "/v1/guards/" + url.PathEscape(host) }

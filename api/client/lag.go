@@ -15,18 +15,20 @@ type LagHistory struct {
 	MaxLoss string    `json:"max_loss,omitempty"` // as promised now
 	Sites   []SiteLag `json:"sites"`              // the targets, and the site in use if it was one
 
-	Step   string     `json:"step,omitempty"`   // 1m or 1h
+	Step   string     `json:"step,omitempty" schema:"required" enum:"1m,1h"`
 	Events []LagEvent `json:"events,omitempty"` // the newest failovers and drills of the period
 }
 
 // LagEvent is a failover that has switched the cluster, or a drill that has passed or failed.
 type LagEvent struct {
-	Kind string    `json:"kind"` // LagFailover, LagSwitchover, LagDrillPassed or LagDrillFailed
+	Kind string    `json:"kind" schema:"lag_event_kind"`
 	ID   string    `json:"id"`
 	At   time.Time `json:"at"`
 }
 
 // Kinds of a [LagEvent].
+//
+//openapi:enum lag_event_kind
 const (
 	LagFailover    = "failover"
 	LagSwitchover  = "switchover"
@@ -40,15 +42,17 @@ type SiteLag struct {
 
 	// Seconds is the longest lag in each step since the first measured one, the newest last. It is
 	// nil for a step without a measurement. A known lag may cover only a part of its step: see States.
-	Seconds []*float64 `json:"seconds"`
+	Seconds []*float64 `json:"seconds" schema:"maxItems=1440"`
 
 	// These have an entry for each of Seconds. Nodes before 0.7.0 omit them.
-	States         []string  `json:"states,omitempty"`           // one of the LagState constants
-	MaxLossSeconds []float64 `json:"max_loss_seconds,omitempty"` // the RPO target of that time; 0 if none is known
+	States         []string  `json:"states,omitempty" schema:"lag_state"`               // the worst state in each step
+	MaxLossSeconds []float64 `json:"max_loss_seconds,omitempty" schema:"maxItems=1440"` // the RPO target of that time; 0 if none is known
 }
 
 // States of a step in a [SiteLag]. A step has the last of them that was true at any moment. All after LagStateOK
 // count against an RPO target.
+//
+//openapi:enum lag_state
 const (
 	LagStateUnknown     = "unknown"     // a history from before 0.7.0 does not tell whether it was in use or unmeasured
 	LagStateInUse       = "in_use"      // it was the active site

@@ -9,9 +9,13 @@ import (
 	"time"
 )
 
-// The phases of a move from Cinder, or back to it.
+// MoveServing is the phase of a deployment in which no move is under way.
+const MoveServing = "serving"
+
+// The phases of a move from Cinder, or back to it. Users cannot write during them.
+//
+//openapi:enum move_phase
 const (
-	MoveServing   = "serving"   // no move is under way
 	MoveImporting = "importing" // the deployment takes records, and serves no user
 	MoveChecking  = "checking"  // members look for the records at the storage, or their findings keep the gates shut
 	MovePaused    = "paused"    // nothing changes, so that Cinder can take over
@@ -21,10 +25,12 @@ const (
 const moveTime = 30 * time.Second
 
 // Move says how far a deployment has moved in or out.
+//
+//openapi:name move_state
 type Move struct {
 	Tally // of the records as they were imported
 
-	Phase    string        `json:"phase"`
+	Phase    string        `json:"phase" enum:"serving,importing,checking,paused"`
 	Index    uint64        `json:"index"`           // of the log entry that began the phase
 	Imported bool          `json:"imported"`        // an import has opened the deployment
 	Source   MoveSource    `json:"source,omitzero"` // zero before the first batch
@@ -34,20 +40,24 @@ type Move struct {
 
 // MoveSource names the dump that records come from.
 type MoveSource struct {
-	Cloud string    `json:"cloud"` // the same in all dumps of one Cinder
-	At    time.Time `json:"at"`
+	Cloud string    `json:"cloud" request:"required"` // the same in all dumps of one Cinder
+	At    time.Time `json:"at" request:"required,maxLength=64"`
 }
 
 // Tally sums up the records of an import.
+//
+//openapi:request move_finish
 type Tally struct {
-	Records     uint64 `json:"records"`
-	Volumes     uint64 `json:"volumes"`
-	Snapshots   uint64 `json:"snapshots"`
-	Attachments uint64 `json:"attachments"`
-	Digest      string `json:"digest"` // in hexadecimal digits
+	Records     uint64 `json:"records" request:"required"`
+	Volumes     uint64 `json:"volumes" request:"required"`
+	Snapshots   uint64 `json:"snapshots" request:"required"`
+	Attachments uint64 `json:"attachments" request:"required"`
+	Digest      string `json:"digest" request:"required,unbounded"` // of the records, in hexadecimal digits; empty without any
 }
 
 // ImportCheck is the search for one cluster's records at its storage.
+//
+//openapi:name move_check
 type ImportCheck struct {
 	Cluster    string `json:"cluster"`
 	Member     string `json:"member"` // who searches
@@ -61,6 +71,8 @@ type ImportCheck struct {
 }
 
 // ImportFinding is a difference between a record and the storage.
+//
+//openapi:name move_finding
 type ImportFinding struct {
 	VolumeID   string `json:"volume_id"`
 	SnapshotID string `json:"snapshot_id,omitempty"`
@@ -77,8 +89,8 @@ type ImportPreview struct {
 
 // RecordKey names a record that moves.
 type RecordKey struct {
-	Kind string `json:"kind"`
-	ID   string `json:"id"`
+	Kind string `json:"kind" request:"required,unbounded"`
+	ID   string `json:"id" request:"required,unbounded"`
 }
 
 // RecordHash tells whether a record differs from that of a dump.
@@ -89,8 +101,10 @@ type RecordHash struct {
 }
 
 // ImportBatch is a part of an import. Each list has at most 1000 items.
+//
+//openapi:request move_batch
 type ImportBatch struct {
-	Source  MoveSource  `json:"source"`
+	Source  MoveSource  `json:"source" request:"required"`
 	Replace bool        `json:"replace,omitempty"` // even if the last batch came from a newer dump, or another cloud
 	Put     []byte      `json:"put,omitempty"`     // as package fsm encodes records, with their secrets in clear
 	Drop    []RecordKey `json:"drop,omitempty"`
@@ -158,8 +172,10 @@ func (c *Client) ImportFindings(ctx context.Context) iter.Seq2[ImportFinding, er
 }
 
 // ImportOpening lets the deployment serve after a round of checks.
+//
+//openapi:request move_open
 type ImportOpening struct {
-	Round          uint64 `json:"round"`
+	Round          uint64 `json:"round" request:"required,minimum=1"`
 	AcceptFindings bool   `json:"accept_findings"`
 }
 
@@ -169,9 +185,11 @@ func (c *Client) OpenImport(ctx context.Context, round uint64, acceptFindings bo
 }
 
 // ReplicationCorrection says whether the storage replicates a volume.
+//
+//openapi:request move_correction
 type ReplicationCorrection struct {
-	VolumeID   string `json:"volume_id"`
-	Replicated bool   `json:"replicated"`
+	VolumeID   string `json:"volume_id" request:"required,minLength=1"`
+	Replicated bool   `json:"replicated" request:"required"`
 }
 
 // CorrectReplication changes whether failovers promote a volume. It does not change the storage.
@@ -191,8 +209,10 @@ func (c *Client) ExportConnections(ctx context.Context) iter.Seq2[ExportedConnec
 }
 
 // StorageRelease makes the drivers of a paused deployment leave the storage alone.
+//
+//openapi:request move_release
 type StorageRelease struct {
-	Index uint64 `json:"index"` // of the pause in which the connections were read
+	Index uint64 `json:"index" request:"required,minimum=1"` // of the pause in which the connections were read
 }
 
 // ReleaseStorage makes the drivers of a paused deployment leave the storage alone. Pause is the

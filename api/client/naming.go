@@ -57,8 +57,10 @@ func (n Naming) SitePhrase(id string) string {
 }
 
 // PrimarySite names the primary site of a cluster.
+//
+//openapi:request primary_site_set
 type PrimarySite struct {
-	Name string `json:"name"` // "default" removes the name
+	Name string `json:"name" request:"required,minLength=1"` // "default" removes the name
 }
 
 // NamePrimary gives the primary site of a cluster a name. The name "default" removes it.

@@ -4,7 +4,7 @@ import "time"
 
 // Notifications says how far a deployment has sent its notifications.
 type Notifications struct {
-	Waiting      int       `json:"waiting"`                // in the outbox
+	Waiting      int       `json:"waiting"`                // in the outbox, because no broker has confirmed them
 	Oldest       time.Time `json:"oldest,omitzero"`        // when the first of them was caused
 	Percent      int       `json:"outbox_percent"`         // of the outbox that is taken
 	Lost         uint64    `json:"lost"`                   // found the outbox full

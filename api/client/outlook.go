@@ -3,13 +3,15 @@ package client
 import "time"
 
 // Outlook is the condition of one site of a cluster, and what a failover to it would do. It
-// rests on the last measurements. [Client.PlanFailover] asks the members again.
+// rests on the last measurements. A dry run asks the members again.
+//
+//openapi:name site_outlook
 type Outlook struct {
 	BackendID string   `json:"backend_id"`
 	InUse     bool     `json:"in_use"`
-	State     string   `json:"state"`   // one of the Site constants
-	Message   string   `json:"message"` // the state in a sentence
-	Error     string   `json:"error"`   // the driver's own words; empty if it reports no problem
+	State     string   `json:"state" schema:"site_state"` // the site in use is working, failing (unusable, as when it is full) or lost; another site is following, standby (it answers, and the site in use is lost), behind (it does not follow) or away
+	Message   string   `json:"message"`                   // the state in a sentence
+	Error     string   `json:"error"`                     // the driver's own words; empty if it reports no problem
 	Planned   Prospect `json:"planned"`
 	Forced    Prospect `json:"forced"`
 	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
@@ -30,12 +32,14 @@ type Outlook struct {
 // Readiness says whether a target fully protects its cluster: a forced failover can work, the target
 // replicates, and the cluster serves.
 type Readiness struct {
-	State   string `json:"state"`             // TargetReady, TargetNotReady or TargetUnknown
-	Code    string `json:"code,omitempty"`    // of the first condition that stands in the way; later releases add codes
+	State   string `json:"state" schema:"readiness_state"`
+	Code    string `json:"code,omitempty"`    // of the first condition that stands in the way, such as stuck_member; later releases add codes
 	Message string `json:"message,omitempty"` // that condition in words
 }
 
 // States of a [Readiness].
+//
+//openapi:enum readiness_state
 const (
 	TargetReady    = "ready"
 	TargetNotReady = "not_ready"
@@ -43,6 +47,8 @@ const (
 )
 
 // States of a site in an [Outlook].
+//
+//openapi:enum site_state
 const (
 	SiteWorking   = "working"   // the name in the API and in metrics for an active site that is `in use`
 	SiteFailing   = "failing"   // the active site responds with errors, for example because it is full
@@ -56,8 +62,8 @@ const (
 
 // Prospect says whether a failover in one mode can work now.
 type Prospect struct {
-	Possible bool   `json:"possible"`
-	WhyNot   string `json:"why_not"` // empty if it can
+	Possible bool   `json:"possible"` // a failover in this mode can work now
+	WhyNot   string `json:"why_not"`  // empty if it can
 }
 
 // Loss is what a forced failover would lose.

@@ -16,6 +16,8 @@ const PointsTime = 90 * time.Second
 const PointClockSkew = time.Minute
 
 // Which data the disks of an instance have after a forced failover.
+//
+//openapi:enum recovery_choice
 const (
 	RecoverConsistent = "consistent" // their recovery point
 	RecoverPoint      = "point"      // the same
@@ -29,12 +31,14 @@ const (
 )
 
 // PointPolicy has the settings of a cluster's recovery points. In a change, an empty field keeps its value.
+//
+//openapi:request points_set
 type PointPolicy struct {
-	Recovery string `json:"recovery,omitempty"` // one of the Recover constants, for instances whose owners have not chosen
-	Interval string `json:"interval,omitempty"` // from 5s to 1h, or [PointIntervalAuto]
-	History  string `json:"history,omitempty"`  // from 1m to 720h, or [PointHistoryOff]
-	Rate     int    `json:"rate,omitempty"`     // the most snapshots per second
-	Hold     *bool  `json:"hold,omitempty"`     // true: no present point expires, until a change has false
+	Recovery string `json:"recovery,omitempty" schema:"recovery_choice,required"`               // for instances whose owners have not chosen
+	Interval string `json:"interval,omitempty" schema:"required" request:"minLength=1"`         // from 5s to 1h, or [PointIntervalAuto]
+	History  string `json:"history,omitempty" schema:"required" request:"minLength=1"`          // from 1m to 720h, or [PointHistoryOff]
+	Rate     int    `json:"rate,omitempty" schema:"required" request:"minimum=1,maximum=10000"` // the most snapshots per second
+	Hold     *bool  `json:"hold,omitempty" schema:"required"`                                   // true: no present point expires, until a change has false
 }
 
 // PointStatus tells how well recovery points cover the instances and the consistent groups of a cluster.
@@ -43,16 +47,16 @@ type PointStatus struct {
 
 	Cluster    string      `json:"cluster"`
 	Policy     PointPolicy `json:"policy"`
-	Interval   string      `json:"interval"`              // that follows from the policy
-	NoPoints   string      `json:"no_points,omitempty"`   // why the cluster takes none
-	Slowed     string      `json:"slowed_to,omitempty"`   // the interval that is achieved, if that is longer
-	SlowedBy   string      `json:"slowed_by,omitempty"`   // why: rate, slow_storage, trim_backlog or failures
-	NeededRate int         `json:"needed_rate,omitempty"` // with which the interval could be kept, if the rate is too low
-	Misses     string      `json:"misses_rpo,omitempty"`  // the RPO target, if the achieved interval is too long for it
-	LowSpace   bool        `json:"low_space,omitempty"`   // no point joins the history
-	Sites      []SiteCover `json:"sites"`                 // to which a failover can go
-	Kept       KeptWrites  `json:"kept_writes,omitzero"`  // from before rollbacks
-	Open       []Rollback  `json:"rollbacks,omitempty"`   // the first 50 that have not ended
+	Interval   string      `json:"interval" schema:"duration"`                                         // that follows from the policy
+	NoPoints   string      `json:"no_points,omitempty"`                                                // why the cluster takes none
+	Slowed     string      `json:"slowed_to,omitempty" schema:"duration"`                              // the interval that is achieved, if that is longer
+	SlowedBy   string      `json:"slowed_by,omitempty" enum:"rate,slow_storage,trim_backlog,failures"` // why
+	NeededRate int         `json:"needed_rate,omitempty"`                                              // with which the interval could be kept, if the rate is too low
+	Misses     string      `json:"misses_rpo,omitempty"`                                               // the RPO target, if the achieved interval is too long for it
+	LowSpace   bool        `json:"low_space,omitempty"`                                                // no point joins the history
+	Sites      []SiteCover `json:"sites"`                                                              // to which a failover can go
+	Kept       KeptWrites  `json:"kept_writes,omitzero"`                                               // the points that hold the data from before rollbacks
+	Open       []Rollback  `json:"rollbacks,omitempty"`                                                // the first 50 that have not ended
 
 	HistoryGap *PointGap `json:"history_gap,omitempty"` // the sets whose history has stopped
 }
@@ -70,7 +74,7 @@ type SiteCover struct {
 	Awaited int `json:"awaited,omitempty"` // kept writes and points of the history for which a planned failover waits
 
 	// AwaitedSet and AwaitedPoint name one of them.
-	AwaitedSet   string `json:"awaited_set,omitempty"`
+	AwaitedSet   string `json:"awaited_set,omitempty"` // the instance or group of one of them
 	AwaitedPoint string `json:"awaited_point,omitempty"`
 
 	OldestAt time.Time  `json:"oldest_at,omitzero"` // of the points that the failover would use
@@ -79,7 +83,7 @@ type SiteCover struct {
 
 // PointGap is a cause that some sets of disks share.
 type PointGap struct {
-	Code    string   `json:"code"` // driver, split, too_many_disks, no_point, partial, overdue or history
+	Code    string   `json:"code" enum:"driver,split,too_many_disks,no_point,partial,overdue,history"`
 	Count   int      `json:"count"`
 	Sets    []string `json:"sets"` // the first 50
 	Message string   `json:"message"`
@@ -89,7 +93,7 @@ type PointGap struct {
 // KeptWrites are the points that hold the data from before rollbacks.
 type KeptWrites struct {
 	Count  int         `json:"count"`
-	Points []KeptPoint `json:"points"` // all in [Client.PointStatus], and the first 50 in a cluster's coverage
+	Points []KeptPoint `json:"points"` // a cluster's coverage has only the first 50
 }
 
 // KeptPoint is one of [KeptWrites].
@@ -110,21 +114,21 @@ type PointHistory struct {
 	Naming
 
 	Cluster   string    `json:"cluster"`
-	Set       string    `json:"set"`                // the ID of one of its instances or groups
-	Instances []string  `json:"instances"`          // that have its disks now
-	Site      string    `json:"site"`               // where the disks are
-	Recovery  string    `json:"recovery,omitempty"` // as chosen; empty if the set no longer exists
-	Problem   string    `json:"problem,omitempty"`  // why the last point has failed
-	Points    []Point   `json:"points"`             // oldest first
-	Rollback  *Rollback `json:"rollback,omitempty"` // the last one
+	Set       string    `json:"set"`                                         // the ID of one of its instances or groups
+	Instances []string  `json:"instances"`                                   // that have its disks now
+	Site      string    `json:"site"`                                        // where the disks are
+	Recovery  string    `json:"recovery,omitempty" schema:"recovery_choice"` // as chosen; empty if the set no longer exists
+	Problem   string    `json:"problem,omitempty"`                           // why the last point has failed
+	Points    []Point   `json:"points"`                                      // oldest first
+	Rollback  *Rollback `json:"rollback,omitempty"`                          // the last one
 
 	Disks []PointDisk  `json:"disks,omitempty"` // that its instances write to now, also unreplicated ones and those of other clusters
 	Gaps  []HistoryGap `json:"gaps,omitempty"`  // oldest first
 
-	// Selected is the point that stands for the time of [Client.PointsAt]. One history of each cluster may have one.
-	// InGap says that the point is much older than that time.
+	// Selected is the point that stands for the time in the query. One history of each cluster may have one.
 	Selected string `json:"selected,omitempty"`
-	InGap    bool   `json:"in_gap,omitempty"`
+
+	InGap bool `json:"in_gap,omitempty"` // that point is much older than the time
 }
 
 // HistoryGap is a span for which a history has only much older data.
@@ -213,7 +217,7 @@ type FailoverPoints struct {
 	// Abandoned counts those that are in use without having returned: a disk lacked the point at the storage, or an
 	// operator has accepted one. NamedAbandoned has the first of these sets.
 	Abandoned      uint64   `json:"abandoned,omitempty"`
-	NamedAbandoned []string `json:"named_abandoned,omitempty"`
+	NamedAbandoned []string `json:"named_abandoned,omitempty"` // the first of those sets
 
 	Before     time.Time `json:"before,omitzero"`       // as requested in [FailoverRequest].Point
 	NotEarlier uint64    `json:"not_earlier,omitempty"` // they had no point from before that time, and count above too
@@ -294,9 +298,11 @@ func (c *Client) DiscardHistory(ctx context.Context, h PointHistory) error {
 }
 
 // PointRestore asks that volumes return to a recovery point.
+//
+//openapi:request points_restore
 type PointRestore struct {
-	Point   string   `json:"point"`
-	Volumes []string `json:"volumes"` // must repeat [Point].Restores
+	Point   string   `json:"point" request:"required,minLength=1"`
+	Volumes []string `json:"volumes" request:"required,maxItems=64,minLength=1"` // must repeat [Point].Restores
 }
 
 // RestorePoint locks the stopped instances of a set in Nova, and begins to return their volumes to a point.
@@ -317,9 +323,11 @@ func (c *Client) UnlockRestored(ctx context.Context, h PointHistory) error {
 }
 
 // PointCopy asks for a new volume with the data that a volume had at a recovery point.
+//
+//openapi:request points_copy
 type PointCopy struct {
-	Point    string `json:"point"`
-	VolumeID string `json:"volume_id"`
+	Point    string `json:"point" request:"required,minLength=1"`
+	VolumeID string `json:"volume_id" request:"required,minLength=1"`
 }
 
 // CopyPoint begins to create a volume with the data that a volume had at a point, and returns its ID.

@@ -11,6 +11,8 @@ import (
 )
 
 // Verdicts on the protection of a volume or a server.
+//
+//openapi:enum protection_verdict
 const (
 	Protected         = "protected"   // a forced failover brings it back, and keeps the promise
 	Unprotected       = "unprotected" // it would not, or only the replica is left
@@ -21,7 +23,7 @@ const (
 
 // Protection says which volumes and servers are not protected, and why.
 type Protection struct {
-	Verdict      string          `json:"verdict"` // the worst one
+	Verdict      string          `json:"verdict" schema:"protection_verdict"` // the worst one
 	VolumeCounts ProtectionCount `json:"volume_counts"`
 	ServerCounts ProtectionCount `json:"server_counts"`
 	NovaAnswered bool            `json:"nova_answered"` // otherwise only the servers with an attachment are counted
@@ -33,7 +35,7 @@ type Protection struct {
 	VolumeProtections
 
 	Servers     []ServerProtection `json:"servers"`      // the worst first, then by id
-	NextServers string             `json:"next_servers"` // marker for [Client.Protection]; empty on the last page
+	NextServers string             `json:"next_servers"` // marker for /v1/protection; empty on the last page
 
 	TotalServers int `json:"total_servers,omitempty"` // on this page and the following ones
 }
@@ -55,16 +57,18 @@ type ProtectionCount struct {
 }
 
 // Cause is one reason why a volume or a server does not count as protected.
+//
+//openapi:name protection_cause
 type Cause struct {
 	Naming
 
-	Code    string `json:"code"`
-	Verdict string `json:"verdict"`
+	Code    string `json:"code"` // later releases may add codes
+	Verdict string `json:"verdict" schema:"protection_verdict"`
 	Cluster string `json:"cluster,omitempty"`
 	Site    string `json:"site,omitempty"`
 	Message string `json:"message"`
 	Detail  string `json:"detail,omitempty"` // such as the driver's own words
-	Group   string `json:"group,omitempty"`  // as in [PendingVolumes]
+	Group   string `json:"group,omitempty"`  // with `failover_pending`: the group that the request must name
 }
 
 // Causes for which an instance is not protected, besides the obstacles of a [PlannedServer].
@@ -120,14 +124,14 @@ type VolumeProtection struct {
 	Type    string `json:"volume_type"`
 	Size    int64  `json:"size"` // GiB
 	Status  string `json:"status"`
-	Verdict string `json:"verdict"`
+	Verdict string `json:"verdict" schema:"protection_verdict"`
 	Target  string `json:"target,omitempty"` // a site that protects it
 	Cause   Cause  `json:"cause,omitzero"`
 
 	// The replica has every write from before RecoveryPoint, which was Lag before the last measurement.
 	// Both are zero if that is unknown.
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
-	Lag           string    `json:"lag,omitempty"`
+	Lag           string    `json:"lag,omitempty" schema:"duration"` // the age of the recovery point at the last measurement
 
 	BackupAt     time.Time `json:"backup_at,omitzero"`      // the time of the data in its newest restorable backup
 	BackupFailed bool      `json:"backup_failed,omitempty"` // a newer backup has failed, or is not restorable
@@ -137,8 +141,8 @@ type VolumeProtection struct {
 
 	// Verification is the result for its worst replica: verified, pending, unverified, overdue or differs. It is
 	// empty without a replica. VerifiedAt is when that replica was last found equal in every allocated byte.
-	Verification string    `json:"verification,omitempty"`
-	VerifiedAt   time.Time `json:"verified_at,omitzero"`
+	Verification string    `json:"verification,omitempty" schema:"verification_result"`
+	VerifiedAt   time.Time `json:"verified_at,omitzero"` // when that replica was last found equal in every allocated byte
 
 	// ChangesComparedAt is a time until which all changes that had reached its replicas were compared.
 	ChangesComparedAt time.Time `json:"changes_compared_at,omitzero"`
@@ -149,8 +153,8 @@ type VolumeProtection struct {
 
 // VolumeProtections is a page of volumes, in the order of [ProtectionQuery].Sort.
 type VolumeProtections struct {
-	Volumes     []VolumeProtection `json:"volumes"`
-	NextVolumes string             `json:"next_volumes"`       // marker for [Client.VolumeProtections]; empty on the last page
+	Volumes     []VolumeProtection `json:"volumes"`            // newest first, unless `sort` is given
+	NextVolumes string             `json:"next_volumes"`       // marker for /v1/protection/volumes; empty on the last page
 	OwnOnly     bool               `json:"own_only,omitempty"` // the caller may list only the volumes of its own project
 
 	TotalVolumes int `json:"total_volumes,omitempty"` // on all pages; only with an order
@@ -161,7 +165,7 @@ type ServerProtection struct {
 	ID      string  `json:"id"`
 	Name    string  `json:"name"` // empty unless Nova has told it
 	Project string  `json:"project_id"`
-	Verdict string  `json:"verdict"`
+	Verdict string  `json:"verdict" schema:"protection_verdict"`
 	Causes  []Cause `json:"causes,omitempty"`
 }
 

@@ -20,7 +20,10 @@ type ReplicaCounts struct {
 
 // SetupFault is a problem of the storage's configuration or capacity that prevents replication to a site, or soon will.
 type SetupFault struct {
-	Code      string `json:"code"` // such as pool_mode, peer, mirror_daemon, schedule or pool_full
+	// Code is a word such as pool_mode, peer, mirror_daemon, mirror_stalled, schedule, pool_full, pool_nearly_full,
+	// unreadable, rights, empty_site or journal_growth.
+	Code string `json:"code"`
+
 	BackendID string `json:"backend_id"`
 	Message   string `json:"message"`
 	Remedy    string `json:"remedy"`
@@ -41,33 +44,33 @@ type FailoverRecovery struct {
 	// Every promoted volume, apart from the exceptions, has all writes from before RecoveryPoint. Lag is
 	// the time from then to MeasuredAt. All three are zero if that is unknown.
 	MeasuredAt    time.Time `json:"measured_at,omitzero"`
-	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
-	Lag           string    `json:"lag"`
+	RecoveryPoint time.Time `json:"recovery_point,omitzero"` // every promoted volume, apart from the exceptions, has all earlier writes
+	Lag           string    `json:"lag"`                     // the time between those two; empty if unknown
 
-	ExceptionCount uint64              `json:"exception_count"`
+	ExceptionCount uint64              `json:"exception_count"`      // promoted volumes that may have lost more
 	Exceptions     []RecoveryException `json:"exceptions,omitempty"` // the first 200; events leave them out
 	Unmeasured     bool                `json:"unmeasured,omitempty"` // the executor had no measurement, so exceptions may be missing
 
-	// The volumes of these servers and groups replicate separately, and could be Lag apart at MeasuredAt.
-	InconsistentServers uint64 `json:"inconsistent_servers"`
-	InconsistentGroups  uint64 `json:"inconsistent_groups"` // only those whose type demands consistent replication
+	InconsistentServers uint64 `json:"inconsistent_servers"` // servers whose volumes replicate separately, and could be Lag apart at the measurement
+	InconsistentGroups  uint64 `json:"inconsistent_groups"`  // only those whose type demands consistent replication
 
 	Points FailoverPoints `json:"points,omitzero"` // RecoveryPoint covers them too
 
 	// These two are like RecoveryPoint and Lag for the volumes that return to no point. They are zero if that is the same.
-	ReplicatedAt   time.Time `json:"replicated_at,omitzero"`
-	ReplicationLag string    `json:"replication_lag,omitempty"`
+	ReplicatedAt   time.Time `json:"replicated_at,omitzero"`                      // like RecoveryPoint, for the volumes that return to no point
+	ReplicationLag string    `json:"replication_lag,omitempty" schema:"duration"` // like Lag, for those volumes
 }
 
 // RecoveryException is a promoted volume that may have lost more writes than the others.
 type RecoveryException struct {
 	ID            string    `json:"id"`
-	Cause         string    `json:"cause"`                   // broken, syncing, rolled_back, unmeasured, faulty or late
+	Cause         string    `json:"cause" enum:"broken,syncing,rolled_back,unmeasured,faulty,late"`
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"` // zero if unknown
 }
 
 // DamageRisk describes the volumes that a forced failover has promoted, although replication can have damaged
-// their replicas since the last verification. The zero value means that no such risk is known.
+// their replicas since the last verification. The former primary may have the only intact copies.
+// The zero value means that no such risk is known.
 type DamageRisk struct {
 	Volumes    uint64    `json:"volumes"`              // an upper bound
 	VerifiedAt time.Time `json:"verified_at,omitzero"` // the oldest complete verification; zero if a replica has had none

@@ -18,7 +18,7 @@ type VolumeReport struct {
 type InstanceReport struct {
 	InstanceSummary
 
-	CheckAge string `json:"check_age,omitempty"` // as in [InstanceList]
+	CheckAge string `json:"check_age,omitempty" schema:"duration"` // as in [InstanceList]
 
 	Disks         []DiskReport   `json:"disks"`
 	Points        []PointHistory `json:"points"`
@@ -28,7 +28,7 @@ type InstanceReport struct {
 
 // UnreadPart is a part of a report that is empty or incomplete, because it could not be read.
 type UnreadPart struct {
-	Part string `json:"part"` // one of the Part constants
+	Part string `json:"part"` // nova, disks, attachments, points, backups or drills; later releases may add parts
 	Why  string `json:"why"`
 }
 
@@ -69,15 +69,17 @@ type DiskAttachment struct {
 }
 
 // Replica says how one site protects a volume. Its fields are those of [VolumeProtection], for that site alone.
+//
+//openapi:name replica_protection
 type Replica struct {
 	Site    string `json:"site"`
-	Verdict string `json:"verdict"`
+	Verdict string `json:"verdict" schema:"protection_verdict"`
 	Cause   Cause  `json:"cause,omitzero"`
 
 	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
-	Lag           string    `json:"lag,omitempty"`
+	Lag           string    `json:"lag,omitempty" schema:"duration"`
 
-	Verification      string    `json:"verification,omitempty"`
+	Verification      string    `json:"verification,omitempty" schema:"verification_result"`
 	VerifiedAt        time.Time `json:"verified_at,omitzero"`
 	ChangesComparedAt time.Time `json:"changes_compared_at,omitzero"`
 }
@@ -102,7 +104,7 @@ type DrillFinding struct {
 	Drill   string    `json:"drill"` // its id
 	Site    string    `json:"site"`
 	At      time.Time `json:"at,omitzero"` // of its request; zero if its report is gone
-	Problem string    `json:"problem"`     // empty unless the subject has failed
+	Problem string    `json:"problem"`     // empty unless the volume or the test instance has failed
 
 	Unchecked   bool `json:"unchecked,omitempty"`    // nothing shows that the guest of the test instance has booted
 	DrillFailed bool `json:"drill_failed,omitempty"` // the drill as a whole
@@ -129,7 +131,7 @@ type InstanceList struct {
 
 	// CheckAge is the age of the node's periodic check, which tells in a large cloud whether Nova could recover an
 	// instance. It is empty in a small one, where each request asks.
-	CheckAge string `json:"check_age,omitempty"`
+	CheckAge string `json:"check_age,omitempty" schema:"duration"`
 }
 
 // VolumeReport describes a volume, or a disk that Nova keeps itself.

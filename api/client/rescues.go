@@ -12,14 +12,14 @@ const MaxRescues = 1000
 
 // RescueOutcome is what a request has done for one [LostCopy].
 type RescueOutcome struct {
-	Reference string `json:"reference,omitempty"`
-	VolumeID  string `json:"volume_id,omitempty"` // empty with an Error
-	Name      string `json:"name,omitempty"`      // of that volume
+	Reference string `json:"reference,omitempty"`               // only in a [RescueOutcomeList]
+	VolumeID  string `json:"volume_id,omitempty" schema:"uuid"` // empty with an Error
+	Name      string `json:"name,omitempty"`                    // of that volume
 
 	// Existing says that an earlier rescue of the copy has made the volume, so this one has made none.
 	Existing bool `json:"existing,omitempty"`
 
-	Error string `json:"error,omitempty"` // why this copy was not rescued; only [Client.RescueCopies] sets it
+	Error string `json:"error,omitempty"` // why this copy was not rescued; only in a [RescueOutcomeList]
 
 	// Cause and Subject accompany Error, and are like those of an [Error].
 	Cause   string `json:"cause,omitempty"`
@@ -37,8 +37,10 @@ type RescueOutcomeList struct {
 }
 
 // RescueBatch asks for a new volume for each of some lost copies.
+//
+//openapi:request lost_writes_rescues
 type RescueBatch struct {
-	References []string `json:"references"`
+	References []string `json:"references" request:"required,minItems=1,maxItems=1000,minLength=1"`
 }
 
 // RescueCopies starts the rescues of some copies at a site. A copy that is refused does not stop the others.
@@ -72,13 +74,15 @@ type RescuedVolume struct {
 	ID         string    `json:"id"`
 	Name       string    `json:"name"`
 	ProjectID  string    `json:"project_id"`
-	Size       int64     `json:"size"`  // GiB
-	State      string    `json:"state"` // one of the Rescue constants
+	Size       int64     `json:"size"` // GiB
+	State      string    `json:"state" schema:"rescue_state"`
 	Replicated bool      `json:"replicated"`
 	CreatedAt  time.Time `json:"created_at"`
 }
 
 // The states of a [RescuedVolume].
+//
+//openapi:enum rescue_state
 const (
 	RescueFailed  = "failed"
 	RescueCopying = "copying"

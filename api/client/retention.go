@@ -8,14 +8,17 @@ import (
 )
 
 // Retention says which deleted volumes stay recoverable. In a change, an empty field keeps its value.
+//
+//openapi:request retention_set
 type Retention struct {
-	Scope  string `json:"scope,omitempty"`  // zone-changed, all or none
-	Period string `json:"period,omitempty"` // a duration from 1s to 8760h
+	Scope  string `json:"scope,omitempty" schema:"required" enum:"zone-changed,all,none"`
+	Period string `json:"period,omitempty" schema:"duration,required" request:"minLength=1"` // a duration from 1s to 8760h
 
-	// Limit is [RetainWithinPool], [RetainWithinQuota] or [RetainUnlimited].
-	Limit string `json:"limit,omitempty"`
+	// Limit is [RetainWithinPool], which purges retained volumes early if less than 10% of their pool is free, or
+	// [RetainWithinQuota], with which they take no more gigabytes than their project's quota, or [RetainUnlimited].
+	Limit string `json:"limit,omitempty" schema:"required" enum:"pool,quota,none"`
 	// Lock is the delay of each [DelayedChange], from 1h to 720h, or [RetentionUnlocked].
-	Lock string `json:"lock,omitempty"`
+	Lock string `json:"lock,omitempty" schema:"required" request:"minLength=1"`
 	// ZoneChangedPeriod is the longer period of volumes whose zone has changed, if they have one. A change ignores it.
 	ZoneChangedPeriod string `json:"zone_changed_period,omitempty"`
 }
@@ -36,7 +39,7 @@ type RetentionStatus struct {
 
 // DelayedChange is a request that would destroy data or shorten its retention, and waits for the retention lock.
 type DelayedChange struct {
-	Kind        string    `json:"kind"`              // set-retention, set-points, set-schedule, delete-schedule, unfollow-volume, purge-volume, purge-backup or forget-backup
+	Kind        string    `json:"kind" enum:"set-retention,set-points,set-schedule,delete-schedule,unfollow-volume,purge-volume,purge-backup,forget-backup"`
 	Subject     string    `json:"subject,omitempty"` // the name of a schedule or cluster, or the id of a volume or backup
 	Description string    `json:"description"`
 	RequestedBy string    `json:"requested_by"` // empty for a purge that the limit of retained volumes has caused
@@ -72,7 +75,7 @@ type DeletedVolume struct {
 	KeyID     string    `json:"encryption_key_id,omitempty"`
 	Size      int64     `json:"size"` // provisioned GiB, without snapshots and replicas
 	Snapshots int       `json:"snapshots"`
-	State     string    `json:"state"`            // retained, purging, purge-failed, out-of-reach or lost
+	State     string    `json:"state" enum:"retained,purging,purge-failed,out-of-reach,lost"`
 	Reason    string    `json:"reason,omitempty"` // for the last three states
 	DeletedAt time.Time `json:"deleted_at"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: it stays until an operator purges it

@@ -13,31 +13,31 @@ import (
 type Run struct {
 	Naming
 
-	ID       string `json:"id"`
-	Cluster  string `json:"cluster"`  // or the host of a standalone service
-	Kind     string `json:"kind"`     // one of the Kind constants
-	State    string `json:"state"`    // one of the Run constants
-	Error    string `json:"error"`    // why it has stopped or failed
-	Failover string `json:"failover"` // ID of its failover once that has begun, or of the one that its servers follow
+	ID       string `json:"id" schema:"uuid"` // a run around a failover has the ID of that failover
+	Cluster  string `json:"cluster"`          // or the host of a standalone service
+	Kind     string `json:"kind" schema:"run_kind"`
+	State    string `json:"state" schema:"run_state"` // a stopped run waits for retry, skip or cancel; the last four are final
+	Error    string `json:"error"`                    // why it has stopped or failed
+	Failover string `json:"failover"`                 // ID of its failover once that has begun, or of the one that its servers follow
 	Target   string `json:"target"`
-	Mode     string `json:"mode"` // forced or planned
+	Mode     string `json:"mode" schema:"mode"`
 
 	Asked       RunOptions `json:"asked"`
 	Reason      string     `json:"reason"`
 	RequestedBy string     `json:"requested_by"`
 	CancelledBy string     `json:"cancelled_by"`
-	RequestedAt time.Time  `json:"requested_at,omitzero"`
+	RequestedAt time.Time  `json:"requested_at,omitzero" schema:"required"`
 	FinishedAt  time.Time  `json:"finished_at,omitzero"`
 	LostAt      time.Time  `json:"lost_at,omitzero"` // when the lost site was last seen to work
 	Index       uint64     `json:"index"`            // log index of its last change
 
 	Steps       []RunStep      `json:"steps"`
 	FencedHosts []string       `json:"fenced_hosts,omitempty"` // compute hosts that a fence step has powered off
-	Counts      map[string]int `json:"server_counts"`          // by the Server constants
-	Servers     []RunServer    `json:"servers,omitempty"`      // lists leave them out
+	Counts      map[string]int `json:"server_counts"`          // the number of servers in each state
+	Servers     []RunServer    `json:"servers,omitempty"`      // the highest priority first; lists and events leave them out
 
 	Progress *RunProgress `json:"progress,omitempty"` // nil until it has listed a server
-	Causes   []RunCause   `json:"causes,omitempty"`   // the most urgent 20; only for a caller who may see all projects
+	Causes   []RunCause   `json:"causes,omitempty"`   // of its servers: the most urgent 20; only for a caller who may see all projects
 
 	Drill *Drill `json:"drill,omitempty"` // exactly with KindDrill
 
@@ -45,13 +45,13 @@ type Run struct {
 	Record json.RawMessage `json:"record,omitempty"`
 
 	// Only an automatic failover has these.
-	Policy   string      `json:"policy,omitempty"`
+	Policy   string      `json:"policy,omitempty"` // the policy that has opened it
 	Evidence []AutoCheck `json:"evidence,omitempty"`
 }
 
 // RunCause is a problem that servers of a run share.
 type RunCause struct {
-	State    string   `json:"state"`   // a final one of the Server constants, or ServerWaiting for all others
+	State    string   `json:"state"`   // a final state of a server, or ServerWaiting for all others
 	Problem  string   `json:"problem"` // with "ID" for the IDs in which their problems differ
 	Count    int      `json:"count"`
 	Examples []string `json:"examples"` // the names of the first few
@@ -62,7 +62,7 @@ type RunProgress struct {
 	Back  int `json:"back"`  // need nothing more, and are not unreachable
 	Total int `json:"total"` // all but those that are left
 
-	AwaitingTier int `json:"awaiting_tier,omitempty"` // wait for servers of their projects, which TimeLeft omits
+	AwaitingTier int `json:"awaiting_tier,omitempty"` // servers that wait for others of their project; TimeLeft omits those waits
 
 	// TimeLeft is nil in lists, unless the run is running, and while nothing is measured.
 	TimeLeft *Estimate `json:"time_left,omitempty"`
@@ -75,13 +75,15 @@ type Estimate struct {
 
 	// The run or drill that was measured:
 	Run         string    `json:"run"`
-	Kind        string    `json:"kind"`
-	Mode        string    `json:"mode"` // empty for a drill
+	Kind        string    `json:"kind" schema:"run_kind"`
+	Mode        string    `json:"mode" enum:",forced,planned"` // empty for a drill
 	RequestedAt time.Time `json:"requested_at"`
 	Servers     int       `json:"servers"` // how many it has started
 }
 
 // Kinds of a run.
+//
+//openapi:enum run_kind
 const (
 	KindFailover = "failover"
 	KindFollow   = "follow"
@@ -89,6 +91,8 @@ const (
 )
 
 // States of a run. All but the first two are final.
+//
+//openapi:enum run_state
 const (
 	RunRunning    = "running"
 	RunStopped    = "stopped" // a step has failed: retry it, skip it, or cancel the run
@@ -104,8 +108,8 @@ func (r Run) Finished() bool { return r.State != RunRunning && r.State != RunSto
 // RunStep is one step of a run.
 type RunStep struct {
 	Name       string        `json:"name"`
-	Stage      string        `json:"stage"`    // one of the Stage constants
-	State      string        `json:"state"`    // one of the Step constants
+	Stage      string        `json:"stage" schema:"step_stage"` // the first three and `drill` run programs from the configuration of the nodes
+	State      string        `json:"state" schema:"step_state"`
 	Executor   string        `json:"executor"` // member of the last attempt
 	Attempt    uint64        `json:"attempt"`
 	Message    string        `json:"message"` // what the program said, or why the step failed
@@ -123,14 +127,16 @@ type RunStep struct {
 type StepAttempt struct {
 	Number     uint64    `json:"number"`
 	Executor   string    `json:"executor"`
-	AssignedAt time.Time `json:"assigned_at,omitzero"`
+	AssignedAt time.Time `json:"assigned_at,omitzero" schema:"required"`
 	ClaimedAt  time.Time `json:"claimed_at,omitzero"`
 	EndedAt    time.Time `json:"ended_at,omitzero"`
-	End        string    `json:"end"` // empty while it is under way
+	End        string    `json:"end" enum:",done,failed,lost"` // empty while it is under way
 	Error      string    `json:"error"`
 }
 
 // Stages of a step. The first three run programs of the operator.
+//
+//openapi:enum step_stage
 const (
 	StageBefore   = "before"
 	StageFence    = "fence"
@@ -153,6 +159,8 @@ const (
 )
 
 // States of a step.
+//
+//openapi:enum step_state
 const (
 	StepWaiting   = "waiting"
 	StepRunning   = "running"
@@ -164,18 +172,20 @@ const (
 
 // RunOptions says what a run does besides the failover and the operator's programs.
 type RunOptions struct {
-	Servers   bool     `json:"servers,omitempty"`    // Nova's servers follow
-	Enable    bool     `json:"enable,omitempty"`     // the cluster is enabled at the target
-	LostHosts []string `json:"lost_hosts,omitempty"` // compute hosts that are surely powered off
-	Leave     []string `json:"leave,omitempty"`      // servers that are not touched
-	HostsOff  bool     `json:"hosts_off,omitempty"`  // all compute hosts of the site that is left are surely powered off
-	With      []string `json:"with,omitempty"`       // the other clusters that leave the site now, each by a request of its own
+	Servers   bool     `json:"servers,omitempty"`                                        // Nova's servers follow
+	Enable    bool     `json:"enable,omitempty"`                                         // the cluster is enabled at the target
+	LostHosts []string `json:"lost_hosts,omitempty" request:"maxItems=1000,minLength=1"` // compute hosts that are surely powered off; their servers are evacuated
+	Leave     []string `json:"leave,omitempty" request:"maxItems=1000,minLength=1"`      // IDs or names of servers that are not touched
+	HostsOff  bool     `json:"hosts_off,omitempty"`                                      // all compute hosts of the site that is left are surely powered off
+	With      []string `json:"with,omitempty" request:"maxItems=1000,minLength=1"`       // the other clusters that leave the site now, each by a request of its own
 
 	// OldDisksRemoved confirms that no site still has disks that Nova left there in earlier runs.
 	OldDisksRemoved bool `json:"old_disks_removed,omitempty"`
 }
 
 // RunRequest is a failover with the options of its run.
+//
+//openapi:request failover_request nullable
 type RunRequest struct {
 	FailoverRequest
 	RunOptions

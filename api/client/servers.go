@@ -13,10 +13,10 @@ type RunServer struct {
 	Project  string    `json:"project_id"`
 	Host     string    `json:"host"`     // compute host when the server was listed
 	NewHost  string    `json:"new_host"` // compute host after the move
-	Priority int64     `json:"priority"`
-	Running  bool      `json:"running"` // before any run touched it
-	Way      string    `json:"way"`     // evacuate, shelve, migrate or delete; empty if it does not move
-	State    string    `json:"state"`   // one of the Server constants
+	Priority int64     `json:"priority" schema:"signed"`
+	Running  bool      `json:"running"`                 // before any run touched it
+	Way      string    `json:"way" schema:"server_way"` // evacuate, shelve, migrate or delete; empty if it does not move
+	State    string    `json:"state" schema:"server_progress"`
 	Problem  string    `json:"problem"` // cause and remedy
 	EndedAt  time.Time `json:"ended_at,omitzero"`
 
@@ -25,7 +25,7 @@ type RunServer struct {
 
 	Unreachable bool `json:"unreachable,omitempty"` // it runs, but a port or the gateway of a router is down
 
-	AwaitsTier bool `json:"awaits_tier,omitempty"` // it waits for servers of its project; Problem names them
+	AwaitsTier bool `json:"awaits_tier,omitempty"` // it waits for servers of its project with a higher priority; Problem names them
 	StaysOff   bool `json:"stays_off,omitempty"`   // it ran, but its owner wants it off after the move
 }
 
@@ -33,11 +33,13 @@ type RunServer struct {
 type ServerEvent struct {
 	RunServer
 
-	Run     string `json:"run"`
+	Run     string `json:"run" schema:"uuid"`
 	Cluster string `json:"cluster"`
 }
 
 // States of a server in a run. All but the first four are final.
+//
+//openapi:enum server_progress
 const (
 	ServerWaiting   = "waiting"
 	ServerStopping  = "stopping"
@@ -49,6 +51,16 @@ const (
 	ServerBlocked   = "blocked"   // it cannot follow
 	ServerFailed    = "failed"    // it was tried, and did not follow
 	ServerRestarted = "restarted" // where it was, because the failover did not happen
+)
+
+// Ways in which a server moves.
+//
+//openapi:enum server_way ""
+const (
+	WayEvacuate = "evacuate"
+	WayShelve   = "shelve"
+	WayMigrate  = "migrate"
+	WayDelete   = "delete"
 )
 
 // Outlooks of a server that are no states.
@@ -63,12 +75,12 @@ type ServerPlan struct {
 
 	Cluster string          `json:"cluster"`
 	Target  string          `json:"target"` // empty for the site in use
-	Mode    string          `json:"mode"`
+	Mode    string          `json:"mode" schema:"mode"`
 	Servers []PlannedServer `json:"servers"` // in the order in which they would move
 
 	DownHosts    []string `json:"down_hosts,omitempty"`    // down, but not named as lost
 	UnknownHosts []string `json:"unknown_hosts,omitempty"` // named as lost, but unknown to Nova
-	UnknownLeave []string `json:"unknown_leave,omitempty"` // named to be left, but not among Servers
+	UnknownLeave []string `json:"unknown_leave,omitempty"` // named to be left, but matching no server, or several
 	Others       []string `json:"others,omitempty"`        // consumers that Nova does not know
 
 	From        string       `json:"from,omitempty"`         // the site that the servers leave
@@ -80,7 +92,7 @@ type ServerPlan struct {
 	RecoveryTime *Estimate `json:"recovery_time,omitempty"`
 
 	// Age is that of the oldest data from the node's inventory that the plan may use. It is empty below 5 minutes.
-	Age string `json:"age,omitempty"`
+	Age string `json:"age,omitempty" schema:"duration"`
 }
 
 // PlannedServer is what would happen to one server.
@@ -90,12 +102,12 @@ type PlannedServer struct {
 	Project   string       `json:"project_id"`
 	Host      string       `json:"host"`
 	Status    string       `json:"status"` // in Nova
-	Priority  int64        `json:"priority"`
+	Priority  int64        `json:"priority" schema:"signed"`
 	Running   bool         `json:"running"`
 	Volumes   []string     `json:"volumes,omitempty"`
-	Disks     []string     `json:"disks,omitempty"` // the names of the disks that Nova keeps itself, if they are replicated
-	Way       string       `json:"way"`             // as in [RunServer]
-	Outlook   string       `json:"outlook"`         // ServerFollows, ServerUnknown, ServerCurrent, ServerLeft or ServerBlocked
+	Disks     []string     `json:"disks,omitempty"`         // the names of the disks that Nova keeps itself, if they are replicated
+	Way       string       `json:"way" schema:"server_way"` // as in [RunServer]
+	Outlook   string       `json:"outlook" enum:"follows,unknown,current,left,blocked"`
 	Obstacles []ServerNote `json:"obstacles,omitempty"`
 	Losses    []ServerNote `json:"losses,omitempty"`
 	Doubts    []ServerNote `json:"doubts,omitempty"`   // why it is ServerUnknown
@@ -112,10 +124,12 @@ type ServerNote struct {
 }
 
 // FollowRequest asks that the servers of a cluster follow their volumes.
+//
+//openapi:request run_request nullable
 type FollowRequest struct {
-	Cluster   string   `json:"cluster"`
-	LostHosts []string `json:"lost_hosts,omitempty"` // as in [RunOptions]
-	Leave     []string `json:"leave,omitempty"`
+	Cluster   string   `json:"cluster" request:"required"`
+	LostHosts []string `json:"lost_hosts,omitempty" request:"maxItems=1000,minLength=1"` // compute hosts that are surely powered off
+	Leave     []string `json:"leave,omitempty" request:"maxItems=1000,minLength=1"`      // servers that are not touched
 	Reason    string   `json:"reason,omitempty"`
 	HostsOff  bool     `json:"hosts_off,omitempty"`
 

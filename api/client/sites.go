@@ -22,7 +22,9 @@ type StorageSite struct {
 }
 
 // Aside describes data that only one site had when it began to follow another one again. They
-// stay until [Client.DiscardAside].
+// stay until an operator discards them.
+//
+//openapi:name set_aside
 type Aside struct {
 	Copies     uint64 `json:"copies"`     // of volumes and snapshots
 	Mark       string `json:"mark"`       // changes whenever the copies do
@@ -41,7 +43,7 @@ type GroupSite struct {
 // OldSite is a site that a failover has left, and that does not follow the active one yet.
 type OldSite struct {
 	BackendID string    `json:"backend_id"`
-	State     string    `json:"state"`                              // unreachable, open, closed, resyncing or forgotten
+	State     string    `json:"state" schema:"old_site_state"`      // unreachable and open sites may accept writes: the cluster closes them; a closed one waits for an operator, and a forgotten one for new storage
 	Message   string    `json:"message"`                            // what that means, and what to do
 	Owner     string    `json:"owner"`                              // the member that closes and resynchronises the site
 	LeftAt    time.Time `json:"left_at,omitzero" schema:"nullable"` // time of the switch to another site
@@ -54,14 +56,19 @@ type OldSite struct {
 }
 
 // States of an old site.
+//
+//openapi:enum old_site_state
 const (
 	OldSiteUnreachable = "unreachable" // it may accept writes when it returns
 	OldSiteOpen        = "open"        // it accepts writes beside the active site
-	OldSiteClosed      = "closed"      // it rejects writes, and waits for [Client.Reprotect]
+	OldSiteClosed      = "closed"      // it rejects writes, and waits for a request to reprotect it
 	OldSiteResyncing   = "resyncing"   // it follows the active site again, as an operator asked
+	OldSiteForgotten   = "forgotten"   // it waits for new storage
 )
 
 // DiscardRequest gives up the data that only one site of a cluster has.
+//
+//openapi:request cluster_reprotect nullable
 type DiscardRequest struct {
 	Cluster   string `json:"-"`
 	Site      string `json:"backend_id"`          // empty selects the only old site
@@ -95,10 +102,12 @@ func (c *Client) ForgetSite(ctx context.Context, cluster, site string) error {
 }
 
 // Adoption commits the state that a cluster's storage reports.
+//
+//openapi:request cluster_adopt
 type Adoption struct {
-	Confirm string `json:"confirm"`        // the name of the cluster
-	Shown   string `json:"shown"`          // must repeat [Cluster].Shown
-	Site    string `json:"site,omitempty"` // the active site; only with [Cluster].SiteUnknown
+	Confirm string `json:"confirm" request:"required"` // the name of the cluster
+	Shown   string `json:"shown" request:"required"`   // must repeat [Cluster].Shown
+	Site    string `json:"site,omitempty"`             // the active site; only with [Cluster].SiteUnknown
 }
 
 // AdoptCluster commits the state that a cluster's storage reports. Confirm must repeat

@@ -50,15 +50,19 @@ const partSize = 512 << 10
 const restoreTime = 2 * time.Minute
 
 // RestorePart is a part of a backup of the state.
+//
+//openapi:request restore_part
 type RestorePart struct {
-	Offset uint64 `json:"offset"` // in bytes
-	Part   string `json:"part"`   // at most 512 KiB, in Base64
+	Offset uint64 `json:"offset" request:"required"`                            // in bytes
+	Part   string `json:"part" request:"required,minLength=4,maxLength=699052"` // at most 512 KiB, in Base64
 }
 
 // StateRestore replaces the state by the backup whose parts were sent.
+//
+//openapi:request restore
 type StateRestore struct {
-	Confirm string `json:"confirm"` // the name of the deployment
-	Size    uint64 `json:"size"`    // of all parts, in bytes
+	Confirm string `json:"confirm" request:"required"`        // the name of the deployment
+	Size    uint64 `json:"size" request:"required,minimum=1"` // of all parts, in bytes
 	Reason  string `json:"reason"`
 }
 

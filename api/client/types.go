@@ -52,6 +52,8 @@ type DefaultType struct {
 }
 
 // DefaultTypeRequest chooses the [DefaultType]. Set exactly one field.
+//
+//openapi:request default_type_choice
 type DefaultTypeRequest struct {
 	VolumeType string `json:"volume_type,omitempty"` // an ID or a name
 	Replicated bool   `json:"replicated,omitempty"`  // take a replicated copy of the present default type

@@ -37,14 +37,17 @@ func (c *Client) UnconfirmedVolumes(ctx context.Context) (UnconfirmedVolumes, er
 }
 
 // Confirmation is an operator's word on unconfirmed volumes. It has either Volumes or All.
+//
+//openapi:request volumes_confirm
 type Confirmation struct {
-	Volumes []string `json:"volumes,omitempty"` // IDs
+	Volumes []string `json:"volumes,omitempty" request:"maxItems=1000"` // IDs
 	All     bool     `json:"all,omitempty"`
 
 	// ProjectID gives Volumes to their true owner. A volume that changes hands stays closed until its use is confirmed.
 	ProjectID string `json:"project_id,omitempty"`
 
-	// FromNova has Nova's attachments replace those on record. Each of Volumes needs a NovaInstance of its owner.
+	// FromNova has Nova's attachments replace those on record. Each of Volumes needs an
+	// [UnconfirmedVolume].NovaInstance of its owner.
 	FromNova bool `json:"from_nova,omitempty"`
 }
 

@@ -7,10 +7,10 @@ import (
 
 // Upgrade says which log format the deployment uses, and whether it can use a newer one.
 type Upgrade struct {
-	Finalized   uint8        `json:"finalized"`    // the format that the deployment uses
-	Next        uint8        `json:"next"`         // the newest format that a node reads; Finalized if there is no newer one
-	CanFinalize bool         `json:"can_finalize"` // whether Next can be finalized now
-	AutomaticIn string       `json:"automatic_in"` // time until the leader finalizes Next by itself; empty if it does not
+	Finalized   uint8        `json:"finalized"`                      // the format that the deployment uses
+	Next        uint8        `json:"next"`                           // the newest format that a node reads; Finalized if there is no newer one
+	CanFinalize bool         `json:"can_finalize"`                   // whether Next can be finalized now
+	AutomaticIn string       `json:"automatic_in" schema:"duration"` // time until the leader finalizes Next by itself; empty if it does not
 	Nodes       []NodeFormat `json:"nodes"`
 }
 
@@ -29,8 +29,10 @@ func (c *Client) Upgrade(ctx context.Context) (Upgrade, error) {
 }
 
 // Finalization lets the deployment use a log format.
+//
+//openapi:request upgrade_finalize
 type Finalization struct {
-	Format uint8 `json:"format"`
+	Format uint8 `json:"format" request:"required,minimum=1,maximum=255"`
 }
 
 // FinalizeUpgrade lets the deployment use a log format. Afterwards a release that does not

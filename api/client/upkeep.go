@@ -17,8 +17,8 @@ type Upkeep struct {
 	// a state backup that has them.
 	LostEntries string `json:"lost_entries,omitempty"`
 
-	// DownComputeHosts are down according to Nova, and neither disabled nor forced down. The list is
-	// also empty if Nova does not answer.
+	// DownComputeHosts has up to 1,000 hosts that are down according to Nova, and neither disabled nor forced down. The
+	// list is also empty if Nova does not answer.
 	DownComputeHosts []string `json:"down_compute_hosts,omitempty"`
 
 	// Catalog is nil without Keystone, and with openstack.check_catalog off.
@@ -36,12 +36,14 @@ type Catalog struct {
 
 // VolumeEndpoint says who answers at a volume endpoint of the catalog.
 type VolumeEndpoint struct {
-	URL    string `json:"url"`             // without the API version and the project
-	Result string `json:"result"`          // EndpointOwn, EndpointForeign or EndpointUnknown
-	Error  string `json:"error,omitempty"` // why the result is unknown
+	URL    string `json:"url"`                             // without the API version and the project
+	Result string `json:"result" schema:"endpoint_result"` // whether this deployment answers there
+	Error  string `json:"error,omitempty"`                 // why the result is unknown
 }
 
 // The values of [VolumeEndpoint].Result.
+//
+//openapi:enum endpoint_result
 const (
 	EndpointOwn     = "own"     // this deployment answers
 	EndpointForeign = "foreign" // Cinder or another deployment answers
@@ -50,33 +52,35 @@ const (
 
 // Access is what is wrong with the access to a node that uses Keystone.
 type Access struct {
-	NoEmergencyToken bool   `json:"no_emergency_token,omitempty"` // no operator could act while Keystone is down
-	AccountError     string `json:"account_error,omitempty"`      // why the service account has last failed
+	NoEmergencyToken bool   `json:"no_emergency_token,omitempty"` // no operator or administrator has a valid one, so none could act while Keystone is down
+	AccountError     string `json:"account_error,omitempty"`      // why the service account has last failed; empty if it has worked since
 	KeystoneError    string `json:"keystone_error,omitempty"`     // why the last probe of Keystone has failed
 }
 
 // Policies is the condition of a node's policy files.
 type Policies struct {
 	Digest string `json:"digest,omitempty"` // of the rules in force; empty for the defaults
-	Error  string `json:"error,omitempty"`  // why the node has refused the files as they are now
+	Error  string `json:"error,omitempty"`  // why the node has refused the files as they are now, and keeps its previous rules
 }
 
 // Backups is the condition of the backups of the state that a node saves by itself.
 type Backups struct {
-	Directory string `json:"directory"` // empty if it saves none
+	Directory string `json:"directory"` // where the node saves them; empty if it saves none
 	Error     string `json:"error"`     // why they fail or are stale; empty if they are neither
 }
 
 // Certificate is a certificate that a node uses.
 type Certificate struct {
-	Use      string    `json:"use"` // ca, node or api
+	Use      string    `json:"use" enum:"ca,node,api"`
 	Until    time.Time `json:"until"`
-	DaysLeft int       `json:"days_left"` // rounded down, so negative once it has ended
+	DaysLeft int       `json:"days_left" schema:"signed"` // rounded down, so negative once it has ended
 }
 
 // CertificateRenewal has a new certificate for the key of a node.
+//
+//openapi:request certificate_renew
 type CertificateRenewal struct {
-	Certificate string `json:"certificate"` // in PEM
+	Certificate string `json:"certificate" request:"required,minLength=1,maxLength=32768"` // in PEM
 }
 
 // RenewCertificate hands the answering node a certificate in PEM for the key that it has. The node

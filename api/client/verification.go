@@ -11,26 +11,26 @@ type Verification struct {
 	Naming
 
 	Cluster string `json:"cluster"`
-	State   string `json:"state"` // on, off, unsupported (by the driver), or unrecorded (until the upgrade is finalized)
-	Period  string `json:"period"`
-	Rate    int64  `json:"rate"` // bytes per second
+	State   string `json:"state" enum:"on,off,unsupported,unrecorded"` // unsupported is by the driver; unrecorded lasts until the upgrade is finalized
+	Period  string `json:"period" schema:"duration"`
+	Rate    int64  `json:"rate"` // bytes per second; unless an operator has set it, it grows with the cluster
 
 	// These count the volumes by their worst replica.
-	Verified   int `json:"verified"`   // within the period
+	Verified   int `json:"verified"`   // volumes whose replicas were all equal within the period
 	Pending    int `json:"pending"`    // their first period has not ended
-	Unverified int `json:"unverified"` // while the state is not on
+	Unverified int `json:"unverified"` // volumes without a verification, while the state is not on
 	Overdue    int `json:"overdue"`
 	Differing  int `json:"differing"`
 
 	Disks        int `json:"disks,omitempty"`         // how many of all these are disks of Nova
-	OverdueDisks int `json:"overdue_disks,omitempty"` // likewise, of the overdue ones
+	OverdueDisks int `json:"overdue_disks,omitempty"` // how many of the overdue ones are disks of Nova
 
 	Requested        int       `json:"requested"` // volumes for which a request is open
 	OldestVerifiedAt time.Time `json:"oldest_verified_at,omitzero"`
 
-	AllocatedBytes int64  `json:"allocated_bytes"` // of all replicas, as far as they are measured
-	PassTime       string `json:"pass_time"`       // for those bytes at the rate
-	TooLarge       bool   `json:"too_large"`       // that time exceeds the period
+	AllocatedBytes int64  `json:"allocated_bytes"`             // of all replicas, as far as they are measured
+	PassTime       string `json:"pass_time" schema:"duration"` // for those bytes at the rate
+	TooLarge       bool   `json:"too_large"`                   // that time exceeds the period
 
 	Changes *ComparedChanges `json:"changes,omitempty"` // nil without replicas, or if the driver cannot verify
 
@@ -38,34 +38,42 @@ type Verification struct {
 	RepairedBytes int64  `json:"repaired_bytes"`
 
 	Problems []VerifiedReplica `json:"problems,omitempty"` // the first 100, the worst first
-	Repaired []RepairedReplica `json:"repaired,omitempty"` // the first 100
+	Repaired []RepairedReplica `json:"repaired,omitempty"` // the first 100 that were repaired after the last request for their volumes
 
 	ChangedSnapshotCount int               `json:"changed_snapshot_count"`
 	ChangedSnapshots     []ChangedSnapshot `json:"changed_snapshots,omitempty"` // the first 100
 }
 
+// Results of the verification of a replica.
+//
+//openapi:enum verification_result
+const (
+	ReplicaVerified   = "verified"   // every allocated byte was equal within the period
+	ReplicaPending    = "pending"    // its first period has not ended, or a drill has found it faulty
+	ReplicaUnverified = "unverified" // and the cluster does not verify
+	ReplicaOverdue    = "overdue"
+	ReplicaDiffers    = "differs"
+)
+
 // ComparedChanges says how old the last passes over the changed data of a cluster's volumes are.
 type ComparedChanges struct {
-	State string `json:"state"` // on, off, or unrecorded (until the upgrade is finalized)
+	State string `json:"state" enum:"on,off,unrecorded"` // unrecorded lasts until the upgrade is finalized
 
 	// These count the volumes by their oldest pass.
-	Compared int `json:"compared"` // in time
-	Pending  int `json:"pending"`  // none is known yet, or the state is not on
+	Compared int `json:"compared"` // volumes whose changes were compared in time
+	Pending  int `json:"pending"`  // volumes that await their first pass, or all while the state is not on
 	Late     int `json:"late"`
 
-	// The oldest known pass began at ComparedAt, which is at most Age ago.
-	ComparedAt time.Time `json:"compared_at,omitzero"`
-	Age        string    `json:"age,omitempty"`
-	Interval   string    `json:"interval"` // between the passes over a volume that is not at risk
+	ComparedAt time.Time `json:"compared_at,omitzero"`            // when the oldest known pass began
+	Age        string    `json:"age,omitempty" schema:"duration"` // the time since then, rounded up
+	Interval   string    `json:"interval" schema:"duration"`      // between the passes over a volume that is not at risk
 
-	// The same for the volumes whose changes replication can damage.
-	AtRisk         int    `json:"at_risk,omitempty"`
-	AtRiskAge      string `json:"at_risk_age,omitempty"`
-	AtRiskInterval string `json:"at_risk_interval,omitempty"`
+	AtRisk         int    `json:"at_risk,omitempty"` // volumes whose changes replication can damage
+	AtRiskAge      string `json:"at_risk_age,omitempty" schema:"duration"`
+	AtRiskInterval string `json:"at_risk_interval,omitempty" schema:"duration"`
 
-	// A forced failover would put these snapshots into error. The late ones are a part of them.
-	UncomparedSnapshots int `json:"uncompared_snapshots,omitempty"`
-	LateSnapshots       int `json:"late_snapshots,omitempty"`
+	UncomparedSnapshots int `json:"uncompared_snapshots,omitempty"` // a forced failover would put these snapshots into error
+	LateSnapshots       int `json:"late_snapshots,omitempty"`       // those of them that should have been compared by now
 
 	LateReplicas []LateReplica `json:"late_replicas,omitempty"` // the first 100; not in a [Coverage]
 }
@@ -82,10 +90,10 @@ type LateReplica struct {
 type VerifiedReplica struct {
 	VolumeID   string    `json:"volume_id"`
 	Site       string    `json:"site"`
-	Result     string    `json:"result"` // see [VolumeProtection].Verification
+	Result     string    `json:"result" schema:"verification_result"` // see [VolumeProtection].Verification
 	VerifiedAt time.Time `json:"verified_at,omitzero"`
-	Detail     string    `json:"detail,omitempty"`
-	Disk       string    `json:"disk,omitempty"` // its name, if it is a disk that Nova keeps itself
+	Detail     string    `json:"detail,omitempty"` // what differs, or why the replica could not be compared
+	Disk       string    `json:"disk,omitempty"`   // its name, if it is a disk that Nova keeps itself
 }
 
 // RepairedReplica is a replica that was repaired after the last [VerificationRequest] for its volume.
@@ -105,15 +113,19 @@ type ChangedSnapshot struct {
 }
 
 // VerificationSettings is a change of a cluster's verification. A zero field keeps its value.
+//
+//openapi:request verification_set
 type VerificationSettings struct {
 	Enabled *bool  `json:"enabled,omitempty"`
-	Period  string `json:"period,omitempty"` // such as 7d or 36h
-	Rate    int64  `json:"rate,omitempty"`   // bytes per second
+	Period  string `json:"period,omitempty" request:"minLength=1"`                         // such as 7d or 36h
+	Rate    int64  `json:"rate,omitempty" request:"minimum=1048576,maximum=1099511627776"` // bytes per second
 }
 
 // VerificationRequest asks for a full comparison of some volumes, or of all if it names none.
+//
+//openapi:request verification_start
 type VerificationRequest struct {
-	Volumes []string `json:"volumes,omitempty"`
+	Volumes []string `json:"volumes,omitempty" request:"minItems=1,maxItems=1000"`
 
 	// TrustVolumes allows the repair of their replicas, although a forced failover has promoted the named
 	// volumes from faulty replicas.

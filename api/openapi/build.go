@@ -159,7 +159,7 @@ func merge(into, from node, at string) error {
 		}
 		both, ok := old.(node)
 		more, isNode := value.(node)
-		if !ok || !isNode {
+		if !ok || !isNode || key == "record" { // two records with one name are two different types
 			return fmt.Errorf("%s/%s is said twice", at, key)
 		}
 		if err := merge(both, more, at+"/"+key); err != nil {
@@ -220,6 +220,9 @@ func addRequests(schemas node, requests fs.FS) error {
 // because many generators of clients follow references only to components.
 const defs = "$defs"
 
+// uncheckedEnum lists the values of a field whose handler refuses others with a better message than the validator.
+const uncheckedEnum = "x-lockstep-enum"
+
 // moved returns a schema from a file with its references rewritten for the document.
 func moved(schema any, file string) any {
 	switch v := schema.(type) {
@@ -228,6 +231,10 @@ func moved(schema any, file string) any {
 			v[i] = moved(v[i], file)
 		}
 	case node:
+		if values, ok := v[uncheckedEnum]; ok {
+			v["enum"] = values
+			delete(v, uncheckedEnum)
+		}
 		for key, value := range v {
 			ref, isText := value.(string)
 			if key != "$ref" || !isText {

@@ -4,7 +4,7 @@ paths:
     get:
       summary: List the guards of compute hosts, and the hosts that the built-in fence would miss
       query: [consistency]
-      answers: {200: {record: {guards: [guard], covered_clusters: [text], unguarded_hosts: [unguarded_host], harmful_queues?: [text]}}}
+      answers: {200: guards}
   /v1/guards/{host}:
     put:
       summary: Register a guard
@@ -37,7 +37,7 @@ paths:
     get:
       summary: List Nova's compute hosts, with their sites in a cluster
       query: [servers_cluster]
-      answers: {200: {record: {hosts: [compute_host]}}}
+      answers: {200: compute_host_list}
       responses: {"409": {$ref: "#/components/responses/v1_409"}}
   /v1/guards/{host}/readmit:
     post:
@@ -45,30 +45,3 @@ paths:
       description: Without `queue_empty`, it is refused for a host that the list of guards has in `harmful_queues`.
       query: [queue_empty]
       answers: {204: }
-components:
-  schemas:
-    guard:
-      record:
-        primary_site_name?: primary_site_name
-        host: text
-        site: text
-        mode: {type: string, enum: [observe, enforce, fenced]}
-        confirmed: {type: boolean, description: The guard has carried out its latest order.}
-        enforcing: {type: boolean, description: The built-in fence can rely on the guard.}
-        problem?: text
-        starts_compute?: {type: boolean, description: The fenced guard has the order to start nova-compute.}
-        down?: {type: boolean, description: The guard has not asked this node for 40 s. Only a voter can tell.}
-    compute_host:
-      record:
-        name: text
-        backend_id?: {type: string, description: The site of the host. Absent unless it is at exactly one.}
-        up: boolean
-        disabled: boolean
-        forced_down: boolean
-        reporting: {type: boolean, description: The host's record has changed within the last minute.}
-        updated_at?: {type: string, format: date-time, description: The last heartbeat or change of the flags.}
-    unguarded_host:
-      record:
-        cluster: text
-        host: text
-        reason: {type: string, enum: [no-guard, other-site, not-enforcing, exempt-volume, ignores-disks]}

@@ -10,7 +10,7 @@ paths:
       summary: List the key and the hash of each record
       description: An import sends only the records that differ. The hash is empty if no node can read the secrets of the record.
       query: [move_marker, consistency]
-      answers: {200: {record: {items: [{record: {kind: text, id: text, hash: text}}], next: move_next}}}
+      answers: {200: record_hash_page}
   /v1/move/batches:
     post:
       summary: Put and drop records
@@ -27,7 +27,7 @@ paths:
         Members read the storage without opening their drivers, so Cinder may run. `check` counts the volumes of this page, but for `total`.
         Its `problem` would stop the finish, and ends the list.
       query: [move_marker, consistency]
-      answers: {200: {record: {check: move_check, findings: [move_finding], next: move_next}}}
+      answers: {200: import_preview}
   /v1/move/finish:
     post:
       summary: Check the imported records at the storage
@@ -38,7 +38,7 @@ paths:
     get:
       summary: List where the storage differs from the imported records
       query: [move_marker, consistency]
-      answers: {200: {record: {items: [move_finding], next: move_next}}}
+      answers: {200: import_finding_page}
   /v1/move/open:
     post:
       summary: End the import, and begin to serve
@@ -63,7 +63,7 @@ paths:
       summary: List the connections that Cinder must store
       description: Possible between the pause and the release. A driver may make new passwords, so read the records afterwards. If it fails, the item has `problem`.
       query: [move_marker]
-      answers: {200: {record: {items: [{record: {attachment_id: text, connection_info?: {type: object}, problem?: text}}], next: move_next}}}
+      answers: {200: exported_connection_page}
   /v1/move/release:
     post:
       summary: Make the drivers leave the storage alone
@@ -75,38 +75,9 @@ paths:
       summary: List all records with their secrets
       description: Changes nothing. Each item holds several records, like `put` in a batch. The pages are of one state only while the deployment is paused.
       query: [move_marker, move_backups]
-      answers: {200: {record: {items: [text], next: move_next}}}
+      answers: {200: record_page}
   /v1/move/cancel:
     post:
       summary: End the pause of an export
       description: Safe only if Cinder has not started since the export.
       answers: {200: move_state}
-components:
-  schemas:
-    move_phase: {type: string, enum: [importing, checking, paused], description: "Of a move from Cinder or back, during which users cannot write."}
-    move_next: {type: string, description: "Marker of the next page; empty on the last one. Any page may be short."}
-    move_finding: {record: {volume_id: text, snapshot_id?: text, kind: text, detail: text}}
-    move_state:
-      record:
-        phase: {type: string, enum: [serving, importing, checking, paused]}
-        index: {is: number, description: Of the log entry that began the phase.}
-        imported: {is: boolean, description: An import has opened the deployment.}
-        source?: {description: The dump of the last batch., record: {cloud: text, at: {type: string, format: date-time}}}
-        digest: {is: text, description: "Of the records as they were imported, as are the counts. Empty without any."}
-        records: number
-        volumes: number
-        snapshots: number
-        attachments: number
-        round: number
-        checks: [move_check]
-    move_check:
-      record:
-        cluster: text
-        member: text
-        checked: number
-        total: number
-        out_of_reach: {is: number, description: Volumes that a failover has left at another site.}
-        findings: number
-        unchecked: {is: text, description: What the driver cannot check.}
-        problem: {is: text, description: What holds the check up.}
-        done: boolean

@@ -162,6 +162,8 @@ components:
     nullable_uuid: {type: [string, "null"], format: uuid}
     stamp: {type: string, description: UTC., pattern: '^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}$'}
     nullable_stamp: {type: [string, "null"], description: UTC., pattern: '^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}$'}
+    instant: {type: string, format: date-time}
+    nullable_boolean: {type: [boolean, "null"], description: Null if unknown.}
     nullable_time: {type: [string, "null"], format: date-time}
     duration: {type: string, description: "In Go's format, for example 1m30s. Empty if unknown.", pattern: "^([0-9.]+(h|m|s|ms|µs|ns))*$"}
     flag: {type: string, description: "A boolean in the format of Python's oslo.utils.", pattern: '^\s*([1tTyY0fFnN]|[tT][rR][uU][eE]|[oO][nN]|[yY][eE][sS]|[fF][aA][lL][sS][eE]|[oO][fF][fF]|[nN][oO])\s*$'}
@@ -170,19 +172,6 @@ components:
     link: {record: {rel: text, href: {type: string, format: uri}}}
     links: [link]
     fault: {record: {code: {type: integer, minimum: 400, maximum: 599}, message: text, "retryAfter?": text}}
-    problem:
-      description: An error in the format of RFC 9457. `field`, `value` and `allowed` say what is wrong with the request.
-      record:
-        type: {const: about:blank}
-        title: text
-        status: {type: integer, minimum: 400, maximum: 599}
-        detail: text
-        code: problem_code
-        field?: text
-        value?: text
-        allowed?: [text]
-        violation?: {is: text, description: "The part of `detail` that says how `field` violates the schema of the request."}
-        expires_in?: {is: duration, description: "With `no_leader`: how long the failover or run may still begin. Absent if the request does not expire."}
     problem_code:
       type: string
       enum: [invalid, not_found, exists, conflict, stale, failing_over, frozen, disabled, held, behind, foreign_storage, storage_ahead, not_leader, no_leader, too_large, no_space, over_quota, internal, key_reused, not_finalized, moving,

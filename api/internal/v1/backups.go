@@ -28,7 +28,7 @@ func showChain(x *web.Exchange) (any, error) {
 	for _, parent := range x.State.BackupChain(b.ParentID) {
 		chain.Parents = append(chain.Parents, parent.ID)
 	}
-	return client.BackupDetail{Chain: chain}, nil
+	return client.BackupChainDetail{Chain: chain}, nil
 }
 
 func noBackup(id string) error {
