@@ -14,16 +14,16 @@ import (
 type Attachment struct {
 	Naming
 
-	ID         string `json:"id"`
-	VolumeID   string `json:"volume_id"`
-	VolumeName string `json:"volume_name"`
-	ProjectID  string `json:"project_id"`
-	Server     string `json:"server"` // UUID of the instance; may be empty
-	Host       string `json:"host"`   // host that runs the server
-	Mountpoint string `json:"mountpoint"`
-	Site       string `json:"site"`        // where the server's connection leads; empty without a connection
-	VolumeSite string `json:"volume_site"` // where the volume is
-	Stale      bool   `json:"stale"`       // the volume has moved since the server connected
+	ID         string `json:"id" see:"id"`
+	VolumeID   string `json:"volume_id" see:"owner"`
+	VolumeName string `json:"volume_name" see:"owner"`
+	ProjectID  string `json:"project_id" see:"owner" owner:"project"`
+	Server     string `json:"server" see:"owner"` // UUID of the instance; may be empty
+	Host       string `json:"host" see:"all"`     // host that runs the server
+	Mountpoint string `json:"mountpoint" see:"owner"`
+	Site       string `json:"site" see:"all"`        // where the server's connection leads; empty without a connection
+	VolumeSite string `json:"volume_site" see:"all"` // where the volume is
+	Stale      bool   `json:"stale" see:"all"`       // the volume has moved since the server connected
 
 	// Connection is how to reach the volume now, in Cinder's form. It may hold secrets. Only
 	// [Client.Connection] sets it.
@@ -33,8 +33,8 @@ type Attachment struct {
 
 // AttachmentPage is a page of attachments, newest first.
 type AttachmentPage struct {
-	Attachments []Attachment `json:"attachments"`
-	Next        string       `json:"next"` // marker of the next page; empty on the last one
+	Attachments []Attachment `json:"attachments" see:"all"`
+	Next        string       `json:"next" see:"all"` // marker of the next page; empty on the last one
 }
 
 // Attachments yields the attachments of all projects, newest first. An error is the last

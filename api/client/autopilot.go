@@ -8,18 +8,18 @@ import (
 // AutopilotRules are the rules by which the leader changes the votes and the members of the
 // deployment by itself.
 type AutopilotRules struct {
-	Voters            int    `json:"voters"`                                // how many nodes vote at most
-	ReplaceVoterAfter string `json:"replace_voter_after" schema:"duration"` // a voter's silence after which a spare takes its vote
-	RemoveNodeAfter   string `json:"remove_node_after" schema:"duration"`   // silence after which a node without a vote is removed; 0s: never
+	Voters            int    `json:"voters" see:"all"`                                // how many nodes vote at most
+	ReplaceVoterAfter string `json:"replace_voter_after" see:"all" schema:"duration"` // a voter's silence after which a spare takes its vote
+	RemoveNodeAfter   string `json:"remove_node_after" see:"all" schema:"duration"`   // silence after which a node without a vote is removed; 0s: never
 }
 
 // Autopilot holds the rules in force, and where they come from.
 type Autopilot struct {
 	AutopilotRules
 
-	Set        []string       `json:"set"`        // names of the rules that operators have set for all nodes
-	Node       string         `json:"node"`       // the leading node, whose configuration gives the other rules
-	Configured AutopilotRules `json:"configured"` // the rules in the configuration of that node
+	Set        []string       `json:"set" see:"all"`        // names of the rules that operators have set for all nodes
+	Node       string         `json:"node" see:"all"`       // the leading node, whose configuration gives the other rules
+	Configured AutopilotRules `json:"configured" see:"all"` // the rules in the configuration of that node
 }
 
 // AutopilotChange sets and unsets rules for all nodes. Rules that it does not name stay.

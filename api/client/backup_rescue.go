@@ -32,10 +32,10 @@ type BackupRescue struct {
 
 // SkippedBackups describes the backups that are newer than the one that a rescue uses.
 type SkippedBackups struct {
-	Count  int       `json:"count"`
-	ID     string    `json:"id"` // the newest of them, which the other fields describe
-	DataAt time.Time `json:"data_at"`
-	Reason string    `json:"reason"`
+	Count  int       `json:"count" see:"all"`
+	ID     string    `json:"id" see:"id"` // the newest of them, which the other fields describe
+	DataAt time.Time `json:"data_at" see:"all"`
+	Reason string    `json:"reason" see:"owner"`
 }
 
 // PlanBackupRescue returns the fallbacks in a scope, as the records have them. With a VolumeID, it returns
@@ -50,7 +50,7 @@ func (c *Client) PlanBackupRescue(ctx context.Context, cluster string, r BackupR
 
 // NewVolume names the volume that a request has begun to create.
 type NewVolume struct {
-	VolumeID string `json:"volume_id" schema:"uuid"`
+	VolumeID string `json:"volume_id" see:"reference" schema:"uuid"`
 }
 
 // StartBackupRescue starts to restore one volume for its owner, and returns the id of the new volume.

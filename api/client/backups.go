@@ -82,17 +82,17 @@ func (c *Client) DeleteVolumeBackup(ctx context.Context, id string) error {
 type BackupChain struct {
 	Naming
 
-	Store   string   `json:"store"`   // empty if no member is configured with it
-	Site    string   `json:"site"`    // of the store
-	Parents []string `json:"parents"` // the newest first
+	Store   string   `json:"store" see:"all"`        // empty if no member is configured with it
+	Site    string   `json:"site" see:"all"`         // of the store
+	Parents []string `json:"parents" see:"censored"` // the newest first
 
-	Location string `json:"location,omitempty"`  // the path or URL of the store
-	SameSite bool   `json:"same_site,omitempty"` // the volume is at the store's site
+	Location string `json:"location,omitempty" see:"operator"` // the path or URL of the store
+	SameSite bool   `json:"same_site,omitempty" see:"all"`     // the volume is at the store's site
 }
 
 // BackupChainDetail has what Cinder's answer about a backup omits.
 type BackupChainDetail struct {
-	Chain BackupChain `json:"chain"`
+	Chain BackupChain `json:"chain" see:"all"`
 }
 
 // BackupChain returns the chain of a backup of any project.
@@ -108,26 +108,26 @@ func (c *Client) ForgetVolumeBackup(ctx context.Context, id string) error {
 
 // Job is work on a backup, an image or a migration that has not ended.
 type Job struct {
-	ID        string    `json:"id"`
-	Kind      string    `json:"kind" enum:"backup,restore,import,delete,download,upload,format,migrate,clean-up"`
-	State     string    `json:"state" enum:"waiting,running,ending"`
-	BackupID  string    `json:"backup_id"`
-	VolumeID  string    `json:"volume_id"`
-	ImageID   string    `json:"image_id"`
-	Member    string    `json:"member"`
-	Done      int64     `json:"done"`          // bytes of work
-	Total     int64     `json:"total"`         // 0 while unknown
-	Bandwidth int64     `json:"bandwidth_mib"` // a second; 0: as the node is configured
-	Store     string    `json:"store"`
-	Waits     string    `json:"waits"` // what is in its way, if anything
-	BeganAt   time.Time `json:"began_at,omitzero"`
-	Phase     string    `json:"phase,omitempty" enum:"creating,queued,lending,copying,comparing,swapping,replicating,verifying"` // of a migration, or "verifying" before an overwrite
-	Cluster   string    `json:"cluster,omitempty"`                                                                               // its destination, or the place of a clean-up
+	ID        string    `json:"id" see:"id"`
+	Kind      string    `json:"kind" see:"all" enum:"backup,restore,import,delete,download,upload,format,migrate,clean-up"`
+	State     string    `json:"state" see:"all" enum:"waiting,running,ending"`
+	BackupID  string    `json:"backup_id" see:"owner"`
+	VolumeID  string    `json:"volume_id" see:"owner" owner:"record"`
+	ImageID   string    `json:"image_id" see:"owner"`
+	Member    string    `json:"member" see:"censored"`
+	Done      int64     `json:"done" see:"all"`          // bytes of work
+	Total     int64     `json:"total" see:"all"`         // 0 while unknown
+	Bandwidth int64     `json:"bandwidth_mib" see:"all"` // a second; 0: as the node is configured
+	Store     string    `json:"store" see:"censored"`
+	Waits     string    `json:"waits" see:"owner"` // what is in its way, if anything
+	BeganAt   time.Time `json:"began_at,omitzero" see:"all"`
+	Phase     string    `json:"phase,omitempty" see:"censored" enum:"creating,queued,lending,copying,comparing,swapping,replicating,verifying"` // of a migration, or "verifying" before an overwrite
+	Cluster   string    `json:"cluster,omitempty" see:"all"`                                                                                    // its destination, or the place of a clean-up
 }
 
 // JobList has the jobs of all projects.
 type JobList struct {
-	Jobs []Job `json:"jobs"`
+	Jobs []Job `json:"jobs" see:"all"`
 }
 
 // Jobs returns the jobs of all projects, oldest first.
@@ -151,24 +151,24 @@ func (c *Client) SteerJob(ctx context.Context, id string, change JobChange) erro
 
 // Fallback names the backup that can replace a volume which a failover has left behind or torn.
 type Fallback struct {
-	VolumeID   string    `json:"volume_id"`
-	VolumeName string    `json:"volume_name"`
-	Torn       bool      `json:"torn"`      // it has followed, but perhaps with half of a restore
-	BackupID   string    `json:"backup_id"` // empty if none is within reach
-	DataAt     time.Time `json:"data_at,omitzero"`
-	RescuedID  string    `json:"rescued_id"` // the volume that is made of this backup already, if any
+	VolumeID   string    `json:"volume_id" see:"owner"`
+	VolumeName string    `json:"volume_name" see:"owner"`
+	Torn       bool      `json:"torn" see:"all"`        // it has followed, but perhaps with half of a restore
+	BackupID   string    `json:"backup_id" see:"owner"` // empty if none is within reach
+	DataAt     time.Time `json:"data_at,omitzero" see:"all"`
+	RescuedID  string    `json:"rescued_id" see:"owner"` // the volume that is made of this backup already, if any
 
-	ProjectID string         `json:"project_id"`
-	Scope     string         `json:"scope"`            // as in [BackupRescue]
-	Skipped   SkippedBackups `json:"skipped,omitzero"` // how many newer backups were passed over, and the newest of them
+	ProjectID string         `json:"project_id" see:"owner" owner:"project"`
+	Scope     string         `json:"scope" see:"owner"`          // as in [BackupRescue]
+	Skipped   SkippedBackups `json:"skipped,omitzero" see:"all"` // how many newer backups were passed over, and the newest of them
 
 	// NeedsConsent says that the rescue would block the volume, although its cluster still works.
-	NeedsConsent bool `json:"needs_consent,omitempty"`
+	NeedsConsent bool `json:"needs_consent,omitempty" see:"all"`
 }
 
 // FallbackList has the fallbacks of a cluster.
 type FallbackList struct {
-	Fallbacks []Fallback `json:"fallbacks"`
+	Fallbacks []Fallback `json:"fallbacks" see:"all"`
 }
 
 // Fallbacks returns those of a cluster. The list is empty in a deployment without backups.

@@ -11,30 +11,30 @@ import (
 type BackupStore struct {
 	Naming
 
-	Name     string        `json:"name"`
-	Site     string        `json:"site"`
-	For      []string      `json:"for"`      // the sites whose volumes use it
-	Location string        `json:"location"` // its path or URL; empty before log format 5
-	Owner    string        `json:"owner"`    // the deployment in its marker; empty without a marker
-	Foreign  bool          `json:"foreign"`  // another deployment owns it, so imported backups cannot be deleted
-	Outages  []StoreOutage `json:"outages"`
+	Name     string        `json:"name" see:"all"`
+	Site     string        `json:"site" see:"all"`
+	For      []string      `json:"for" see:"all"`           // the sites whose volumes use it
+	Location string        `json:"location" see:"operator"` // its path or URL; empty before log format 5
+	Owner    string        `json:"owner" see:"all"`         // the deployment in its marker; empty without a marker
+	Foreign  bool          `json:"foreign" see:"all"`       // another deployment owns it, so imported backups cannot be deleted
+	Outages  []StoreOutage `json:"outages" see:"all"`
 
-	Backups         int `json:"backups"`           // that are restorable
-	SameSiteBackups int `json:"same_site_backups"` // those of them whose volume is at the store's site
+	Backups         int `json:"backups" see:"all"`           // that are restorable
+	SameSiteBackups int `json:"same_site_backups" see:"all"` // those of them whose volume is at the store's site
 
-	UncheckedBackups int `json:"unchecked_backups"` // that await a check, as after a reset; not among Backups
+	UncheckedBackups int `json:"unchecked_backups" see:"all"` // that await a check, as after a reset; not among Backups
 }
 
 // StoreOutage says that a member cannot use a backup store.
 type StoreOutage struct {
-	Member string    `json:"member"`
-	Error  string    `json:"error"`
-	Since  time.Time `json:"since"`
+	Member string    `json:"member" see:"all"`
+	Error  string    `json:"error" see:"operator"`
+	Since  time.Time `json:"since" see:"all"`
 }
 
 // BackupStoreList has the stores that the members are configured with.
 type BackupStoreList struct {
-	Stores []BackupStore `json:"stores"`
+	Stores []BackupStore `json:"stores" see:"all"`
 }
 
 // BackupStores returns the stores that the members are configured with.
@@ -57,29 +57,29 @@ func (c *Client) ResetBackupStore(ctx context.Context, store string) error {
 
 // CatalogEntry is a backup as its store describes it, and what this deployment knows of it.
 type CatalogEntry struct {
-	ID         string    `json:"id"`
-	Error      string    `json:"error"` // why the entry cannot be read; the other fields are then empty
-	Name       string    `json:"name"`
-	ParentID   string    `json:"parent_id"`
-	Size       int64     `json:"size"` // GiB
-	DataAt     time.Time `json:"data_at,omitzero"`
-	VolumeID   string    `json:"volume_id"`
-	VolumeName string    `json:"volume_name"`
-	VolumeType string    `json:"volume_type"`
-	ProjectID  string    `json:"project_id"` // the owner of the data
+	ID         string    `json:"id" see:"id"`
+	Error      string    `json:"error" see:"owner"` // why the entry cannot be read; the other fields are then empty
+	Name       string    `json:"name" see:"owner"`
+	ParentID   string    `json:"parent_id" see:"owner"`
+	Size       int64     `json:"size" see:"all"` // GiB
+	DataAt     time.Time `json:"data_at,omitzero" see:"all"`
+	VolumeID   string    `json:"volume_id" see:"owner"`
+	VolumeName string    `json:"volume_name" see:"owner"`
+	VolumeType string    `json:"volume_type" see:"owner"`
+	ProjectID  string    `json:"project_id" see:"owner" owner:"project"` // the owner of the data
 
-	Position LogPosition `json:"position,omitzero"` // zero if the entry is from before 0.6.0
+	Position LogPosition `json:"position,omitzero" see:"all"` // zero if the entry is from before 0.6.0
 
-	Status       string `json:"status"`        // of the backup's record; empty without one
-	NeedsImport  bool   `json:"needs_import"`  // there is no record, or that of a failed import
-	VolumeExists bool   `json:"volume_exists"` // this deployment has the original volume
-	RestoredID   string `json:"restored_id"`   // the volume that was restored from this entry, if any
+	Status       string `json:"status" see:"all"`        // of the backup's record; empty without one
+	NeedsImport  bool   `json:"needs_import" see:"all"`  // there is no record, or that of a failed import
+	VolumeExists bool   `json:"volume_exists" see:"all"` // this deployment has the original volume
+	RestoredID   string `json:"restored_id" see:"owner"` // the volume that was restored from this entry, if any
 }
 
 // LogPosition orders the backups of one volume without a clock, first by Incarnation.
 type LogPosition struct {
-	Incarnation uint64 `json:"incarnation"`
-	Index       uint64 `json:"index"`
+	Incarnation uint64 `json:"incarnation" see:"all"`
+	Index       uint64 `json:"index" see:"all"`
 }
 
 // CatalogTime is how long a request waits for a store's catalog.
@@ -96,7 +96,7 @@ func (c *Client) Catalog(ctx context.Context, store string) ([]CatalogEntry, err
 
 // ImportedBackup names the backup whose import has begun.
 type ImportedBackup struct {
-	BackupID string `json:"backup_id"`
+	BackupID string `json:"backup_id" see:"all"`
 }
 
 // ImportCatalogEntry starts to import a backup for its original owner. Its parent must have a record.
@@ -107,8 +107,8 @@ func (c *Client) ImportCatalogEntry(ctx context.Context, store, backup string) e
 
 // CatalogCheck says whether an imported backup can be restored.
 type CatalogCheck struct {
-	Fault       string `json:"fault"`       // empty if the backup has passed
-	Unconfirmed bool   `json:"unconfirmed"` // the fault is an earlier finding, and may have been repaired
+	Fault       string `json:"fault" see:"operator"`  // empty if the backup has passed
+	Unconfirmed bool   `json:"unconfirmed" see:"all"` // the fault is an earlier finding, and may have been repaired
 }
 
 // CheckCatalogEntry checks the chain and the key of an imported backup, without reading its data. An obstacle
@@ -139,10 +139,10 @@ func (c *Client) RestoreCatalogEntry(ctx context.Context, store, backup, cluster
 type BackupPlacement struct {
 	Naming
 
-	ID         string `json:"id"`
-	Store      string `json:"store"`
-	Site       string `json:"site"`        // of the store; empty if no member is configured with it
-	VolumeName string `json:"volume_name"` // empty if the volume is gone
+	ID         string `json:"id" see:"censored"`
+	Store      string `json:"store" see:"all"`
+	Site       string `json:"site" see:"all"`             // of the store; empty if no member is configured with it
+	VolumeName string `json:"volume_name" see:"operator"` // empty if the volume is gone
 }
 
 // BackupPlacementPage is a page of the backups of all projects, newest first.
@@ -155,8 +155,8 @@ func (c *Client) BackupPlacements(ctx context.Context) ([]BackupPlacement, error
 
 // BackupPage is a page of one of the lists of backups.
 type BackupPage[T any] struct {
-	Backups []T    `json:"backups"`
-	Next    string `json:"next"` // marker of the next page; empty on the last one
+	Backups []T    `json:"backups" see:"all"`
+	Next    string `json:"next" see:"all"` // marker of the next page; empty on the last one
 }
 
 func collectBackupPages[T any](ctx context.Context, c *Client, r request) ([]T, error) {

@@ -8,31 +8,31 @@ import (
 // BlockedVolume is a volume that a failover has promoted from a damaged replica, or from one that may lack a
 // transfer, a restore or a similar change. It is in error until an operator accepts it.
 type BlockedVolume struct {
-	ID     string   `json:"id"`
-	Name   string   `json:"name,omitempty"`
-	Causes []string `json:"causes" enum:"transfer,offer,damage,restore,reimage,revert,new_key,first_copy,rollback,superseded,storage_transfer"`
+	ID     string   `json:"id" see:"id" owner:"record"`
+	Name   string   `json:"name,omitempty" see:"owner"`
+	Causes []string `json:"causes" see:"all" enum:"transfer,offer,damage,restore,reimage,revert,new_key,first_copy,rollback,superseded,storage_transfer"`
 }
 
 // BlockedVolumes are those of a cluster, or of a failover.
 type BlockedVolumes struct {
-	Count   uint64          `json:"count"`
-	Volumes []BlockedVolume `json:"volumes"` // the first 50
+	Count   uint64          `json:"count" see:"all"`
+	Volumes []BlockedVolume `json:"volumes" see:"all"` // the first 50
 }
 
 // VolumeBlock says why a volume is blocked, and what accepting it would do.
 type VolumeBlock struct {
 	BlockedVolume
 
-	Cluster   string `json:"cluster"`
-	Site      string `json:"site"`
-	ProjectID string `json:"project_id"` // its present owner
+	Cluster   string `json:"cluster" see:"all"`
+	Site      string `json:"site" see:"all"`
+	ProjectID string `json:"project_id" see:"owner" owner:"project"` // its present owner
 
 	// Acceptable is false if the volume may have the data of two projects. Otherwise Recipient is the project that
 	// has the volume once it is accepted: the former owner of a transferred volume, and else the present one.
-	Acceptable bool   `json:"acceptable"`
-	Recipient  string `json:"recipient"` // the project that has the volume once it is accepted
+	Acceptable bool   `json:"acceptable" see:"all"`
+	Recipient  string `json:"recipient" see:"owner"` // the project that has the volume once it is accepted
 
-	IntactAt string `json:"intact_at,omitempty"` // a former primary that still has the volume as it was before the failover
+	IntactAt string `json:"intact_at,omitempty" see:"owner"` // a former primary that still has the volume as it was before the failover
 }
 
 // VolumeBlock returns why a volume or a disk of Nova is blocked. The error has [CodeNotFound] if it is not.

@@ -9,20 +9,20 @@ import (
 
 // ComputeHost is a compute host, as Nova shows it.
 type ComputeHost struct {
-	Name       string `json:"name"`
-	BackendID  string `json:"backend_id,omitempty"` // its site; empty unless it is at exactly one of the cluster's
-	Up         bool   `json:"up"`                   // also for a minute after its nova-compute has ended
-	Disabled   bool   `json:"disabled"`
-	ForcedDown bool   `json:"forced_down"`
-	Reporting  bool   `json:"reporting"` // UpdatedAt is less than a minute old
+	Name       string `json:"name" see:"all"`
+	BackendID  string `json:"backend_id,omitempty" see:"all"` // its site; empty unless it is at exactly one of the cluster's
+	Up         bool   `json:"up" see:"all"`                   // also for a minute after its nova-compute has ended
+	Disabled   bool   `json:"disabled" see:"all"`
+	ForcedDown bool   `json:"forced_down" see:"all"`
+	Reporting  bool   `json:"reporting" see:"all"` // UpdatedAt is less than a minute old
 
 	// UpdatedAt is, by Nova's clock, the last heartbeat or change of the flags.
-	UpdatedAt time.Time `json:"updated_at,omitzero"`
+	UpdatedAt time.Time `json:"updated_at,omitzero" see:"all"`
 }
 
 // ComputeHostList has all compute hosts, by name.
 type ComputeHostList struct {
-	Hosts []ComputeHost `json:"hosts"`
+	Hosts []ComputeHost `json:"hosts" see:"all"`
 }
 
 // ComputeHosts asks Nova for all compute hosts, sorted by name, and tells their sites in a cluster.
@@ -34,13 +34,13 @@ func (c *Client) ComputeHosts(ctx context.Context, cluster string) ([]ComputeHos
 
 // ForcedDownHost is a compute host that is forced down in Nova, as a failover leaves a lost host.
 type ForcedDownHost struct {
-	Name      string `json:"name"`
-	Reporting bool   `json:"reporting"` // its nova-compute sends heartbeats again
+	Name      string `json:"name" see:"all"`
+	Reporting bool   `json:"reporting" see:"all"` // its nova-compute sends heartbeats again
 }
 
 // ForcedDownHostList has the compute hosts that are forced down, by name.
 type ForcedDownHostList struct {
-	Hosts []ForcedDownHost `json:"hosts"`
+	Hosts []ForcedDownHost `json:"hosts" see:"all"`
 }
 
 // ForcedDownHosts asks Nova for the compute hosts that are forced down, sorted by name.

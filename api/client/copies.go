@@ -10,20 +10,20 @@ import (
 
 // Strays are volumes that someone has switched at the storage. They get no new connections.
 type Strays struct {
-	Count   int     `json:"count"`
-	Volumes []Stray `json:"volumes"` // the first 1,000
+	Count   int     `json:"count" see:"all"`
+	Volumes []Stray `json:"volumes" see:"all"` // the first 1,000
 }
 
 // Stray is one of [Strays].
 type Stray struct {
-	ID       string `json:"id"`
-	Name     string `json:"name"`
-	Site     string `json:"site"`     // where it should be writable
-	OpenAt   string `json:"open_at"`  // the other site at which it is, if any
-	Twice    bool   `json:"twice"`    // it is writable at both
-	Message  string `json:"message"`  // all of that, as the words after its name
-	Settling bool   `json:"settling"` // a member is bringing it back
-	Error    string `json:"error"`    // why that has failed
+	ID       string `json:"id" see:"id" owner:"record"`
+	Name     string `json:"name" see:"owner"`
+	Site     string `json:"site" see:"all"`      // where it should be writable
+	OpenAt   string `json:"open_at" see:"all"`   // the other site at which it is, if any
+	Twice    bool   `json:"twice" see:"all"`     // it is writable at both
+	Message  string `json:"message" see:"owner"` // all of that, as the words after its name
+	Settling bool   `json:"settling" see:"all"`  // a member is bringing it back
+	Error    string `json:"error" see:"owner"`   // why that has failed
 }
 
 // GroupReplication says how a site follows a group that works at another site than its cluster.
@@ -32,13 +32,13 @@ type Stray struct {
 type GroupReplication struct {
 	Naming
 
-	Group     GroupSite `json:"group"`
-	BackendID string    `json:"backend_id"`
-	Health    string    `json:"health" enum:"follows,broken,untold,stale,unmeasured"`
-	Lag       string    `json:"lag"` // empty if unknown
-	Error     string    `json:"error"`
+	Group     GroupSite `json:"group" see:"all"`
+	BackendID string    `json:"backend_id" see:"all"`
+	Health    string    `json:"health" see:"all" enum:"follows,broken,untold,stale,unmeasured"`
+	Lag       string    `json:"lag" see:"all"` // empty if unknown
+	Error     string    `json:"error" see:"censored"`
 
-	Replicas ReplicaCounts `json:"replicas,omitzero"` // as in [Replication]
+	Replicas ReplicaCounts `json:"replicas,omitzero" see:"all"` // as in [Replication]
 }
 
 // SettleRequest names the strays to bring back.
@@ -57,29 +57,29 @@ func (c *Client) Settle(ctx context.Context, cluster string, volumes []string) e
 type LostCopy struct {
 	Naming
 
-	BackendID string    `json:"backend_id"`
-	Reference string    `json:"reference"`                         // the driver's name for it
-	ID        string    `json:"id"`                                // of the volume or snapshot
-	Kind      string    `json:"kind" enum:"volume,snapshot,disk,"` // volume, snapshot, or disk of an instance; empty if that has no record any more
-	Name      string    `json:"name"`
-	ProjectID string    `json:"project_id"` // empty if it is not certain whose the data are
-	Size      int64     `json:"size"`       // GiB
-	WrittenAt time.Time `json:"written_at,omitzero"`
+	BackendID string    `json:"backend_id" see:"all"`
+	Reference string    `json:"reference" see:"owner"`                       // the driver's name for it
+	ID        string    `json:"id" see:"id"`                                 // of the volume or snapshot
+	Kind      string    `json:"kind" see:"all" enum:"volume,snapshot,disk,"` // volume, snapshot, or disk of an instance; empty if that has no record any more
+	Name      string    `json:"name" see:"owner"`
+	ProjectID string    `json:"project_id" see:"owner" owner:"project"` // empty if it is not certain whose the data are
+	Size      int64     `json:"size" see:"all"`                         // GiB
+	WrittenAt time.Time `json:"written_at,omitzero" see:"all"`
 
-	RescuedID   string `json:"rescued_id,omitempty"` // the volume into which this very copy was rescued, if that is known
-	RescuedName string `json:"rescued_name,omitempty"`
+	RescuedID   string `json:"rescued_id,omitempty" see:"owner"` // the volume into which this very copy was rescued, if that is known
+	RescuedName string `json:"rescued_name,omitempty" see:"owner"`
 
 	// RescuingID is the volume that is still getting the data of this copy. It is empty if RescuedID is set.
-	RescuingID string `json:"rescuing_id,omitempty"`
+	RescuingID string `json:"rescuing_id,omitempty" see:"owner"`
 
 	// EarlierRescueID replaces the three above for a copy without WrittenAt, which may have changed since its rescue.
-	EarlierRescueID string `json:"earlier_rescue_id,omitempty"`
+	EarlierRescueID string `json:"earlier_rescue_id,omitempty" see:"owner"`
 }
 
 // LostWrites is a page of the copies at one site.
 type LostWrites struct {
-	Copies []LostCopy `json:"copies"`
-	Next   string     `json:"next"` // marker of the next page; empty at the end
+	Copies []LostCopy `json:"copies" see:"all"`
+	Next   string     `json:"next" see:"all"` // marker of the next page; empty at the end
 }
 
 // RescueRequest asks for a new volume with the content of a [LostCopy].

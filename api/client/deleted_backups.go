@@ -8,17 +8,17 @@ import (
 
 // DeletedBackup is a scheduled backup that a user has deleted. It stays in its store until it expires.
 type DeletedBackup struct {
-	ID         string    `json:"id"`
-	VolumeID   string    `json:"volume_id"`
-	VolumeName string    `json:"volume_name"` // empty if the volume is gone
-	Project    string    `json:"project_id"`
-	Schedule   string    `json:"schedule"`
-	Store      string    `json:"store"`
-	Size       int64     `json:"size"` // GiB
-	Status     string    `json:"status"`
-	Problem    string    `json:"problem,omitempty"` // why it is not restorable
-	DataAt     time.Time `json:"data_at"`
-	DeletedAt  time.Time `json:"deleted_at"`
+	ID         string    `json:"id" see:"id"`
+	VolumeID   string    `json:"volume_id" see:"owner"`
+	VolumeName string    `json:"volume_name" see:"owner"` // empty if the volume is gone
+	Project    string    `json:"project_id" see:"owner" owner:"project"`
+	Schedule   string    `json:"schedule" see:"owner"`
+	Store      string    `json:"store" see:"owner"`
+	Size       int64     `json:"size" see:"all"` // GiB
+	Status     string    `json:"status" see:"all"`
+	Problem    string    `json:"problem,omitempty" see:"owner"` // why it is not restorable
+	DataAt     time.Time `json:"data_at" see:"all"`
+	DeletedAt  time.Time `json:"deleted_at" see:"all"`
 }
 
 const deletedBackupsPath = "/v1/deleted-backups"

@@ -34,10 +34,10 @@ const (
 //
 //openapi:request disks_select
 type DiskSelection struct {
-	All      bool     `json:"all" request:"required"`
-	Projects []string `json:"projects" request:"maxItems=1000,minLength=1"`   // ids
-	Property string   `json:"property" request:"maxLength=511"`               // KEY=VALUE, in the instance's metadata
-	Rate     int64    `json:"rate" request:"minimum=0,maximum=1099511627776"` // of flattening, in bytes per second; 0 in a request keeps the present one
+	All      bool     `json:"all" see:"all" request:"required"`
+	Projects []string `json:"projects" see:"reference" request:"maxItems=1000,minLength=1"` // ids
+	Property string   `json:"property" see:"censored" request:"maxLength=511"`              // KEY=VALUE, in the instance's metadata
+	Rate     int64    `json:"rate" see:"all" request:"minimum=0,maximum=1099511627776"`     // of flattening, in bytes per second; 0 in a request keeps the present one
 }
 
 // SelectsAny reports whether any instance could be selected.
@@ -45,22 +45,22 @@ func (s DiskSelection) SelectsAny() bool { return s.All || len(s.Projects) > 0 |
 
 // DiskReplication is the selection of a cluster, and the progress of the instances whose disks it has found.
 type DiskReplication struct {
-	Cluster   string          `json:"cluster"`
-	Selection DiskSelection   `json:"selection"`
-	Instances []InstanceDisks `json:"instances"` // the first 1000: those with a problem, and then by stage
+	Cluster   string          `json:"cluster" see:"all"`
+	Selection DiskSelection   `json:"selection" see:"all"`
+	Instances []InstanceDisks `json:"instances" see:"all"` // the first 1000: those with a problem, and then by stage
 
 	// These count all instances.
-	LeftBehind     int `json:"left_behind"`      // only another site has their current disks
-	Pending        int `json:"failover_pending"` // a forced failover could not promote one of their replicas
-	NotReprotected int `json:"not_reprotected"`  // their disks have failed over, and the former primary does not follow yet
-	Waiting        int `json:"waiting"`
-	Flattening     int `json:"flattening"`
-	Copying        int `json:"copying"`
-	Replicated     int `json:"replicated"`
-	Problems       int `json:"problems"`  // in any stage
-	Advancing      int `json:"advancing"` // neither replicated nor with a problem
+	LeftBehind     int `json:"left_behind" see:"all"`      // only another site has their current disks
+	Pending        int `json:"failover_pending" see:"all"` // a forced failover could not promote one of their replicas
+	NotReprotected int `json:"not_reprotected" see:"all"`  // their disks have failed over, and the former primary does not follow yet
+	Waiting        int `json:"waiting" see:"all"`
+	Flattening     int `json:"flattening" see:"all"`
+	Copying        int `json:"copying" see:"all"`
+	Replicated     int `json:"replicated" see:"all"`
+	Problems       int `json:"problems" see:"all"`  // in any stage
+	Advancing      int `json:"advancing" see:"all"` // neither replicated nor with a problem
 
-	SharedBytes int64 `json:"shared_bytes"` // what is left to flatten
+	SharedBytes int64 `json:"shared_bytes" see:"all"` // what is left to flatten
 }
 
 // Total returns the number of instances in all stages.
@@ -70,23 +70,23 @@ func (r DiskReplication) Total() int {
 
 // InstanceDisks is an instance with the disks that Nova keeps for it.
 type InstanceDisks struct {
-	ID      string         `json:"id"`
-	Name    string         `json:"name"`
-	Project string         `json:"project"`
-	Host    string         `json:"host"` // empty if Nova no longer knows the instance
-	Stage   string         `json:"stage" schema:"disk_stage"`
-	Problem string         `json:"problem"` // cause and remedy
-	Disks   []InstanceDisk `json:"disks"`
+	ID      string         `json:"id" see:"id"`
+	Name    string         `json:"name" see:"owner"`
+	Project string         `json:"project" see:"owner" owner:"project"`
+	Host    string         `json:"host" see:"all"` // empty if Nova no longer knows the instance
+	Stage   string         `json:"stage" see:"all" schema:"disk_stage"`
+	Problem string         `json:"problem" see:"owner"` // cause and remedy
+	Disks   []InstanceDisk `json:"disks" see:"all"`
 }
 
 // InstanceDisk is a disk that Nova keeps itself.
 type InstanceDisk struct {
-	ID          string `json:"id"`
-	Name        string `json:"name"`         // on the storage
-	DisplayName string `json:"display_name"` // with the name of the instance in place of its ID, as other reports show it
-	Size        int64  `json:"size"`         // GiB, rounded up
-	Replicated  bool   `json:"replicated"`   // its replication is enabled, but the replica may be incomplete
-	SharedBytes int64  `json:"shared_bytes"` // what it still shares with its image
+	ID          string `json:"id" see:"id" owner:"record"`
+	Name        string `json:"name" see:"owner"`         // on the storage
+	DisplayName string `json:"display_name" see:"owner"` // with the name of the instance in place of its ID, as other reports show it
+	Size        int64  `json:"size" see:"all"`           // GiB, rounded up
+	Replicated  bool   `json:"replicated" see:"all"`     // its replication is enabled, but the replica may be incomplete
+	SharedBytes int64  `json:"shared_bytes" see:"all"`   // what it still shares with its image
 }
 
 // What a selection means for an instance.
@@ -100,41 +100,41 @@ const (
 
 // DiskPlan is the dry run of a selection. It leaves out the instances for which Nova keeps no disk.
 type DiskPlan struct {
-	Cluster   string         `json:"cluster"`
-	Selection DiskSelection  `json:"selection"`
-	Instances []PlannedDisks `json:"instances"` // the first 1000: those with a problem, and then stop, start and keep
+	Cluster   string         `json:"cluster" see:"all"`
+	Selection DiskSelection  `json:"selection" see:"all"`
+	Instances []PlannedDisks `json:"instances" see:"all"` // the first 1000: those with a problem, and then stop, start and keep
 
 	// These count all instances.
-	Start    int `json:"start"` // selected instances that are not replicated yet
-	Keep     int `json:"keep"`
-	Stop     int `json:"stop"`     // instances that are no longer selected
-	Problems int `json:"problems"` // instances whose start or stop needs an operator
+	Start    int `json:"start" see:"all"` // selected instances that are not replicated yet
+	Keep     int `json:"keep" see:"all"`
+	Stop     int `json:"stop" see:"all"`     // instances that are no longer selected
+	Problems int `json:"problems" see:"all"` // instances whose start or stop needs an operator
 
 	// Unmeasured counts the replicated instances with a disk whose protection is unknown, as it is
 	// until the driver's next measurement.
-	Unmeasured int `json:"unmeasured"`
+	Unmeasured int `json:"unmeasured" see:"all"`
 
-	Cost     *DiskCost `json:"cost,omitempty"`    // only if it was asked for
-	Problem  string    `json:"problem,omitempty"` // why the driver would replicate no further disk
-	Warnings []string  `json:"warnings,omitempty"`
+	Cost     *DiskCost `json:"cost,omitempty" see:"all"`         // only if it was asked for
+	Problem  string    `json:"problem,omitempty" see:"censored"` // why the driver would replicate no further disk
+	Warnings []string  `json:"warnings,omitempty" see:"operator"`
 }
 
 // DiskCost is what the disks cost whose replication has not begun.
 type DiskCost struct {
-	FlattenBytes int64  `json:"flatten_bytes"`                  // additional space at the active site
-	TargetBytes  int64  `json:"target_bytes"`                   // of the replicas
-	FlattenTime  string `json:"flatten_time" schema:"duration"` // at the rate of the selection
+	FlattenBytes int64  `json:"flatten_bytes" see:"all"`                  // additional space at the active site
+	TargetBytes  int64  `json:"target_bytes" see:"all"`                   // of the replicas
+	FlattenTime  string `json:"flatten_time" see:"all" schema:"duration"` // at the rate of the selection
 }
 
 // PlannedDisks is what a selection means for one instance.
 type PlannedDisks struct {
-	ID      string    `json:"id"`
-	Name    string    `json:"name"`
-	Project string    `json:"project"`
-	Host    string    `json:"host"`
-	Change  string    `json:"change" schema:"disk_change"`
-	Problem string    `json:"problem,omitempty"`
-	Cost    *DiskCost `json:"cost,omitempty"`
+	ID      string    `json:"id" see:"id"`
+	Name    string    `json:"name" see:"owner"`
+	Project string    `json:"project" see:"owner" owner:"project"`
+	Host    string    `json:"host" see:"all"`
+	Change  string    `json:"change" see:"all" schema:"disk_change"`
+	Problem string    `json:"problem,omitempty" see:"owner"`
+	Cost    *DiskCost `json:"cost,omitempty" see:"all"`
 }
 
 func disksPath(cluster string) string { return "/v1/clusters/" + segment(cluster) + "/disks" }

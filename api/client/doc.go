@@ -5,5 +5,5 @@
 // after a lost response.
 //
 // The nodes use the types of this package for the bodies of /v1, and the OpenAPI document is generated from their
-// tags and comments.
+// tags and comments. The tags see and owner say what a caller gets who may see only one project.
 package client

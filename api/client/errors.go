@@ -103,18 +103,18 @@ const maxText = 1000
 
 // Problem is the body of an error of /v1, in the format of RFC 9457.
 type Problem struct {
-	Type   string `json:"type" enum:"about:blank"`
-	Title  string `json:"title"`
-	Status int    `json:"status" schema:"signed,minimum=400,maximum=599"`
-	Detail string `json:"detail"`
-	Code   string `json:"code" schema:"problem_code"`
+	Type   string `json:"type" see:"all" enum:"about:blank"`
+	Title  string `json:"title" see:"all"`
+	Status int    `json:"status" see:"all" schema:"signed,minimum=400,maximum=599"`
+	Detail string `json:"detail" see:"all"`
+	Code   string `json:"code" see:"all" schema:"problem_code"`
 
-	Field   string   `json:"field,omitempty"`   // the invalid field of the request
-	Value   string   `json:"value,omitempty"`   // its value
-	Allowed []string `json:"allowed,omitempty"` // its valid values
+	Field   string   `json:"field,omitempty" see:"all"`   // the invalid field of the request
+	Value   string   `json:"value,omitempty" see:"all"`   // its value
+	Allowed []string `json:"allowed,omitempty" see:"all"` // its valid values
 
-	Violation string `json:"violation,omitempty"`                    // the part of Detail that says how Field violates the schema of the request
-	ExpiresIn string `json:"expires_in,omitempty" schema:"duration"` // with `no_leader`: how long the failover or run may still begin; absent if the request does not expire
+	Violation string `json:"violation,omitempty" see:"all"`                    // the part of Detail that says how Field violates the schema of the request
+	ExpiresIn string `json:"expires_in,omitempty" see:"all" schema:"duration"` // with `no_leader`: how long the failover or run may still begin; absent if the request does not expire
 }
 
 // newError parses a refusal in the format of /v1 or of Cinder. Cinder's has a single

@@ -26,16 +26,16 @@ type Event struct {
 type ServiceEvent struct {
 	ClusterMember
 
-	Cluster string `json:"cluster"` // empty for a standalone service
-	Index   uint64 `json:"index"`
+	Cluster string `json:"cluster" see:"all"` // empty for a standalone service
+	Index   uint64 `json:"index" see:"all"`
 }
 
 // NamesEvent is the data of an [Event] of the type present or removed.
 //
 //openapi:name names
 type NamesEvent struct {
-	Clusters []string `json:"clusters"` // names of clusters, and hosts of standalone services
-	Services []string `json:"services"` // hosts
+	Clusters []string `json:"clusters" see:"all"` // names of clusters, and hosts of standalone services
+	Services []string `json:"services" see:"all"` // hosts
 }
 
 // Events yields all changes after a log index until ctx ends. An index of 0 means from

@@ -15,100 +15,100 @@ import (
 type Failover struct {
 	Naming
 
-	ID          string           `json:"id" schema:"uuid"`
-	Cluster     string           `json:"cluster,omitempty"` // empty for a standalone service, which sets Host
-	Host        string           `json:"host,omitempty"`    // the service that fails over, if it is outside clusters
-	Group       string           `json:"group,omitempty"`   // set if only this replication group fails over
-	Target      string           `json:"target"`
-	From        string           `json:"from"`
-	Mode        string           `json:"mode" schema:"mode"`
-	Phase       string           `json:"phase" schema:"phase"`
-	Attempt     uint64           `json:"attempt"`
-	Executor    string           `json:"executor"`
-	Reason      string           `json:"reason"`
-	RequestedBy string           `json:"requested_by"`
-	Error       string           `json:"error"`
-	RequestedAt time.Time        `json:"requested_at,omitzero" schema:"nullable"`
-	PromotingAt time.Time        `json:"promoting_at,omitzero" schema:"nullable"` // start of the first attempt
-	SwitchedAt  time.Time        `json:"switched_at,omitzero" schema:"nullable"`
-	FinishedAt  time.Time        `json:"finished_at,omitzero" schema:"nullable"`
-	Epoch       uint64           `json:"epoch"` // epoch that the switch created; 0 before it
-	Results     FailoverResults  `json:"results"`
-	Index       uint64           `json:"index"` // log index of its last change
-	Members     []FailoverMember `json:"members"`
-	Attempts    []Attempt        `json:"attempts"` // the last 32
+	ID          string           `json:"id" see:"all" schema:"uuid"`
+	Cluster     string           `json:"cluster,omitempty" see:"all"`     // empty for a standalone service, which sets Host
+	Host        string           `json:"host,omitempty" see:"all"`        // the service that fails over, if it is outside clusters
+	Group       string           `json:"group,omitempty" see:"reference"` // set if only this replication group fails over
+	Target      string           `json:"target" see:"all"`
+	From        string           `json:"from" see:"all"`
+	Mode        string           `json:"mode" see:"all" schema:"mode"`
+	Phase       string           `json:"phase" see:"all" schema:"phase"`
+	Attempt     uint64           `json:"attempt" see:"all"`
+	Executor    string           `json:"executor" see:"all"`
+	Reason      string           `json:"reason" see:"censored"`
+	RequestedBy string           `json:"requested_by" see:"all"`
+	Error       string           `json:"error" see:"operator"`
+	RequestedAt time.Time        `json:"requested_at,omitzero" see:"all" schema:"nullable"`
+	PromotingAt time.Time        `json:"promoting_at,omitzero" see:"all" schema:"nullable"` // start of the first attempt
+	SwitchedAt  time.Time        `json:"switched_at,omitzero" see:"all" schema:"nullable"`
+	FinishedAt  time.Time        `json:"finished_at,omitzero" see:"all" schema:"nullable"`
+	Epoch       uint64           `json:"epoch" see:"all"` // epoch that the switch created; 0 before it
+	Results     FailoverResults  `json:"results" see:"all"`
+	Index       uint64           `json:"index" see:"all"` // log index of its last change
+	Members     []FailoverMember `json:"members" see:"all"`
+	Attempts    []Attempt        `json:"attempts" see:"all"` // the last 32
 
 	// Unknown reports that the outcome of some attempt is unknown. After a failover that
 	// failed so, no member serves until another one succeeds.
-	Unknown bool `json:"unknown"`
+	Unknown bool `json:"unknown" see:"all"`
 
 	// Expired reports that the leader aborted the failover because its request was committed late.
-	Expired bool `json:"expired,omitempty"`
+	Expired bool `json:"expired,omitempty" see:"all"`
 	// Completes says that it promotes only [PendingVolumes], and switches no site.
-	Completes bool `json:"completes,omitempty"`
+	Completes bool `json:"completes,omitempty" see:"all"`
 
 	// Contact is zero if no member knew one.
-	Contact Contact `json:"last_contact,omitzero"`
+	Contact Contact `json:"last_contact,omitzero" see:"all"`
 
 	// Recovery is set by the switch of a forced failover, unless Contact tells everything.
-	Recovery *FailoverRecovery `json:"recovery,omitempty"`
+	Recovery *FailoverRecovery `json:"recovery,omitempty" see:"all"`
 
-	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty"` // snapshots that the switch has promoted with other bytes
-	ChangedSnapshots     []string `json:"changed_snapshots,omitempty"`      // the IDs of the first 20
+	ChangedSnapshotCount uint64   `json:"changed_snapshot_count,omitempty" see:"all"`  // snapshots that the switch has promoted with other bytes
+	ChangedSnapshots     []string `json:"changed_snapshots,omitempty" see:"reference"` // the IDs of the first 20
 
-	ClosedSnapshotCount uint64   `json:"closed_snapshot_count,omitempty"` // snapshots that the switch has put into error, because their replicas had not been compared
-	ClosedSnapshots     []string `json:"closed_snapshots,omitempty"`      // the first of them
+	ClosedSnapshotCount uint64   `json:"closed_snapshot_count,omitempty" see:"all"`  // snapshots that the switch has put into error, because their replicas had not been compared
+	ClosedSnapshots     []string `json:"closed_snapshots,omitempty" see:"reference"` // the first of them
 
 	// Returned has the first 50 instances that go back to a recovery point, the one with the oldest point first.
-	Returned []ReturnedInstance `json:"returned,omitempty"`
+	Returned []ReturnedInstance `json:"returned,omitempty" see:"all"`
 
-	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
+	DamageRisk DamageRisk `json:"damage_risk,omitzero" see:"all"`
 
 	// Unverified has the first of the volumes that DamageRisk counts. Lists leave it out.
-	Unverified []UnverifiedVolume `json:"unverified_volumes,omitempty"`
+	Unverified []UnverifiedVolume `json:"unverified_volumes,omitempty" see:"all"`
 
 	// AttachedClients counts the clients that a planned failover has not stopped. What they wrote during
 	// the switch, or afterwards, is not in the volumes.
-	AttachedClients uint64 `json:"attached_clients,omitempty"`
+	AttachedClients uint64 `json:"attached_clients,omitempty" see:"all"`
 
 	// Blocked are the volumes that the switch has promoted, and that wait for an operator's consent.
-	Blocked BlockedVolumes `json:"blocked,omitzero"`
+	Blocked BlockedVolumes `json:"blocked,omitzero" see:"all"`
 
 	// Returning has the rollbacks to recovery points that are still open after the switch. Lists leave it out.
-	Returning Returning `json:"returning,omitzero"`
+	Returning Returning `json:"returning,omitzero" see:"all"`
 
 	// Record holds the facts of a failover that has ended, as JSON. The audit files of the
 	// nodes hold the SHA-256 of these bytes. Lists leave it out.
-	Record json.RawMessage `json:"record,omitempty"`
+	Record json.RawMessage `json:"record,omitempty" see:"operator"`
 
 	// Now is how an unfinished failover stood when the node answered. Lists leave it out.
-	Now Moment `json:"now,omitzero"`
+	Now Moment `json:"now,omitzero" see:"all"`
 
 	// Run is the ID of the run around the failover, if it has one.
-	Run string `json:"run,omitempty" schema:"uuid"`
+	Run string `json:"run,omitempty" see:"all" schema:"uuid"`
 
 	// Runs holds that run and the later ones in which servers followed, oldest first. Lists
 	// leave it out.
-	Runs []Run `json:"runs,omitempty"`
+	Runs []Run `json:"runs,omitempty" see:"all"`
 }
 
 // Contact is the last measurement before a failover in which the old site still worked.
 type Contact struct {
-	At   time.Time `json:"at"`
-	Lag  string    `json:"lag"`  // how far the target was behind then; empty if unknown
-	Down bool      `json:"down"` // the cluster has not worked since
+	At   time.Time `json:"at" see:"all"`
+	Lag  string    `json:"lag" see:"all"`  // how far the target was behind then; empty if unknown
+	Down bool      `json:"down" see:"all"` // the cluster has not worked since
 }
 
 // Moment is how an unfinished failover stands.
 type Moment struct {
-	At       time.Time `json:"at"` // by the clock of the node that answered
-	WaitsFor []Awaited `json:"waits_for"`
+	At       time.Time `json:"at" see:"all"` // by the clock of the node that answered
+	WaitsFor []Awaited `json:"waits_for" see:"all"`
 }
 
 // Awaited is a member that a failover waits for.
 type Awaited struct {
-	Host      string `json:"host"`
-	GivenUpIn string `json:"given_up_in" schema:"duration"` // after that time at the latest, the failover continues without it
+	Host      string `json:"host" see:"all"`
+	GivenUpIn string `json:"given_up_in" see:"all" schema:"duration"` // after that time at the latest, the failover continues without it
 }
 
 // Left returns GivenUpIn as a duration, or 0 if it cannot be read.
@@ -124,14 +124,14 @@ func (a Awaited) Left() time.Duration {
 //
 //openapi:name failover_attempt
 type Attempt struct {
-	Number     uint64    `json:"number"`
-	Executor   string    `json:"executor"`
-	AssignedAt time.Time `json:"assigned_at,omitzero" schema:"nullable"`
-	ClaimedAt  time.Time `json:"claimed_at,omitzero" schema:"nullable"`
-	ClaimIndex uint64    `json:"claim_index"` // second half of the fencing token
-	EndedAt    time.Time `json:"ended_at,omitzero" schema:"nullable"`
-	End        string    `json:"end" schema:"attempt_end"` // empty while it is under way
-	Error      string    `json:"error"`
+	Number     uint64    `json:"number" see:"all"`
+	Executor   string    `json:"executor" see:"all"`
+	AssignedAt time.Time `json:"assigned_at,omitzero" see:"all" schema:"nullable"`
+	ClaimedAt  time.Time `json:"claimed_at,omitzero" see:"all" schema:"nullable"`
+	ClaimIndex uint64    `json:"claim_index" see:"all"` // second half of the fencing token
+	EndedAt    time.Time `json:"ended_at,omitzero" see:"all" schema:"nullable"`
+	End        string    `json:"end" see:"all" schema:"attempt_end"` // empty while it is under way
+	Error      string    `json:"error" see:"censored"`
 }
 
 // Ends of an attempt.
@@ -196,13 +196,13 @@ func (f Failover) Partial() bool {
 
 // FailoverResults counts the volumes that reported a result of their own.
 type FailoverResults struct {
-	Staged  uint64         `json:"staged"`
-	Failed  uint64         `json:"failed"`
-	Volumes []FailedVolume `json:"volumes"` // the first 50 that did not follow
+	Staged  uint64         `json:"staged" see:"all"`
+	Failed  uint64         `json:"failed" see:"all"`
+	Volumes []FailedVolume `json:"volumes" see:"all"` // the first 50 that did not follow
 
-	Unreplicated uint64 `json:"unreplicated"` // volumes left at another site because they are not replicated
+	Unreplicated uint64 `json:"unreplicated" see:"all"` // volumes left at another site because they are not replicated
 
-	Disks uint64 `json:"disks,omitempty"` // how many of Volumes are disks of Nova that still exist
+	Disks uint64 `json:"disks,omitempty" see:"all"` // how many of Volumes are disks of Nova that still exist
 }
 
 // NotFollowed returns how many volumes did not follow, for any reason.
@@ -210,9 +210,9 @@ func (r FailoverResults) NotFollowed() uint64 { return r.Failed + r.Unreplicated
 
 // FailedVolume is a volume that did not follow a failover.
 type FailedVolume struct {
-	ID     string `json:"id"`
-	Reason string `json:"reason"`         // the driver's message; may be empty
-	Name   string `json:"name,omitempty"` // only of a pending disk that Nova keeps itself
+	ID     string `json:"id" see:"id" owner:"record"`
+	Reason string `json:"reason" see:"owner"`         // the driver's message; may be empty
+	Name   string `json:"name,omitempty" see:"owner"` // only of a pending disk that Nova keeps itself
 }
 
 // NameVolumes adds the present names to volumes that did not follow. A record omits them, because
@@ -230,23 +230,23 @@ func (c *Client) NameVolumes(ctx context.Context, volumes []FailedVolume) {
 
 // FailoverMember is the progress of one cluster member in a failover.
 type FailoverMember struct {
-	Host            string    `json:"host"`
-	State           string    `json:"state" schema:"member_progress"`
-	Epoch           uint64    `json:"epoch"`
-	ActiveBackendID string    `json:"active_backend_id"`
-	Error           string    `json:"error"`
-	At              time.Time `json:"at,omitzero" schema:"nullable"`
-	Up              *bool     `json:"up"` // nil if no leader answered
+	Host            string    `json:"host" see:"all"`
+	State           string    `json:"state" see:"all" schema:"member_progress"`
+	Epoch           uint64    `json:"epoch" see:"all"`
+	ActiveBackendID string    `json:"active_backend_id" see:"all"`
+	Error           string    `json:"error" see:"censored"`
+	At              time.Time `json:"at,omitzero" see:"all" schema:"nullable"`
+	Up              *bool     `json:"up" see:"all"` // nil if no leader answered
 
 	// Reports holds the states of the member until the failover ended.
-	Reports []MemberReport `json:"reports"`
+	Reports []MemberReport `json:"reports" see:"all"`
 }
 
 // MemberReport is one state of a member during a failover.
 type MemberReport struct {
-	State string    `json:"state" schema:"member_progress"`
-	At    time.Time `json:"at,omitzero" schema:"nullable"`
-	Error string    `json:"error"`
+	State string    `json:"state" see:"all" schema:"member_progress"`
+	At    time.Time `json:"at,omitzero" see:"all" schema:"nullable"`
+	Error string    `json:"error" see:"censored"`
 }
 
 // Stayed reports whether the member did not follow although it could have.
@@ -292,41 +292,41 @@ type FailoverRequest struct {
 type Plan struct {
 	Naming
 
-	Version  string    `json:"version"` // changes with the request, the cluster's site, the result of any check, and what stays behind
-	Cluster  string    `json:"cluster"`
-	Group    string    `json:"group"`
-	From     string    `json:"from"`
-	Target   string    `json:"target"`
-	Mode     string    `json:"mode" schema:"mode"`
-	Possible bool      `json:"possible"` // no check has failed
-	Expected string    `json:"expected"` // median duration of the last failovers like it; empty without one
-	Checks   []Check   `json:"checks"`
-	MadeAt   time.Time `json:"made_at"`
+	Version  string    `json:"version" see:"all"` // changes with the request, the cluster's site, the result of any check, and what stays behind
+	Cluster  string    `json:"cluster" see:"all"`
+	Group    string    `json:"group" see:"reference"`
+	From     string    `json:"from" see:"all"`
+	Target   string    `json:"target" see:"all"`
+	Mode     string    `json:"mode" see:"all" schema:"mode"`
+	Possible bool      `json:"possible" see:"all"` // no check has failed
+	Expected string    `json:"expected" see:"all"` // median duration of the last failovers like it; empty without one
+	Checks   []Check   `json:"checks" see:"all"`
+	MadeAt   time.Time `json:"made_at" see:"all"`
 
 	// Situation is that of the cluster when the plan was begun, see [HeaderSituation].
-	Situation string `json:"situation,omitempty"`
+	Situation string `json:"situation,omitempty" see:"all"`
 
 	// Completes says that the failover would promote only [PendingVolumes].
-	Completes bool `json:"completes,omitempty"`
+	Completes bool `json:"completes,omitempty" see:"all"`
 
 	// Servers is set if the request asks that servers follow, and Nova has answered. Version does not cover them.
-	Servers *ServerPlan `json:"servers,omitempty"`
+	Servers *ServerPlan `json:"servers,omitempty" see:"all"`
 
 	// AttachedClients counts the clients that a planned failover would not stop. They need
 	// [FailoverRequest].AllowAttached.
-	AttachedClients uint64 `json:"attached_clients,omitempty"`
+	AttachedClients uint64 `json:"attached_clients,omitempty" see:"all"`
 }
 
 // Check is one thing that decides how a failover would go.
 //
 //openapi:name plan_check
 type Check struct {
-	Name       string    `json:"name" enum:"request,quorum,reach,replication,points,copies,blocked,members,volumes,attachments,backups,migrations,keys,steps,servers,promise,replicas,setup,consistency,readiness,zone,capacity"`
-	Result     string    `json:"result" schema:"check_result"`
-	Value      string    `json:"value"`                                  // what was found, in a few words
-	Threshold  string    `json:"threshold"`                              // the values that pass
-	Message    string    `json:"message"`                                // what was found, and what to do about it
-	MeasuredAt time.Time `json:"measured_at,omitzero" schema:"nullable"` // zero if the replicated state says so
+	Name       string    `json:"name" see:"all" enum:"request,quorum,reach,replication,points,copies,blocked,members,volumes,attachments,backups,migrations,keys,steps,servers,promise,replicas,setup,consistency,readiness,zone,capacity"`
+	Result     string    `json:"result" see:"all" schema:"check_result"`
+	Value      string    `json:"value" see:"censored"`                             // what was found, in a few words
+	Threshold  string    `json:"threshold" see:"censored"`                         // the values that pass
+	Message    string    `json:"message" see:"operator"`                           // what was found, and what to do about it
+	MeasuredAt time.Time `json:"measured_at,omitzero" see:"all" schema:"nullable"` // zero if the replicated state says so
 }
 
 // Results of a [Check].
@@ -389,8 +389,8 @@ func (c *Client) FollowFailover(ctx context.Context, id string) iter.Seq2[Failov
 
 // FailoverPage is a page of failovers, newest first.
 type FailoverPage struct {
-	Failovers []Failover `json:"failovers"`
-	Next      string     `json:"next"` // marker of the next page; empty on the last one
+	Failovers []Failover `json:"failovers" see:"all"`
+	Next      string     `json:"next" see:"all"` // marker of the next page; empty on the last one
 }
 
 // Failovers yields the failovers of a cluster, newest first. An empty name selects all
@@ -438,10 +438,10 @@ func pages[T any](read func(marker string) (page []T, next string, err error)) i
 // PendingVolumes have missed a forced failover because the target could not promote their replicas. Another forced
 // failover to that site completes them, and leaves the other volumes alone.
 type PendingVolumes struct {
-	Site    string         `json:"site"`
-	Group   string         `json:"group,omitempty"` // the request must name it, because it is at another site than its cluster
-	Count   int            `json:"count"`
-	Volumes []FailedVolume `json:"volumes"` // the first 50
+	Site    string         `json:"site" see:"all"`
+	Group   string         `json:"group,omitempty" see:"reference"` // the request must name it, because it is at another site than its cluster
+	Count   int            `json:"count" see:"all"`
+	Volumes []FailedVolume `json:"volumes" see:"all"` // the first 50
 
-	Disks int `json:"disks,omitempty"` // those of Count that Nova keeps itself
+	Disks int `json:"disks,omitempty" see:"all"` // those of Count that Nova keeps itself
 }

@@ -10,40 +10,40 @@ import (
 type Guard struct {
 	Naming
 
-	Host      string `json:"host"`
-	Site      string `json:"site"`
-	Mode      string `json:"mode" enum:"observe,enforce,fenced"`
-	Confirmed bool   `json:"confirmed"` // the guard has carried out its latest order
-	Enforcing bool   `json:"enforcing"` // the built-in fence can rely on it
-	Problem   string `json:"problem,omitempty"`
+	Host      string `json:"host" see:"all"`
+	Site      string `json:"site" see:"all"`
+	Mode      string `json:"mode" see:"all" enum:"observe,enforce,fenced"`
+	Confirmed bool   `json:"confirmed" see:"all"` // the guard has carried out its latest order
+	Enforcing bool   `json:"enforcing" see:"all"` // the built-in fence can rely on it
+	Problem   string `json:"problem,omitempty" see:"censored"`
 
-	StartsCompute bool `json:"starts_compute,omitempty"` // it is fenced, and has the order to start nova-compute
-	Down          bool `json:"down,omitempty"`           // it has not asked this node for 40 s; only a voter can tell
+	StartsCompute bool `json:"starts_compute,omitempty" see:"all"` // it is fenced, and has the order to start nova-compute
+	Down          bool `json:"down,omitempty" see:"all"`           // it has not asked this node for 40 s; only a voter can tell
 }
 
 // GuardCounts sums up the guards. A fenced guard is never enforcing, and faulty only if it reports a problem.
 type GuardCounts struct {
-	Enforcing int `json:"enforcing"`
-	Fenced    int `json:"fenced"`
-	Faulty    int `json:"faulty"` // these have a problem, and may also be enforcing
+	Enforcing int `json:"enforcing" see:"all"`
+	Fenced    int `json:"fenced" see:"all"`
+	Faulty    int `json:"faulty" see:"all"` // these have a problem, and may also be enforcing
 }
 
 // UnguardedHost is a host with a replicated volume or disk that the built-in fence would not stop.
 type UnguardedHost struct {
-	Cluster string `json:"cluster"`
-	Host    string `json:"host"`
-	Reason  string `json:"reason" enum:"no-guard,other-site,not-enforcing,exempt-volume,ignores-disks"`
+	Cluster string `json:"cluster" see:"all"`
+	Host    string `json:"host" see:"all"`
+	Reason  string `json:"reason" see:"all" enum:"no-guard,other-site,not-enforcing,exempt-volume,ignores-disks"`
 }
 
 // Guards lists the guards, and what they cover. Without guards, the first three lists are empty.
 type Guards struct {
-	Guards    []Guard         `json:"guards"`
-	Covered   []string        `json:"covered_clusters"` // their forced failovers use the built-in fence
-	Unguarded []UnguardedHost `json:"unguarded_hosts"`
+	Guards    []Guard         `json:"guards" see:"all"`
+	Covered   []string        `json:"covered_clusters" see:"all"` // their forced failovers use the built-in fence
+	Unguarded []UnguardedHost `json:"unguarded_hosts" see:"all"`
 
 	// HarmfulQueues names the compute hosts, with or without a guard, whose queue in Nova may have a request that
 	// would harm a recovered instance.
-	HarmfulQueues []string `json:"harmful_queues,omitempty"`
+	HarmfulQueues []string `json:"harmful_queues,omitempty" see:"all"`
 }
 
 // GuardRegistration describes a new guard.

@@ -10,18 +10,18 @@ import (
 type CachedImage struct {
 	Naming
 
-	ImageID  string    `json:"image_id"`
-	VolumeID string    `json:"volume_id"`
-	Cluster  string    `json:"cluster"`
-	Site     string    `json:"site"`
-	Size     int64     `json:"size"`   // GiB
-	Usable   bool      `json:"usable"` // it is filled, and at the site in use
-	UsedAt   time.Time `json:"used_at,omitzero"`
+	ImageID  string    `json:"image_id" see:"owner"`
+	VolumeID string    `json:"volume_id" see:"owner" owner:"record"`
+	Cluster  string    `json:"cluster" see:"all"`
+	Site     string    `json:"site" see:"all"`
+	Size     int64     `json:"size" see:"all"`   // GiB
+	Usable   bool      `json:"usable" see:"all"` // it is filled, and at the site in use
+	UsedAt   time.Time `json:"used_at,omitzero" see:"all"`
 }
 
 // CachedImageList has the cached images of all backends.
 type CachedImageList struct {
-	Images []CachedImage `json:"images"`
+	Images []CachedImage `json:"images" see:"all"`
 }
 
 // ImageCache returns the cached images of all backends.

@@ -11,19 +11,19 @@ import (
 type LagHistory struct {
 	Naming
 
-	Until   time.Time `json:"until"`              // start of the newest minute or hour, which has not ended
-	MaxLoss string    `json:"max_loss,omitempty"` // as promised now
-	Sites   []SiteLag `json:"sites"`              // the targets, and the site in use if it was one
+	Until   time.Time `json:"until" see:"all"`              // start of the newest minute or hour, which has not ended
+	MaxLoss string    `json:"max_loss,omitempty" see:"all"` // as promised now
+	Sites   []SiteLag `json:"sites" see:"all"`              // the targets, and the site in use if it was one
 
-	Step   string     `json:"step,omitempty" schema:"required" enum:"1m,1h"`
-	Events []LagEvent `json:"events,omitempty"` // the newest failovers and drills of the period
+	Step   string     `json:"step,omitempty" see:"all" schema:"required" enum:"1m,1h"`
+	Events []LagEvent `json:"events,omitempty" see:"all"` // the newest failovers and drills of the period
 }
 
 // LagEvent is a failover that has switched the cluster, or a drill that has passed or failed.
 type LagEvent struct {
-	Kind string    `json:"kind" schema:"lag_event_kind"`
-	ID   string    `json:"id"`
-	At   time.Time `json:"at"`
+	Kind string    `json:"kind" see:"all" schema:"lag_event_kind"`
+	ID   string    `json:"id" see:"all"`
+	At   time.Time `json:"at" see:"all"`
 }
 
 // Kinds of a [LagEvent].
@@ -38,15 +38,15 @@ const (
 
 // SiteLag is the history of one site.
 type SiteLag struct {
-	BackendID string `json:"backend_id"`
+	BackendID string `json:"backend_id" see:"all"`
 
 	// Seconds is the longest lag in each step since the first measured one, the newest last. It is
 	// nil for a step without a measurement. A known lag may cover only a part of its step: see States.
-	Seconds []*float64 `json:"seconds" schema:"maxItems=1440"`
+	Seconds []*float64 `json:"seconds" see:"all" schema:"maxItems=1440"`
 
 	// These have an entry for each of Seconds. Nodes before 0.7.0 omit them.
-	States         []string  `json:"states,omitempty" schema:"lag_state"`               // the worst state in each step
-	MaxLossSeconds []float64 `json:"max_loss_seconds,omitempty" schema:"maxItems=1440"` // the RPO target of that time; 0 if none is known
+	States         []string  `json:"states,omitempty" see:"all" schema:"lag_state"`               // the worst state in each step
+	MaxLossSeconds []float64 `json:"max_loss_seconds,omitempty" see:"all" schema:"maxItems=1440"` // the RPO target of that time; 0 if none is known
 }
 
 // States of a step in a [SiteLag]. A step has the last of them that was true at any moment. All after LagStateOK

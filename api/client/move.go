@@ -30,74 +30,74 @@ const moveTime = 30 * time.Second
 type Move struct {
 	Tally // of the records as they were imported
 
-	Phase    string        `json:"phase" enum:"serving,importing,checking,paused"`
-	Index    uint64        `json:"index"`           // of the log entry that began the phase
-	Imported bool          `json:"imported"`        // an import has opened the deployment
-	Source   MoveSource    `json:"source,omitzero"` // zero before the first batch
-	Round    uint64        `json:"round"`           // of the checks; each finish begins a new one
-	Checks   []ImportCheck `json:"checks"`
+	Phase    string        `json:"phase" see:"operator" enum:"serving,importing,checking,paused"`
+	Index    uint64        `json:"index" see:"operator"`           // of the log entry that began the phase
+	Imported bool          `json:"imported" see:"operator"`        // an import has opened the deployment
+	Source   MoveSource    `json:"source,omitzero" see:"operator"` // zero before the first batch
+	Round    uint64        `json:"round" see:"operator"`           // of the checks; each finish begins a new one
+	Checks   []ImportCheck `json:"checks" see:"operator"`
 }
 
 // MoveSource names the dump that records come from.
 type MoveSource struct {
-	Cloud string    `json:"cloud" request:"required"` // the same in all dumps of one Cinder
-	At    time.Time `json:"at" request:"required,maxLength=64"`
+	Cloud string    `json:"cloud" see:"operator" request:"required"` // the same in all dumps of one Cinder
+	At    time.Time `json:"at" see:"operator" request:"required,maxLength=64"`
 }
 
 // Tally sums up the records of an import.
 //
 //openapi:request move_finish
 type Tally struct {
-	Records     uint64 `json:"records" request:"required"`
-	Volumes     uint64 `json:"volumes" request:"required"`
-	Snapshots   uint64 `json:"snapshots" request:"required"`
-	Attachments uint64 `json:"attachments" request:"required"`
-	Digest      string `json:"digest" request:"required,unbounded"` // of the records, in hexadecimal digits; empty without any
+	Records     uint64 `json:"records" see:"operator" request:"required"`
+	Volumes     uint64 `json:"volumes" see:"operator" request:"required"`
+	Snapshots   uint64 `json:"snapshots" see:"operator" request:"required"`
+	Attachments uint64 `json:"attachments" see:"operator" request:"required"`
+	Digest      string `json:"digest" see:"operator" request:"required,unbounded"` // of the records, in hexadecimal digits; empty without any
 }
 
 // ImportCheck is the search for one cluster's records at its storage.
 //
 //openapi:name move_check
 type ImportCheck struct {
-	Cluster    string `json:"cluster"`
-	Member     string `json:"member"` // who searches
-	Checked    uint64 `json:"checked"`
-	Total      uint64 `json:"total"`
-	OutOfReach uint64 `json:"out_of_reach"` // volumes that a failover has left at another site
-	Findings   uint64 `json:"findings"`
-	Unchecked  string `json:"unchecked"` // what the driver cannot check
-	Problem    string `json:"problem"`   // what holds the check up
-	Done       bool   `json:"done"`
+	Cluster    string `json:"cluster" see:"operator"`
+	Member     string `json:"member" see:"operator"` // who searches
+	Checked    uint64 `json:"checked" see:"operator"`
+	Total      uint64 `json:"total" see:"operator"`
+	OutOfReach uint64 `json:"out_of_reach" see:"operator"` // volumes that a failover has left at another site
+	Findings   uint64 `json:"findings" see:"operator"`
+	Unchecked  string `json:"unchecked" see:"operator"` // what the driver cannot check
+	Problem    string `json:"problem" see:"operator"`   // what holds the check up
+	Done       bool   `json:"done" see:"operator"`
 }
 
 // ImportFinding is a difference between a record and the storage.
 //
 //openapi:name move_finding
 type ImportFinding struct {
-	VolumeID   string `json:"volume_id"`
-	SnapshotID string `json:"snapshot_id,omitempty"`
-	Kind       string `json:"kind"`
-	Detail     string `json:"detail"`
+	VolumeID   string `json:"volume_id" see:"operator"`
+	SnapshotID string `json:"snapshot_id,omitempty" see:"operator"`
+	Kind       string `json:"kind" see:"operator"`
+	Detail     string `json:"detail" see:"operator"`
 }
 
 // ImportPreview is what the check of a cluster would say about some of its volumes.
 type ImportPreview struct {
-	Check    ImportCheck     `json:"check"` // of these volumes, but for Total; a Problem ends the preview
-	Findings []ImportFinding `json:"findings"`
-	Next     string          `json:"next"` // marker of the next volumes; empty after the last
+	Check    ImportCheck     `json:"check" see:"operator"` // of these volumes, but for Total; a Problem ends the preview
+	Findings []ImportFinding `json:"findings" see:"operator"`
+	Next     string          `json:"next" see:"operator"` // marker of the next volumes; empty after the last
 }
 
 // RecordKey names a record that moves.
 type RecordKey struct {
-	Kind string `json:"kind" request:"required,unbounded"`
-	ID   string `json:"id" request:"required,unbounded"`
+	Kind string `json:"kind" see:"operator" request:"required,unbounded"`
+	ID   string `json:"id" see:"operator" request:"required,unbounded"`
 }
 
 // RecordHash tells whether a record differs from that of a dump.
 type RecordHash struct {
 	RecordKey
 
-	Hash string `json:"hash"` // empty if the node cannot read the record's secrets
+	Hash string `json:"hash" see:"operator"` // empty if the node cannot read the record's secrets
 }
 
 // ImportBatch is a part of an import. Each list has at most 1000 items.
@@ -112,15 +112,15 @@ type ImportBatch struct {
 
 // ExportedConnection is how the server of an attachment reaches its volume.
 type ExportedConnection struct {
-	AttachmentID string          `json:"attachment_id"`
-	Info         json.RawMessage `json:"connection_info,omitempty"` // may hold passwords
-	Problem      string          `json:"problem,omitempty"`         // why no driver has told it
+	AttachmentID string          `json:"attachment_id" see:"operator"`
+	Info         json.RawMessage `json:"connection_info,omitempty" see:"operator"` // may hold passwords
+	Problem      string          `json:"problem,omitempty" see:"operator"`         // why no driver has told it
 }
 
 // MovePage is a page of one of the lists of a move.
 type MovePage[T any] struct {
-	Items []T    `json:"items"`
-	Next  string `json:"next"` // marker of the next page; empty on the last one; any page may be short
+	Items []T    `json:"items" see:"operator"`
+	Next  string `json:"next" see:"operator"` // marker of the next page; empty on the last one; any page may be short
 }
 
 // RecordHashPage is a page of the keys and hashes of the records.

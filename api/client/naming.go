@@ -9,7 +9,7 @@ import (
 // have a name that differs from its ID, which is "default". Fields of responses always hold IDs, and
 // requests may have either.
 type Naming struct {
-	PrimaryName string `json:"primary_site_name,omitempty"` // empty until an operator has named the site
+	PrimaryName string `json:"primary_site_name,omitempty" see:"all"` // empty until an operator has named the site
 }
 
 // unnamedPrimary is how a sentence refers to a primary site without a name.

@@ -7,34 +7,34 @@ import "time"
 //
 //openapi:name site_outlook
 type Outlook struct {
-	BackendID string   `json:"backend_id"`
-	InUse     bool     `json:"in_use"`
-	State     string   `json:"state" schema:"site_state"` // the site in use is working, failing (unusable, as when it is full) or lost; another site is following, standby (it answers, and the site in use is lost), behind (it does not follow) or away
-	Message   string   `json:"message"`                   // the state in a sentence
-	Error     string   `json:"error"`                     // the driver's own words; empty if it reports no problem
-	Planned   Prospect `json:"planned"`
-	Forced    Prospect `json:"forced"`
-	Loss      Loss     `json:"loss,omitzero"` // zero unless a forced failover can work
+	BackendID string   `json:"backend_id" see:"all"`
+	InUse     bool     `json:"in_use" see:"all"`
+	State     string   `json:"state" see:"all" schema:"site_state"` // the site in use is working, failing (unusable, as when it is full) or lost; another site is following, standby (it answers, and the site in use is lost), behind (it does not follow) or away
+	Message   string   `json:"message" see:"censored"`              // the state in a sentence
+	Error     string   `json:"error" see:"censored"`                // the driver's own words; empty if it reports no problem
+	Planned   Prospect `json:"planned" see:"all"`
+	Forced    Prospect `json:"forced" see:"all"`
+	Loss      Loss     `json:"loss,omitzero" see:"all"` // zero unless a forced failover can work
 
 	// SilentFor is how long ago the active site last answered, as in "20s". It is set only if the site may
 	// be lost, and no member has reported that yet.
-	SilentFor string `json:"silent_for,omitempty"`
+	SilentFor string `json:"silent_for,omitempty" see:"all"`
 
 	// Location is the physical site of the storage, as in [Peer].Site. It is empty if that is ambiguous.
-	Location string `json:"location,omitempty"`
+	Location string `json:"location,omitempty" see:"all"`
 
-	Drillable bool `json:"drillable,omitempty"` // a drill of the site would be admitted now, and has volumes to copy
+	Drillable bool `json:"drillable,omitempty" see:"all"` // a drill of the site would be admitted now, and has volumes to copy
 
 	// Readiness is zero for the active site.
-	Readiness Readiness `json:"readiness,omitzero"`
+	Readiness Readiness `json:"readiness,omitzero" see:"all"`
 }
 
 // Readiness says whether a target fully protects its cluster: a forced failover can work, the target
 // replicates, and the cluster serves.
 type Readiness struct {
-	State   string `json:"state" schema:"readiness_state"`
-	Code    string `json:"code,omitempty"`    // of the first condition that stands in the way, such as stuck_member; later releases add codes
-	Message string `json:"message,omitempty"` // that condition in words
+	State   string `json:"state" see:"all" schema:"readiness_state"`
+	Code    string `json:"code,omitempty" see:"all"`         // of the first condition that stands in the way, such as stuck_member; later releases add codes
+	Message string `json:"message,omitempty" see:"censored"` // that condition in words
 }
 
 // States of a [Readiness].
@@ -62,18 +62,18 @@ const (
 
 // Prospect says whether a failover in one mode can work now.
 type Prospect struct {
-	Possible bool   `json:"possible"` // a failover in this mode can work now
-	WhyNot   string `json:"why_not"`  // empty if it can
+	Possible bool   `json:"possible" see:"all"`     // a failover in this mode can work now
+	WhyNot   string `json:"why_not" see:"censored"` // empty if it can
 }
 
 // Loss is what a forced failover would lose.
 type Loss struct {
-	Lag      string    `json:"lag"`             // how far the site was behind when the site in use last worked; empty if unknown
-	At       time.Time `json:"at,omitzero"`     // time of that measurement
-	Stay     int       `json:"stay"`            // volumes that stay behind, because they are not replicated
-	Uncopied int       `json:"uncopied"`        // volumes created since the last sync; 0 while the site keeps catching up
-	Newer    string    `json:"newer,omitempty"` // a third site that has newer data
-	Message  string    `json:"message"`         // all of that as the object of "loses"
+	Lag      string    `json:"lag" see:"all"`             // how far the site was behind when the site in use last worked; empty if unknown
+	At       time.Time `json:"at,omitzero" see:"all"`     // time of that measurement
+	Stay     int       `json:"stay" see:"all"`            // volumes that stay behind, because they are not replicated
+	Uncopied int       `json:"uncopied" see:"all"`        // volumes created since the last sync; 0 while the site keeps catching up
+	Newer    string    `json:"newer,omitempty" see:"all"` // a third site that has newer data
+	Message  string    `json:"message" see:"censored"`    // all of that as the object of "loses"
 
-	Excluded int `json:"excluded,omitempty"` // volumes with a broken or syncing replica, which Lag does not cover
+	Excluded int `json:"excluded,omitempty" see:"all"` // volumes with a broken or syncing replica, which Lag does not cover
 }

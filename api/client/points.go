@@ -34,136 +34,136 @@ const (
 //
 //openapi:request points_set
 type PointPolicy struct {
-	Recovery string `json:"recovery,omitempty" schema:"recovery_choice,required"`               // for instances whose owners have not chosen
-	Interval string `json:"interval,omitempty" schema:"required" request:"minLength=1"`         // from 5s to 1h, or [PointIntervalAuto]
-	History  string `json:"history,omitempty" schema:"required" request:"minLength=1"`          // from 1m to 720h, or [PointHistoryOff]
-	Rate     int    `json:"rate,omitempty" schema:"required" request:"minimum=1,maximum=10000"` // the most snapshots per second
-	Hold     *bool  `json:"hold,omitempty" schema:"required"`                                   // true: no present point expires, until a change has false
+	Recovery string `json:"recovery,omitempty" see:"all" schema:"recovery_choice,required"`               // for instances whose owners have not chosen
+	Interval string `json:"interval,omitempty" see:"all" schema:"required" request:"minLength=1"`         // from 5s to 1h, or [PointIntervalAuto]
+	History  string `json:"history,omitempty" see:"all" schema:"required" request:"minLength=1"`          // from 1m to 720h, or [PointHistoryOff]
+	Rate     int    `json:"rate,omitempty" see:"all" schema:"required" request:"minimum=1,maximum=10000"` // the most snapshots per second
+	Hold     *bool  `json:"hold,omitempty" see:"all" schema:"required"`                                   // true: no present point expires, until a change has false
 }
 
 // PointStatus tells how well recovery points cover the instances and the consistent groups of a cluster.
 type PointStatus struct {
 	Naming
 
-	Cluster    string      `json:"cluster"`
-	Policy     PointPolicy `json:"policy"`
-	Interval   string      `json:"interval" schema:"duration"`                                         // that follows from the policy
-	NoPoints   string      `json:"no_points,omitempty"`                                                // why the cluster takes none
-	Slowed     string      `json:"slowed_to,omitempty" schema:"duration"`                              // the interval that is achieved, if that is longer
-	SlowedBy   string      `json:"slowed_by,omitempty" enum:"rate,slow_storage,trim_backlog,failures"` // why
-	NeededRate int         `json:"needed_rate,omitempty"`                                              // with which the interval could be kept, if the rate is too low
-	Misses     string      `json:"misses_rpo,omitempty"`                                               // the RPO target, if the achieved interval is too long for it
-	LowSpace   bool        `json:"low_space,omitempty"`                                                // no point joins the history
-	Sites      []SiteCover `json:"sites"`                                                              // to which a failover can go
-	Kept       KeptWrites  `json:"kept_writes,omitzero"`                                               // the points that hold the data from before rollbacks
-	Open       []Rollback  `json:"rollbacks,omitempty"`                                                // the first 50 that have not ended
+	Cluster    string      `json:"cluster" see:"all"`
+	Policy     PointPolicy `json:"policy" see:"all"`
+	Interval   string      `json:"interval" see:"all" schema:"duration"`                                         // that follows from the policy
+	NoPoints   string      `json:"no_points,omitempty" see:"censored"`                                           // why the cluster takes none
+	Slowed     string      `json:"slowed_to,omitempty" see:"all" schema:"duration"`                              // the interval that is achieved, if that is longer
+	SlowedBy   string      `json:"slowed_by,omitempty" see:"all" enum:"rate,slow_storage,trim_backlog,failures"` // why
+	NeededRate int         `json:"needed_rate,omitempty" see:"all"`                                              // with which the interval could be kept, if the rate is too low
+	Misses     string      `json:"misses_rpo,omitempty" see:"all"`                                               // the RPO target, if the achieved interval is too long for it
+	LowSpace   bool        `json:"low_space,omitempty" see:"all"`                                                // no point joins the history
+	Sites      []SiteCover `json:"sites" see:"all"`                                                              // to which a failover can go
+	Kept       KeptWrites  `json:"kept_writes,omitzero" see:"all"`                                               // the points that hold the data from before rollbacks
+	Open       []Rollback  `json:"rollbacks,omitempty" see:"all"`                                                // the first 50 that have not ended
 
-	HistoryGap *PointGap `json:"history_gap,omitempty"` // the sets whose history has stopped
+	HistoryGap *PointGap `json:"history_gap,omitempty" see:"all"` // the sets whose history has stopped
 }
 
 // SiteCover counts the sets of disks by what a forced failover to one site would do with them. A set is
 // an instance or a consistent group, together with all others that share a volume with it.
 type SiteCover struct {
-	BackendID string `json:"backend_id"`
-	Covered   int    `json:"covered"`   // they have a usable point of all their disks
-	Waiting   int    `json:"waiting"`   // they have just changed, and their point is on its way
-	Uncovered int    `json:"uncovered"` // their disks can recover to different moments
-	Newest    int    `json:"newest"`    // the newest writes were chosen
-	Needless  int    `json:"needless"`  // they have one disk, or their storage replicates them as one
+	BackendID string `json:"backend_id" see:"all"`
+	Covered   int    `json:"covered" see:"all"`   // they have a usable point of all their disks
+	Waiting   int    `json:"waiting" see:"all"`   // they have just changed, and their point is on its way
+	Uncovered int    `json:"uncovered" see:"all"` // their disks can recover to different moments
+	Newest    int    `json:"newest" see:"all"`    // the newest writes were chosen
+	Needless  int    `json:"needless" see:"all"`  // they have one disk, or their storage replicates them as one
 
-	Awaited int `json:"awaited,omitempty"` // kept writes and points of the history for which a planned failover waits
+	Awaited int `json:"awaited,omitempty" see:"all"` // kept writes and points of the history for which a planned failover waits
 
 	// AwaitedSet and AwaitedPoint name one of them.
-	AwaitedSet   string `json:"awaited_set,omitempty"` // the instance or group of one of them
-	AwaitedPoint string `json:"awaited_point,omitempty"`
+	AwaitedSet   string `json:"awaited_set,omitempty" see:"reference"` // the instance or group of one of them
+	AwaitedPoint string `json:"awaited_point,omitempty" see:"all"`
 
-	OldestAt time.Time  `json:"oldest_at,omitzero"` // of the points that the failover would use
-	Gaps     []PointGap `json:"gaps,omitempty"`     // why sets are uncovered, or their points are overdue
+	OldestAt time.Time  `json:"oldest_at,omitzero" see:"all"` // of the points that the failover would use
+	Gaps     []PointGap `json:"gaps,omitempty" see:"all"`     // why sets are uncovered, or their points are overdue
 }
 
 // PointGap is a cause that some sets of disks share.
 type PointGap struct {
-	Code    string   `json:"code" enum:"driver,split,too_many_disks,no_point,partial,overdue,history"`
-	Count   int      `json:"count"`
-	Sets    []string `json:"sets"` // the first 50
-	Message string   `json:"message"`
-	Detail  string   `json:"detail,omitempty"` // the driver's words about one of them
+	Code    string   `json:"code" see:"all" enum:"driver,split,too_many_disks,no_point,partial,overdue,history"`
+	Count   int      `json:"count" see:"all"`
+	Sets    []string `json:"sets" see:"reference"` // the first 50
+	Message string   `json:"message" see:"censored"`
+	Detail  string   `json:"detail,omitempty" see:"operator"` // the driver's words about one of them
 }
 
 // KeptWrites are the points that hold the data from before rollbacks.
 type KeptWrites struct {
-	Count  int         `json:"count"`
-	Points []KeptPoint `json:"points"` // a cluster's coverage has only the first 50
+	Count  int         `json:"count" see:"all"`
+	Points []KeptPoint `json:"points" see:"all"` // a cluster's coverage has only the first 50
 }
 
 // KeptPoint is one of [KeptWrites].
 type KeptPoint struct {
-	Set string    `json:"set"`
-	ID  string    `json:"id"`
-	At  time.Time `json:"at"` // it has all writes from before this time
+	Set string    `json:"set" see:"reference"`
+	ID  string    `json:"id" see:"all"`
+	At  time.Time `json:"at" see:"all"` // it has all writes from before this time
 }
 
 // PointHistories are the recovery points of an instance, a group or a volume.
 type PointHistories struct {
-	Subject   string         `json:"subject"`   // its full ID
-	Histories []PointHistory `json:"histories"` // several if its disks are in several clusters, or a volume has changed its instance
+	Subject   string         `json:"subject" see:"reference"` // its full ID
+	Histories []PointHistory `json:"histories" see:"all"`     // several if its disks are in several clusters, or a volume has changed its instance
 }
 
 // PointHistory has the recovery points of one set of disks.
 type PointHistory struct {
 	Naming
 
-	Cluster   string    `json:"cluster"`
-	Set       string    `json:"set"`                                         // the ID of one of its instances or groups
-	Instances []string  `json:"instances"`                                   // that have its disks now
-	Site      string    `json:"site"`                                        // where the disks are
-	Recovery  string    `json:"recovery,omitempty" schema:"recovery_choice"` // as chosen; empty if the set no longer exists
-	Problem   string    `json:"problem,omitempty"`                           // why the last point has failed
-	Points    []Point   `json:"points"`                                      // oldest first
-	Rollback  *Rollback `json:"rollback,omitempty"`                          // the last one
+	Cluster   string    `json:"cluster" see:"all"`
+	Set       string    `json:"set" see:"reference"`                                   // the ID of one of its instances or groups
+	Instances []string  `json:"instances" see:"reference"`                             // that have its disks now
+	Site      string    `json:"site" see:"all"`                                        // where the disks are
+	Recovery  string    `json:"recovery,omitempty" see:"all" schema:"recovery_choice"` // as chosen; empty if the set no longer exists
+	Problem   string    `json:"problem,omitempty" see:"owner"`                         // why the last point has failed
+	Points    []Point   `json:"points" see:"all"`                                      // oldest first
+	Rollback  *Rollback `json:"rollback,omitempty" see:"all"`                          // the last one
 
-	Disks []PointDisk  `json:"disks,omitempty"` // that its instances write to now, also unreplicated ones and those of other clusters
-	Gaps  []HistoryGap `json:"gaps,omitempty"`  // oldest first
+	Disks []PointDisk  `json:"disks,omitempty" see:"all"` // that its instances write to now, also unreplicated ones and those of other clusters
+	Gaps  []HistoryGap `json:"gaps,omitempty" see:"all"`  // oldest first
 
 	// Selected is the point that stands for the time in the query. One history of each cluster may have one.
-	Selected string `json:"selected,omitempty"`
+	Selected string `json:"selected,omitempty" see:"all"`
 
-	InGap bool `json:"in_gap,omitempty"` // that point is much older than the time
+	InGap bool `json:"in_gap,omitempty" see:"all"` // that point is much older than the time
 }
 
 // HistoryGap is a span for which a history has only much older data.
 type HistoryGap struct {
-	From time.Time `json:"from"`
-	To   time.Time `json:"to,omitzero"` // zero while it lasts
+	From time.Time `json:"from" see:"all"`
+	To   time.Time `json:"to,omitzero" see:"all"` // zero while it lasts
 }
 
 // ReturnedInstance is the outcome of a forced failover for disks that go back to a recovery point.
 type ReturnedInstance struct {
-	Set       string    `json:"set"` // as in [PointHistory]
-	Name      string    `json:"name,omitempty"`
-	ProjectID string    `json:"project_id"`
-	AsOf      time.Time `json:"as_of"`
-	KeptAs    string    `json:"kept_as"` // the point with the later writes that had arrived
+	Set       string    `json:"set" see:"owner"` // as in [PointHistory]
+	Name      string    `json:"name,omitempty" see:"owner"`
+	ProjectID string    `json:"project_id" see:"owner" owner:"project"`
+	AsOf      time.Time `json:"as_of" see:"all"`
+	KeptAs    string    `json:"kept_as" see:"owner"` // the point with the later writes that had arrived
 }
 
 // Point is a recovery point: hidden snapshots of several disks from one moment.
 type Point struct {
-	ID    string      `json:"id"`
-	At    time.Time   `json:"at"`             // when it was taken, or its disks were last found unchanged
-	Sites []string    `json:"sites"`          // that have all its data
-	Kept  bool        `json:"kept,omitempty"` // it has the data from before a rollback, and stays until it is discarded
-	Disks []PointDisk `json:"disks"`          // that are still on the storage
+	ID    string      `json:"id" see:"all"`
+	At    time.Time   `json:"at" see:"all"`             // when it was taken, or its disks were last found unchanged
+	Sites []string    `json:"sites" see:"all"`          // that have all its data
+	Kept  bool        `json:"kept,omitempty" see:"all"` // it has the data from before a rollback, and stays until it is discarded
+	Disks []PointDisk `json:"disks" see:"all"`          // that are still on the storage
 
 	// TakenAt is set if the point is older than At. The disks had its data from then until At.
-	TakenAt time.Time `json:"taken_at,omitzero"`
+	TakenAt time.Time `json:"taken_at,omitzero" see:"all"`
 	// Abandoned says that the disks have changed, but that their guest has crashed. The point lacks its last writes.
-	Abandoned bool `json:"abandoned,omitempty"`
+	Abandoned bool `json:"abandoned,omitempty" see:"all"`
 
 	// Restores has the volumes that a restore would change. It lacks those that were detached, transferred
 	// or given another key since.
-	Restores []string `json:"restores"`
+	Restores []string `json:"restores" see:"censored"`
 	// Lacks has the present disks of the instances that a restore would leave as they are.
-	Lacks []string `json:"lacks,omitempty"`
+	Lacks []string `json:"lacks,omitempty" see:"censored"`
 }
 
 // Since returns the first moment at which the disks are known to have had the data of the point.
@@ -176,51 +176,51 @@ func (p Point) Since() time.Time {
 
 // PointDisk is a volume, or a disk of Nova, in a [Point].
 type PointDisk struct {
-	VolumeID  string `json:"volume_id"`
-	Name      string `json:"name"`
-	ProjectID string `json:"project_id"`         // at that time
-	Size      int64  `json:"size"`               // GiB
-	Retained  bool   `json:"retained,omitempty"` // it has been deleted, and stays for its points
+	VolumeID  string `json:"volume_id" see:"owner"`
+	Name      string `json:"name" see:"owner"`
+	ProjectID string `json:"project_id" see:"owner" owner:"project"` // at that time
+	Size      int64  `json:"size" see:"all"`                         // GiB
+	Retained  bool   `json:"retained,omitempty" see:"all"`           // it has been deleted, and stays for its points
 }
 
 // Rollback is the return of volumes to a recovery point.
 type Rollback struct {
-	Set       string   `json:"set"`
-	Point     string   `json:"point"`
-	KeptAs    string   `json:"kept_as"`            // the point that has the data from before
-	Remaining []string `json:"remaining"`          // volumes that have yet to return; empty once it has ended
-	Problem   string   `json:"problem,omitempty"`  // of the last try; after the end, why it was given up
-	Failover  string   `json:"failover,omitempty"` // that has begun it
+	Set       string   `json:"set" see:"reference"`
+	Point     string   `json:"point" see:"all"`
+	KeptAs    string   `json:"kept_as" see:"all"`             // the point that has the data from before
+	Remaining []string `json:"remaining" see:"reference"`     // volumes that have yet to return; empty once it has ended
+	Problem   string   `json:"problem,omitempty" see:"owner"` // of the last try; after the end, why it was given up
+	Failover  string   `json:"failover,omitempty" see:"all"`  // that has begun it
 
-	AsOf time.Time `json:"as_of,omitzero"` // the moment to which the volumes return
+	AsOf time.Time `json:"as_of,omitzero" see:"all"` // the moment to which the volumes return
 }
 
 // Returning counts the sets whose volumes a failover has left blocked until they have returned to their points.
 type Returning struct {
-	Count      uint64     `json:"count"`
-	Stuck      uint64     `json:"stuck"`                // of those, the ones whose tries keep failing
-	Unattended bool       `json:"unattended,omitempty"` // no member works on them now
-	Rollbacks  []Rollback `json:"rollbacks"`            // the first 50, the stuck ones before the others
+	Count      uint64     `json:"count" see:"all"`
+	Stuck      uint64     `json:"stuck" see:"all"`                // of those, the ones whose tries keep failing
+	Unattended bool       `json:"unattended,omitempty" see:"all"` // no member works on them now
+	Rollbacks  []Rollback `json:"rollbacks" see:"all"`            // the first 50, the stuck ones before the others
 }
 
 // FailoverPoints counts what a forced failover has done with the sets of disks that belong together.
 type FailoverPoints struct {
-	Returned uint64    `json:"returned,omitempty"` // to a recovery point; their later writes are kept
-	OldestAt time.Time `json:"oldest_at,omitzero"` // of those points
+	Returned uint64    `json:"returned,omitempty" see:"all"` // to a recovery point; their later writes are kept
+	OldestAt time.Time `json:"oldest_at,omitzero" see:"all"` // of those points
 
-	Complete   uint64 `json:"complete,omitempty"`    // all their writes had arrived
-	OneChanged uint64 `json:"one_changed,omitempty"` // no disk had changed since the point
-	Newest     uint64 `json:"newest,omitempty"`      // the newest writes were chosen
-	Uncovered  uint64 `json:"uncovered,omitempty"`   // they had no point, or it lacked a disk
-	Unfinished uint64 `json:"unfinished,omitempty"`  // they are still returning, or their end is not recorded
+	Complete   uint64 `json:"complete,omitempty" see:"all"`    // all their writes had arrived
+	OneChanged uint64 `json:"one_changed,omitempty" see:"all"` // no disk had changed since the point
+	Newest     uint64 `json:"newest,omitempty" see:"all"`      // the newest writes were chosen
+	Uncovered  uint64 `json:"uncovered,omitempty" see:"all"`   // they had no point, or it lacked a disk
+	Unfinished uint64 `json:"unfinished,omitempty" see:"all"`  // they are still returning, or their end is not recorded
 
 	// Abandoned counts those that are in use without having returned: a disk lacked the point at the storage, or an
 	// operator has accepted one. NamedAbandoned has the first of these sets.
-	Abandoned      uint64   `json:"abandoned,omitempty"`
-	NamedAbandoned []string `json:"named_abandoned,omitempty"` // the first of those sets
+	Abandoned      uint64   `json:"abandoned,omitempty" see:"all"`
+	NamedAbandoned []string `json:"named_abandoned,omitempty" see:"reference"` // the first of those sets
 
-	Before     time.Time `json:"before,omitzero"`       // as requested in [FailoverRequest].Point
-	NotEarlier uint64    `json:"not_earlier,omitempty"` // they had no point from before that time, and count above too
+	Before     time.Time `json:"before,omitzero" see:"all"`       // as requested in [FailoverRequest].Point
+	NotEarlier uint64    `json:"not_earlier,omitempty" see:"all"` // they had no point from before that time, and count above too
 }
 
 // MissedTime counts the sets that have not gone back with all their disks, although the request named a time.

@@ -23,37 +23,37 @@ const (
 
 // Protection says which volumes and servers are not protected, and why.
 type Protection struct {
-	Verdict      string          `json:"verdict" schema:"protection_verdict"` // the worst one
-	VolumeCounts ProtectionCount `json:"volume_counts"`
-	ServerCounts ProtectionCount `json:"server_counts"`
-	NovaAnswered bool            `json:"nova_answered"` // otherwise only the servers with an attachment are counted
-	Causes       []SharedCause   `json:"causes"`        // the worst first
-	Warnings     []string        `json:"warnings,omitempty"`
-	Verification []Verification  `json:"verification,omitempty"` // of each cluster that has replicas
-	Inventory    *Inventory      `json:"inventory,omitempty"`    // nil without Nova, and until the node has read all instances
+	Verdict      string          `json:"verdict" see:"all" schema:"protection_verdict"` // the worst one
+	VolumeCounts ProtectionCount `json:"volume_counts" see:"all"`
+	ServerCounts ProtectionCount `json:"server_counts" see:"all"`
+	NovaAnswered bool            `json:"nova_answered" see:"all"` // otherwise only the servers with an attachment are counted
+	Causes       []SharedCause   `json:"causes" see:"all"`        // the worst first
+	Warnings     []string        `json:"warnings,omitempty" see:"censored"`
+	Verification []Verification  `json:"verification,omitempty" see:"all"` // of each cluster that has replicas
+	Inventory    *Inventory      `json:"inventory,omitempty" see:"all"`    // nil without Nova, and until the node has read all instances
 
 	VolumeProtections
 
-	Servers     []ServerProtection `json:"servers"`      // the worst first, then by id
-	NextServers string             `json:"next_servers"` // marker for /v1/protection; empty on the last page
+	Servers     []ServerProtection `json:"servers" see:"all"`      // the worst first, then by id
+	NextServers string             `json:"next_servers" see:"all"` // marker for /v1/protection; empty on the last page
 
-	TotalServers int `json:"total_servers,omitempty"` // on this page and the following ones
+	TotalServers int `json:"total_servers,omitempty" see:"all"` // on this page and the following ones
 }
 
 // Inventory says how current a node's copy of Nova's list of instances is.
 type Inventory struct {
-	Instances   int    `json:"instances"`
-	Age         string `json:"age"`           // since the node last read Nova's changes, as in 3s
-	FullPassAge string `json:"full_pass_age"` // since it last read all instances
+	Instances   int    `json:"instances" see:"all"`
+	Age         string `json:"age" see:"all"`           // since the node last read Nova's changes, as in 3s
+	FullPassAge string `json:"full_pass_age" see:"all"` // since it last read all instances
 }
 
 // ProtectionCount counts volumes or servers by their verdict.
 type ProtectionCount struct {
-	Protected   int `json:"protected"`
-	Unprotected int `json:"unprotected"`
-	Unknown     int `json:"unknown"`
-	Empty       int `json:"empty,omitempty"`
-	Exempt      int `json:"exempt,omitempty"`
+	Protected   int `json:"protected" see:"all"`
+	Unprotected int `json:"unprotected" see:"all"`
+	Unknown     int `json:"unknown" see:"all"`
+	Empty       int `json:"empty,omitempty" see:"all"`
+	Exempt      int `json:"exempt,omitempty" see:"all"`
 }
 
 // Cause is one reason why a volume or a server does not count as protected.
@@ -62,13 +62,13 @@ type ProtectionCount struct {
 type Cause struct {
 	Naming
 
-	Code    string `json:"code"` // later releases may add codes
-	Verdict string `json:"verdict" schema:"protection_verdict"`
-	Cluster string `json:"cluster,omitempty"`
-	Site    string `json:"site,omitempty"`
-	Message string `json:"message"`
-	Detail  string `json:"detail,omitempty"` // such as the driver's own words
-	Group   string `json:"group,omitempty"`  // with `failover_pending`: the group that the request must name
+	Code    string `json:"code" see:"all"` // later releases may add codes
+	Verdict string `json:"verdict" see:"all" schema:"protection_verdict"`
+	Cluster string `json:"cluster,omitempty" see:"all"`
+	Site    string `json:"site,omitempty" see:"all"`
+	Message string `json:"message" see:"censored"`
+	Detail  string `json:"detail,omitempty" see:"owner"`    // such as the driver's own words
+	Group   string `json:"group,omitempty" see:"reference"` // with `failover_pending`: the group that the request must name
 }
 
 // Causes for which an instance is not protected, besides the obstacles of a [PlannedServer].
@@ -107,66 +107,66 @@ const (
 type SharedCause struct {
 	Cause
 
-	Volumes int    `json:"volumes"`
-	Servers int    `json:"servers"`
-	Example string `json:"example,omitempty"` // the first server, if no volume has the cause
-	Remedy  string `json:"remedy"`            // empty if the message has it
+	Volumes int    `json:"volumes" see:"all"`
+	Servers int    `json:"servers" see:"all"`
+	Example string `json:"example,omitempty" see:"censored"` // the first server, if no volume has the cause
+	Remedy  string `json:"remedy" see:"censored"`            // empty if the message has it
 }
 
 // VolumeProtection is the verdict on one volume.
 type VolumeProtection struct {
 	Naming
 
-	ID      string `json:"id"`
-	Name    string `json:"name"`
-	Project string `json:"project_id"`
-	Cluster string `json:"cluster"`
-	Type    string `json:"volume_type"`
-	Size    int64  `json:"size"` // GiB
-	Status  string `json:"status"`
-	Verdict string `json:"verdict" schema:"protection_verdict"`
-	Target  string `json:"target,omitempty"` // a site that protects it
-	Cause   Cause  `json:"cause,omitzero"`
+	ID      string `json:"id" see:"id"`
+	Name    string `json:"name" see:"owner"`
+	Project string `json:"project_id" see:"owner" owner:"project"`
+	Cluster string `json:"cluster" see:"all"`
+	Type    string `json:"volume_type" see:"owner"`
+	Size    int64  `json:"size" see:"all"` // GiB
+	Status  string `json:"status" see:"all"`
+	Verdict string `json:"verdict" see:"all" schema:"protection_verdict"`
+	Target  string `json:"target,omitempty" see:"owner"` // a site that protects it
+	Cause   Cause  `json:"cause,omitzero" see:"all"`
 
 	// The replica has every write from before RecoveryPoint, which was Lag before the last measurement.
 	// Both are zero if that is unknown.
-	RecoveryPoint time.Time `json:"recovery_point,omitzero"`
-	Lag           string    `json:"lag,omitempty" schema:"duration"` // the age of the recovery point at the last measurement
+	RecoveryPoint time.Time `json:"recovery_point,omitzero" see:"all"`
+	Lag           string    `json:"lag,omitempty" see:"all" schema:"duration"` // the age of the recovery point at the last measurement
 
-	BackupAt     time.Time `json:"backup_at,omitzero"`      // the time of the data in its newest restorable backup
-	BackupFailed bool      `json:"backup_failed,omitempty"` // a newer backup has failed, or is not restorable
+	BackupAt     time.Time `json:"backup_at,omitzero" see:"all"`      // the time of the data in its newest restorable backup
+	BackupFailed bool      `json:"backup_failed,omitempty" see:"all"` // a newer backup has failed, or is not restorable
 
-	OffSiteBackupAt   time.Time `json:"off_site_backup_at,omitzero"`  // like BackupAt, of a backup at another site than the volume
-	BackupUnscheduled bool      `json:"backup_unscheduled,omitempty"` // it has left its backup schedule, and no other selects it
+	OffSiteBackupAt   time.Time `json:"off_site_backup_at,omitzero" see:"all"`  // like BackupAt, of a backup at another site than the volume
+	BackupUnscheduled bool      `json:"backup_unscheduled,omitempty" see:"all"` // it has left its backup schedule, and no other selects it
 
 	// Verification is the result for its worst replica: verified, pending, unverified, overdue or differs. It is
 	// empty without a replica. VerifiedAt is when that replica was last found equal in every allocated byte.
-	Verification string    `json:"verification,omitempty" schema:"verification_result"`
-	VerifiedAt   time.Time `json:"verified_at,omitzero"` // when that replica was last found equal in every allocated byte
+	Verification string    `json:"verification,omitempty" see:"owner" schema:"verification_result"`
+	VerifiedAt   time.Time `json:"verified_at,omitzero" see:"all"` // when that replica was last found equal in every allocated byte
 
 	// ChangesComparedAt is a time until which all changes that had reached its replicas were compared.
-	ChangesComparedAt time.Time `json:"changes_compared_at,omitzero"`
+	ChangesComparedAt time.Time `json:"changes_compared_at,omitzero" see:"all"`
 
-	CreatedAt time.Time `json:"created_at,omitzero"`
-	DrilledAt time.Time `json:"drilled_at,omitzero"` // of the last drill that it has passed since the last switch
+	CreatedAt time.Time `json:"created_at,omitzero" see:"all"`
+	DrilledAt time.Time `json:"drilled_at,omitzero" see:"all"` // of the last drill that it has passed since the last switch
 }
 
 // VolumeProtections is a page of volumes, in the order of [ProtectionQuery].Sort.
 type VolumeProtections struct {
-	Volumes     []VolumeProtection `json:"volumes"`            // newest first, unless `sort` is given
-	NextVolumes string             `json:"next_volumes"`       // marker for /v1/protection/volumes; empty on the last page
-	OwnOnly     bool               `json:"own_only,omitempty"` // the caller may list only the volumes of its own project
+	Volumes     []VolumeProtection `json:"volumes" see:"all"`            // newest first, unless `sort` is given
+	NextVolumes string             `json:"next_volumes" see:"all"`       // marker for /v1/protection/volumes; empty on the last page
+	OwnOnly     bool               `json:"own_only,omitempty" see:"all"` // the caller may list only the volumes of its own project
 
-	TotalVolumes int `json:"total_volumes,omitempty"` // on all pages; only with an order
+	TotalVolumes int `json:"total_volumes,omitempty" see:"all"` // on all pages; only with an order
 }
 
 // ServerProtection is the verdict on one server.
 type ServerProtection struct {
-	ID      string  `json:"id"`
-	Name    string  `json:"name"` // empty unless Nova has told it
-	Project string  `json:"project_id"`
-	Verdict string  `json:"verdict" schema:"protection_verdict"`
-	Causes  []Cause `json:"causes,omitempty"`
+	ID      string  `json:"id" see:"id"`
+	Name    string  `json:"name" see:"owner"` // empty unless Nova has told it
+	Project string  `json:"project_id" see:"owner" owner:"project"`
+	Verdict string  `json:"verdict" see:"all" schema:"protection_verdict"`
+	Causes  []Cause `json:"causes,omitempty" see:"all"`
 }
 
 // ProtectionQuery selects volumes and servers. Its zero value lists those that are unprotected or unknown.

@@ -12,18 +12,18 @@ const MaxRescues = 1000
 
 // RescueOutcome is what a request has done for one [LostCopy].
 type RescueOutcome struct {
-	Reference string `json:"reference,omitempty"`               // only in a [RescueOutcomeList]
-	VolumeID  string `json:"volume_id,omitempty" schema:"uuid"` // empty with an Error
-	Name      string `json:"name,omitempty"`                    // of that volume
+	Reference string `json:"reference,omitempty" see:"owner"`                              // only in a [RescueOutcomeList]
+	VolumeID  string `json:"volume_id,omitempty" see:"owner" owner:"record" schema:"uuid"` // empty with an Error
+	Name      string `json:"name,omitempty" see:"owner"`                                   // of that volume
 
 	// Existing says that an earlier rescue of the copy has made the volume, so this one has made none.
-	Existing bool `json:"existing,omitempty"`
+	Existing bool `json:"existing,omitempty" see:"all"`
 
-	Error string `json:"error,omitempty"` // why this copy was not rescued; only in a [RescueOutcomeList]
+	Error string `json:"error,omitempty" see:"owner"` // why this copy was not rescued; only in a [RescueOutcomeList]
 
 	// Cause and Subject accompany Error, and are like those of an [Error].
-	Cause   string `json:"cause,omitempty"`
-	Subject string `json:"subject,omitempty"`
+	Cause   string `json:"cause,omitempty" see:"all"`
+	Subject string `json:"subject,omitempty" see:"censored"`
 }
 
 // RescueCopy starts the rescue of a copy. If the copy is rescued already, only a new name makes a further volume.
@@ -33,7 +33,7 @@ func (c *Client) RescueCopy(ctx context.Context, cluster, site string, r RescueR
 
 // RescueOutcomeList has an outcome for each copy of a request.
 type RescueOutcomeList struct {
-	Outcomes []RescueOutcome `json:"outcomes"`
+	Outcomes []RescueOutcome `json:"outcomes" see:"all"`
 }
 
 // RescueBatch asks for a new volume for each of some lost copies.
@@ -61,23 +61,23 @@ func (c *Client) RescueCopies(ctx context.Context, cluster, site string, referen
 
 // Rescues are the volumes that rescues have created in a cluster since its last switch.
 type Rescues struct {
-	Copying int `json:"copying"`
-	Done    int `json:"done"`
-	Failed  int `json:"failed"`
+	Copying int `json:"copying" see:"all"`
+	Done    int `json:"done" see:"all"`
+	Failed  int `json:"failed" see:"all"`
 
 	// Volumes has the first [MaxRescues]: the failed ones, then those that are copying, and in each part the newest first.
-	Volumes []RescuedVolume `json:"volumes"`
+	Volumes []RescuedVolume `json:"volumes" see:"all"`
 }
 
 // RescuedVolume is one of [Rescues].
 type RescuedVolume struct {
-	ID         string    `json:"id"`
-	Name       string    `json:"name"`
-	ProjectID  string    `json:"project_id"`
-	Size       int64     `json:"size"` // GiB
-	State      string    `json:"state" schema:"rescue_state"`
-	Replicated bool      `json:"replicated"`
-	CreatedAt  time.Time `json:"created_at"`
+	ID         string    `json:"id" see:"id"`
+	Name       string    `json:"name" see:"owner"`
+	ProjectID  string    `json:"project_id" see:"owner" owner:"project"`
+	Size       int64     `json:"size" see:"all"` // GiB
+	State      string    `json:"state" see:"all" schema:"rescue_state"`
+	Replicated bool      `json:"replicated" see:"all"`
+	CreatedAt  time.Time `json:"created_at" see:"all"`
 }
 
 // The states of a [RescuedVolume].

@@ -11,16 +11,16 @@ import (
 //
 //openapi:request retention_set
 type Retention struct {
-	Scope  string `json:"scope,omitempty" schema:"required" enum:"zone-changed,all,none"`
-	Period string `json:"period,omitempty" schema:"duration,required" request:"minLength=1"` // a duration from 1s to 8760h
+	Scope  string `json:"scope,omitempty" see:"all" schema:"required" enum:"zone-changed,all,none"`
+	Period string `json:"period,omitempty" see:"all" schema:"duration,required" request:"minLength=1"` // a duration from 1s to 8760h
 
 	// Limit is [RetainWithinPool], which purges retained volumes early if less than 10% of their pool is free, or
 	// [RetainWithinQuota], with which they take no more gigabytes than their project's quota, or [RetainUnlimited].
-	Limit string `json:"limit,omitempty" schema:"required" enum:"pool,quota,none"`
+	Limit string `json:"limit,omitempty" see:"all" schema:"required" enum:"pool,quota,none"`
 	// Lock is the delay of each [DelayedChange], from 1h to 720h, or [RetentionUnlocked].
-	Lock string `json:"lock,omitempty" schema:"required" request:"minLength=1"`
+	Lock string `json:"lock,omitempty" see:"all" schema:"required" request:"minLength=1"`
 	// ZoneChangedPeriod is the longer period of volumes whose zone has changed, if they have one. A change ignores it.
-	ZoneChangedPeriod string `json:"zone_changed_period,omitempty"`
+	ZoneChangedPeriod string `json:"zone_changed_period,omitempty" see:"all"`
 }
 
 // Values in a [Retention].
@@ -33,23 +33,23 @@ const (
 
 // RetentionStatus is what retention needs from an operator.
 type RetentionStatus struct {
-	DelayedChanges  int   `json:"delayed_changes"`
-	SizeInFullPools int64 `json:"size_in_full_pools"` // GiB of retained volumes in pools that are nearly full
+	DelayedChanges  int   `json:"delayed_changes" see:"all"`
+	SizeInFullPools int64 `json:"size_in_full_pools" see:"all"` // GiB of retained volumes in pools that are nearly full
 }
 
 // DelayedChange is a request that would destroy data or shorten its retention, and waits for the retention lock.
 type DelayedChange struct {
-	Kind        string    `json:"kind" enum:"set-retention,set-points,set-schedule,delete-schedule,unfollow-volume,purge-volume,purge-backup,forget-backup"`
-	Subject     string    `json:"subject,omitempty"` // the name of a schedule or cluster, or the id of a volume or backup
-	Description string    `json:"description"`
-	RequestedBy string    `json:"requested_by"` // empty for a purge that the limit of retained volumes has caused
-	RequestedAt time.Time `json:"requested_at"`
-	DueAt       time.Time `json:"due_at"` // an estimate, because the delay stands still without a leader
+	Kind        string    `json:"kind" see:"all" enum:"set-retention,set-points,set-schedule,delete-schedule,unfollow-volume,purge-volume,purge-backup,forget-backup"`
+	Subject     string    `json:"subject,omitempty" see:"censored"` // the name of a schedule or cluster, or the id of a volume or backup
+	Description string    `json:"description" see:"operator"`
+	RequestedBy string    `json:"requested_by" see:"all"` // empty for a purge that the limit of retained volumes has caused
+	RequestedAt time.Time `json:"requested_at" see:"all"`
+	DueAt       time.Time `json:"due_at" see:"all"` // an estimate, because the delay stands still without a leader
 }
 
 // DelayedChangeList has the changes that wait for the retention lock, the earliest first.
 type DelayedChangeList struct {
-	Changes []DelayedChange `json:"changes"`
+	Changes []DelayedChange `json:"changes" see:"all"`
 }
 
 // DelayedChanges returns the changes that wait for the retention lock, the earliest first.
@@ -65,28 +65,28 @@ func (c *Client) CancelDelayedChanges(ctx context.Context) error {
 
 // DeletedVolume is a volume that a user has deleted, and whose data is still on the storage.
 type DeletedVolume struct {
-	ID        string    `json:"id"`
-	Name      string    `json:"name"`
-	Project   string    `json:"project_id"`
-	Cluster   string    `json:"cluster"`
-	Site      string    `json:"site"`
-	Type      string    `json:"volume_type"`
-	Group     string    `json:"group_id,omitempty"` // the deleted group that is restored with the volume
-	KeyID     string    `json:"encryption_key_id,omitempty"`
-	Size      int64     `json:"size"` // provisioned GiB, without snapshots and replicas
-	Snapshots int       `json:"snapshots"`
-	State     string    `json:"state" enum:"retained,purging,purge-failed,out-of-reach,lost"`
-	Reason    string    `json:"reason,omitempty"` // for the last three states
-	DeletedAt time.Time `json:"deleted_at"`
-	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: it stays until an operator purges it
+	ID        string    `json:"id" see:"id"`
+	Name      string    `json:"name" see:"owner"`
+	Project   string    `json:"project_id" see:"owner" owner:"project"`
+	Cluster   string    `json:"cluster" see:"all"`
+	Site      string    `json:"site" see:"all"`
+	Type      string    `json:"volume_type" see:"owner"`
+	Group     string    `json:"group_id,omitempty" see:"owner"` // the deleted group that is restored with the volume
+	KeyID     string    `json:"encryption_key_id,omitempty" see:"owner"`
+	Size      int64     `json:"size" see:"all"` // provisioned GiB, without snapshots and replicas
+	Snapshots int       `json:"snapshots" see:"all"`
+	State     string    `json:"state" see:"all" enum:"retained,purging,purge-failed,out-of-reach,lost"`
+	Reason    string    `json:"reason,omitempty" see:"owner"` // for the last three states
+	DeletedAt time.Time `json:"deleted_at" see:"all"`
+	ExpiresAt time.Time `json:"expires_at,omitzero" see:"all"` // zero: it stays until an operator purges it
 }
 
 // DeletedVolumes is a page of deleted volumes, by id. The totals cover all pages.
 type DeletedVolumes struct {
-	Volumes    []DeletedVolume `json:"volumes"`
-	TotalCount int             `json:"total_count"`
-	TotalSize  int64           `json:"total_size"`            // GiB
-	NextMarker string          `json:"next_marker,omitempty"` // empty on the last page
+	Volumes    []DeletedVolume `json:"volumes" see:"all"`
+	TotalCount int             `json:"total_count" see:"all"`
+	TotalSize  int64           `json:"total_size" see:"all"`            // GiB
+	NextMarker string          `json:"next_marker,omitempty" see:"all"` // empty on the last page
 }
 
 // Retention returns the policy for deleted volumes.

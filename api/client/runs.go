@@ -13,72 +13,72 @@ import (
 type Run struct {
 	Naming
 
-	ID       string `json:"id" schema:"uuid"` // a run around a failover has the ID of that failover
-	Cluster  string `json:"cluster"`          // or the host of a standalone service
-	Kind     string `json:"kind" schema:"run_kind"`
-	State    string `json:"state" schema:"run_state"` // a stopped run waits for retry, skip or cancel; the last four are final
-	Error    string `json:"error"`                    // why it has stopped or failed
-	Failover string `json:"failover"`                 // ID of its failover once that has begun, or of the one that its servers follow
-	Target   string `json:"target"`
-	Mode     string `json:"mode" schema:"mode"`
+	ID       string `json:"id" see:"all" schema:"uuid"` // a run around a failover has the ID of that failover
+	Cluster  string `json:"cluster" see:"all"`          // or the host of a standalone service
+	Kind     string `json:"kind" see:"all" schema:"run_kind"`
+	State    string `json:"state" see:"all" schema:"run_state"` // a stopped run waits for retry, skip or cancel; the last four are final
+	Error    string `json:"error" see:"operator"`               // why it has stopped or failed
+	Failover string `json:"failover" see:"all"`                 // ID of its failover once that has begun, or of the one that its servers follow
+	Target   string `json:"target" see:"all"`
+	Mode     string `json:"mode" see:"all" schema:"mode"`
 
-	Asked       RunOptions `json:"asked"`
-	Reason      string     `json:"reason"`
-	RequestedBy string     `json:"requested_by"`
-	CancelledBy string     `json:"cancelled_by"`
-	RequestedAt time.Time  `json:"requested_at,omitzero" schema:"required"`
-	FinishedAt  time.Time  `json:"finished_at,omitzero"`
-	LostAt      time.Time  `json:"lost_at,omitzero"` // when the lost site was last seen to work
-	Index       uint64     `json:"index"`            // log index of its last change
+	Asked       RunOptions `json:"asked" see:"all"`
+	Reason      string     `json:"reason" see:"censored"`
+	RequestedBy string     `json:"requested_by" see:"all"`
+	CancelledBy string     `json:"cancelled_by" see:"all"`
+	RequestedAt time.Time  `json:"requested_at,omitzero" see:"all" schema:"required"`
+	FinishedAt  time.Time  `json:"finished_at,omitzero" see:"all"`
+	LostAt      time.Time  `json:"lost_at,omitzero" see:"all"` // when the lost site was last seen to work
+	Index       uint64     `json:"index" see:"all"`            // log index of its last change
 
-	Steps       []RunStep      `json:"steps"`
-	FencedHosts []string       `json:"fenced_hosts,omitempty"` // compute hosts that a fence step has powered off
-	Counts      map[string]int `json:"server_counts"`          // the number of servers in each state
-	Servers     []RunServer    `json:"servers,omitempty"`      // the highest priority first; lists and events leave them out
+	Steps       []RunStep      `json:"steps" see:"all"`
+	FencedHosts []string       `json:"fenced_hosts,omitempty" see:"all"` // compute hosts that a fence step has powered off
+	Counts      map[string]int `json:"server_counts" see:"all"`          // the number of servers in each state
+	Servers     []RunServer    `json:"servers,omitempty" see:"all"`      // the highest priority first; lists and events leave them out
 
-	Progress *RunProgress `json:"progress,omitempty"` // nil until it has listed a server
-	Causes   []RunCause   `json:"causes,omitempty"`   // of its servers: the most urgent 20; only for a caller who may see all projects
+	Progress *RunProgress `json:"progress,omitempty" see:"all"`    // nil until it has listed a server
+	Causes   []RunCause   `json:"causes,omitempty" see:"operator"` // of its servers: the most urgent 20; only for a caller who may see all projects
 
-	Drill *Drill `json:"drill,omitempty"` // exactly with KindDrill
+	Drill *Drill `json:"drill,omitempty" see:"all"` // exactly with KindDrill
 
 	// Record holds the facts of a run that has ended, as [Failover.Record] does.
-	Record json.RawMessage `json:"record,omitempty"`
+	Record json.RawMessage `json:"record,omitempty" see:"operator"`
 
 	// Only an automatic failover has these.
-	Policy   string      `json:"policy,omitempty"` // the policy that has opened it
-	Evidence []AutoCheck `json:"evidence,omitempty"`
+	Policy   string      `json:"policy,omitempty" see:"all"` // the policy that has opened it
+	Evidence []AutoCheck `json:"evidence,omitempty" see:"all"`
 }
 
 // RunCause is a problem that servers of a run share.
 type RunCause struct {
-	State    string   `json:"state"`   // a final state of a server, or ServerWaiting for all others
-	Problem  string   `json:"problem"` // with "ID" for the IDs in which their problems differ
-	Count    int      `json:"count"`
-	Examples []string `json:"examples"` // the names of the first few
+	State    string   `json:"state" see:"all"`        // a final state of a server, or ServerWaiting for all others
+	Problem  string   `json:"problem" see:"operator"` // with "ID" for the IDs in which their problems differ
+	Count    int      `json:"count" see:"all"`
+	Examples []string `json:"examples" see:"operator"` // the names of the first few
 }
 
 // RunProgress says how far the recovery of a run's servers is.
 type RunProgress struct {
-	Back  int `json:"back"`  // need nothing more, and are not unreachable
-	Total int `json:"total"` // all but those that are left
+	Back  int `json:"back" see:"all"`  // need nothing more, and are not unreachable
+	Total int `json:"total" see:"all"` // all but those that are left
 
-	AwaitingTier int `json:"awaiting_tier,omitempty"` // servers that wait for others of their project; TimeLeft omits those waits
+	AwaitingTier int `json:"awaiting_tier,omitempty" see:"all"` // servers that wait for others of their project; TimeLeft omits those waits
 
 	// TimeLeft is nil in lists, unless the run is running, and while nothing is measured.
-	TimeLeft *Estimate `json:"time_left,omitempty"`
+	TimeLeft *Estimate `json:"time_left,omitempty" see:"all"`
 }
 
 // Estimate is how long a recovery will take, derived from a run or a drill.
 type Estimate struct {
-	Seconds      float64 `json:"seconds"`
-	WithFailover bool    `json:"with_failover"` // it includes the fence and the promotion
+	Seconds      float64 `json:"seconds" see:"all"`
+	WithFailover bool    `json:"with_failover" see:"all"` // it includes the fence and the promotion
 
 	// The run or drill that was measured:
-	Run         string    `json:"run"`
-	Kind        string    `json:"kind" schema:"run_kind"`
-	Mode        string    `json:"mode" enum:",forced,planned"` // empty for a drill
-	RequestedAt time.Time `json:"requested_at"`
-	Servers     int       `json:"servers"` // how many it has started
+	Run         string    `json:"run" see:"all"`
+	Kind        string    `json:"kind" see:"all" schema:"run_kind"`
+	Mode        string    `json:"mode" see:"all" enum:",forced,planned"` // empty for a drill
+	RequestedAt time.Time `json:"requested_at" see:"all"`
+	Servers     int       `json:"servers" see:"all"` // how many it has started
 }
 
 // Kinds of a run.
@@ -107,31 +107,31 @@ func (r Run) Finished() bool { return r.State != RunRunning && r.State != RunSto
 
 // RunStep is one step of a run.
 type RunStep struct {
-	Name       string        `json:"name"`
-	Stage      string        `json:"stage" schema:"step_stage"` // the first three and `drill` run programs from the configuration of the nodes
-	State      string        `json:"state" schema:"step_state"`
-	Executor   string        `json:"executor"` // member of the last attempt
-	Attempt    uint64        `json:"attempt"`
-	Message    string        `json:"message"` // what the program said, or why the step failed
-	RetriedBy  string        `json:"retried_by"`
-	SkippedBy  string        `json:"skipped_by"`
-	StartedAt  time.Time     `json:"started_at,omitzero"`
-	FinishedAt time.Time     `json:"finished_at,omitzero"`
-	Attempts   []StepAttempt `json:"attempts,omitempty"` // the last ones
+	Name       string        `json:"name" see:"all"`
+	Stage      string        `json:"stage" see:"all" schema:"step_stage"` // the first three and `drill` run programs from the configuration of the nodes
+	State      string        `json:"state" see:"all" schema:"step_state"`
+	Executor   string        `json:"executor" see:"all"` // member of the last attempt
+	Attempt    uint64        `json:"attempt" see:"all"`
+	Message    string        `json:"message" see:"operator"` // what the program said, or why the step failed
+	RetriedBy  string        `json:"retried_by" see:"all"`
+	SkippedBy  string        `json:"skipped_by" see:"all"`
+	StartedAt  time.Time     `json:"started_at,omitzero" see:"all"`
+	FinishedAt time.Time     `json:"finished_at,omitzero" see:"all"`
+	Attempts   []StepAttempt `json:"attempts,omitempty" see:"all"` // the last ones
 
-	Retries  uint64 `json:"retries,omitempty"`   // automatic ones, including one that is scheduled
-	WaitsFor string `json:"waits_for,omitempty"` // the fault after whose end the step continues by itself
+	Retries  uint64 `json:"retries,omitempty" see:"all"`        // automatic ones, including one that is scheduled
+	WaitsFor string `json:"waits_for,omitempty" see:"operator"` // the fault after whose end the step continues by itself
 }
 
 // StepAttempt is one assignment of a step to a member.
 type StepAttempt struct {
-	Number     uint64    `json:"number"`
-	Executor   string    `json:"executor"`
-	AssignedAt time.Time `json:"assigned_at,omitzero" schema:"required"`
-	ClaimedAt  time.Time `json:"claimed_at,omitzero"`
-	EndedAt    time.Time `json:"ended_at,omitzero"`
-	End        string    `json:"end" enum:",done,failed,lost"` // empty while it is under way
-	Error      string    `json:"error"`
+	Number     uint64    `json:"number" see:"all"`
+	Executor   string    `json:"executor" see:"all"`
+	AssignedAt time.Time `json:"assigned_at,omitzero" see:"all" schema:"required"`
+	ClaimedAt  time.Time `json:"claimed_at,omitzero" see:"all"`
+	EndedAt    time.Time `json:"ended_at,omitzero" see:"all"`
+	End        string    `json:"end" see:"all" enum:",done,failed,lost"` // empty while it is under way
+	Error      string    `json:"error" see:"operator"`
 }
 
 // Stages of a step. The first three run programs of the operator.
@@ -172,15 +172,15 @@ const (
 
 // RunOptions says what a run does besides the failover and the operator's programs.
 type RunOptions struct {
-	Servers   bool     `json:"servers,omitempty"`                                        // Nova's servers follow
-	Enable    bool     `json:"enable,omitempty"`                                         // the cluster is enabled at the target
-	LostHosts []string `json:"lost_hosts,omitempty" request:"maxItems=1000,minLength=1"` // compute hosts that are surely powered off; their servers are evacuated
-	Leave     []string `json:"leave,omitempty" request:"maxItems=1000,minLength=1"`      // IDs or names of servers that are not touched
-	HostsOff  bool     `json:"hosts_off,omitempty"`                                      // all compute hosts of the site that is left are surely powered off
-	With      []string `json:"with,omitempty" request:"maxItems=1000,minLength=1"`       // the other clusters that leave the site now, each by a request of its own
+	Servers   bool     `json:"servers,omitempty" see:"all"`                                         // Nova's servers follow
+	Enable    bool     `json:"enable,omitempty" see:"all"`                                          // the cluster is enabled at the target
+	LostHosts []string `json:"lost_hosts,omitempty" see:"all" request:"maxItems=1000,minLength=1"`  // compute hosts that are surely powered off; their servers are evacuated
+	Leave     []string `json:"leave,omitempty" see:"reference" request:"maxItems=1000,minLength=1"` // IDs or names of servers that are not touched
+	HostsOff  bool     `json:"hosts_off,omitempty" see:"all"`                                       // all compute hosts of the site that is left are surely powered off
+	With      []string `json:"with,omitempty" see:"all" request:"maxItems=1000,minLength=1"`        // the other clusters that leave the site now, each by a request of its own
 
 	// OldDisksRemoved confirms that no site still has disks that Nova left there in earlier runs.
-	OldDisksRemoved bool `json:"old_disks_removed,omitempty"`
+	OldDisksRemoved bool `json:"old_disks_removed,omitempty" see:"all"`
 }
 
 // RunRequest is a failover with the options of its run.
@@ -229,7 +229,7 @@ func (c *Client) Run(ctx context.Context, id string) (Run, error) {
 
 // RunList has the runs that are not drills, newest first.
 type RunList struct {
-	Runs []Run `json:"runs"`
+	Runs []Run `json:"runs" see:"all"`
 }
 
 // Runs yields the runs of a cluster, like [Client.Failovers]. It leaves out drills.

@@ -8,33 +8,33 @@ import (
 
 // RunServer is the progress of one of Nova's servers in a run.
 type RunServer struct {
-	ID       string    `json:"id"`
-	Name     string    `json:"name"`
-	Project  string    `json:"project_id"`
-	Host     string    `json:"host"`     // compute host when the server was listed
-	NewHost  string    `json:"new_host"` // compute host after the move
-	Priority int64     `json:"priority" schema:"signed"`
-	Running  bool      `json:"running"`                 // before any run touched it
-	Way      string    `json:"way" schema:"server_way"` // evacuate, shelve, migrate or delete; empty if it does not move
-	State    string    `json:"state" schema:"server_progress"`
-	Problem  string    `json:"problem"` // cause and remedy
-	EndedAt  time.Time `json:"ended_at,omitzero"`
+	ID       string    `json:"id" see:"id"`
+	Name     string    `json:"name" see:"owner"`
+	Project  string    `json:"project_id" see:"owner" owner:"project"`
+	Host     string    `json:"host" see:"all"`     // compute host when the server was listed
+	NewHost  string    `json:"new_host" see:"all"` // compute host after the move
+	Priority int64     `json:"priority" see:"all" schema:"signed"`
+	Running  bool      `json:"running" see:"all"`                 // before any run touched it
+	Way      string    `json:"way" see:"all" schema:"server_way"` // evacuate, shelve, migrate or delete; empty if it does not move
+	State    string    `json:"state" see:"all" schema:"server_progress"`
+	Problem  string    `json:"problem" see:"owner"` // cause and remedy
+	EndedAt  time.Time `json:"ended_at,omitzero" see:"all"`
 
 	// QueuedOn is the lost host whose queue may have a request that would harm the recovered server. See Problem.
-	QueuedOn string `json:"queued_on,omitempty"`
+	QueuedOn string `json:"queued_on,omitempty" see:"all"`
 
-	Unreachable bool `json:"unreachable,omitempty"` // it runs, but a port or the gateway of a router is down
+	Unreachable bool `json:"unreachable,omitempty" see:"all"` // it runs, but a port or the gateway of a router is down
 
-	AwaitsTier bool `json:"awaits_tier,omitempty"` // it waits for servers of its project with a higher priority; Problem names them
-	StaysOff   bool `json:"stays_off,omitempty"`   // it ran, but its owner wants it off after the move
+	AwaitsTier bool `json:"awaits_tier,omitempty" see:"all"` // it waits for servers of its project with a higher priority; Problem names them
+	StaysOff   bool `json:"stays_off,omitempty" see:"all"`   // it ran, but its owner wants it off after the move
 }
 
 // ServerEvent is the data of an [Event] of the type server.
 type ServerEvent struct {
 	RunServer
 
-	Run     string `json:"run" schema:"uuid"`
-	Cluster string `json:"cluster"`
+	Run     string `json:"run" see:"all" schema:"uuid"`
+	Cluster string `json:"cluster" see:"all"`
 }
 
 // States of a server in a run. All but the first four are final.
@@ -73,54 +73,54 @@ const (
 type ServerPlan struct {
 	Naming
 
-	Cluster string          `json:"cluster"`
-	Target  string          `json:"target"` // empty for the site in use
-	Mode    string          `json:"mode" schema:"mode"`
-	Servers []PlannedServer `json:"servers"` // in the order in which they would move
+	Cluster string          `json:"cluster" see:"all"`
+	Target  string          `json:"target" see:"all"` // empty for the site in use
+	Mode    string          `json:"mode" see:"all" schema:"mode"`
+	Servers []PlannedServer `json:"servers" see:"all"` // in the order in which they would move
 
-	DownHosts    []string `json:"down_hosts,omitempty"`    // down, but not named as lost
-	UnknownHosts []string `json:"unknown_hosts,omitempty"` // named as lost, but unknown to Nova
-	UnknownLeave []string `json:"unknown_leave,omitempty"` // named to be left, but matching no server, or several
-	Others       []string `json:"others,omitempty"`        // consumers that Nova does not know
+	DownHosts    []string `json:"down_hosts,omitempty" see:"all"`          // down, but not named as lost
+	UnknownHosts []string `json:"unknown_hosts,omitempty" see:"all"`       // named as lost, but unknown to Nova
+	UnknownLeave []string `json:"unknown_leave,omitempty" see:"reference"` // named to be left, but matching no server, or several
+	Others       []string `json:"others,omitempty" see:"reference"`        // consumers that Nova does not know
 
-	From        string       `json:"from,omitempty"`         // the site that the servers leave
-	With        []string     `json:"with,omitempty"`         // the other clusters that the plan takes along
-	AssumedLost []string     `json:"assumed_lost,omitempty"` // the hosts of that site, if none was named as lost
-	Warnings    []ServerNote `json:"warnings,omitempty"`
+	From        string       `json:"from,omitempty" see:"all"`         // the site that the servers leave
+	With        []string     `json:"with,omitempty" see:"all"`         // the other clusters that the plan takes along
+	AssumedLost []string     `json:"assumed_lost,omitempty" see:"all"` // the hosts of that site, if none was named as lost
+	Warnings    []ServerNote `json:"warnings,omitempty" see:"all"`
 
 	// RecoveryTime is nil if no server would move, or if no run or drill of the cluster has started one.
-	RecoveryTime *Estimate `json:"recovery_time,omitempty"`
+	RecoveryTime *Estimate `json:"recovery_time,omitempty" see:"all"`
 
 	// Age is that of the oldest data from the node's inventory that the plan may use. It is empty below 5 minutes.
-	Age string `json:"age,omitempty" schema:"duration"`
+	Age string `json:"age,omitempty" see:"all" schema:"duration"`
 }
 
 // PlannedServer is what would happen to one server.
 type PlannedServer struct {
-	ID        string       `json:"id"`
-	Name      string       `json:"name"`
-	Project   string       `json:"project_id"`
-	Host      string       `json:"host"`
-	Status    string       `json:"status"` // in Nova
-	Priority  int64        `json:"priority" schema:"signed"`
-	Running   bool         `json:"running"`
-	Volumes   []string     `json:"volumes,omitempty"`
-	Disks     []string     `json:"disks,omitempty"`         // the names of the disks that Nova keeps itself, if they are replicated
-	Way       string       `json:"way" schema:"server_way"` // as in [RunServer]
-	Outlook   string       `json:"outlook" enum:"follows,unknown,current,left,blocked"`
-	Obstacles []ServerNote `json:"obstacles,omitempty"`
-	Losses    []ServerNote `json:"losses,omitempty"`
-	Doubts    []ServerNote `json:"doubts,omitempty"`   // why it is ServerUnknown
-	NewHost   string       `json:"new_host,omitempty"` // empty if Nova's scheduler would choose
+	ID        string       `json:"id" see:"id"`
+	Name      string       `json:"name" see:"owner"`
+	Project   string       `json:"project_id" see:"owner" owner:"project"`
+	Host      string       `json:"host" see:"all"`
+	Status    string       `json:"status" see:"all"` // in Nova
+	Priority  int64        `json:"priority" see:"all" schema:"signed"`
+	Running   bool         `json:"running" see:"all"`
+	Volumes   []string     `json:"volumes,omitempty" see:"owner"`
+	Disks     []string     `json:"disks,omitempty" see:"owner"`       // the names of the disks that Nova keeps itself, if they are replicated
+	Way       string       `json:"way" see:"all" schema:"server_way"` // as in [RunServer]
+	Outlook   string       `json:"outlook" see:"all" enum:"follows,unknown,current,left,blocked"`
+	Obstacles []ServerNote `json:"obstacles,omitempty" see:"all"`
+	Losses    []ServerNote `json:"losses,omitempty" see:"all"`
+	Doubts    []ServerNote `json:"doubts,omitempty" see:"all"`   // why it is ServerUnknown
+	NewHost   string       `json:"new_host,omitempty" see:"all"` // empty if Nova's scheduler would choose
 }
 
 // ServerNote is one reason why a server cannot follow, or one thing that it would lose.
 type ServerNote struct {
-	Code    string `json:"code"`
-	Message string `json:"message"`
+	Code    string `json:"code" see:"all"`
+	Message string `json:"message" see:"owner"`
 
 	// Remedy repeats the end of Message, after its colon, for a warning of a [ServerPlan].
-	Remedy string `json:"remedy,omitempty"`
+	Remedy string `json:"remedy,omitempty" see:"owner"`
 }
 
 // FollowRequest asks that the servers of a cluster follow their volumes.

@@ -8,17 +8,17 @@ import (
 
 // StorageSite is a site of a cluster as its storage last described itself.
 type StorageSite struct {
-	BackendID string    `json:"backend_id"`
-	Identity  string    `json:"identity"`
-	InUse     bool      `json:"in_use"` // the committed site, or the storage's own claim while the storage is ahead of the log
-	Epoch     uint64    `json:"epoch"`  // with Claim: the highest fencing token that the site had seen at SeenAt
-	Claim     uint64    `json:"claim"`
-	Volumes   uint64    `json:"volumes"`                            // at SeenAt
-	SeenAt    time.Time `json:"seen_at,omitzero" schema:"nullable"` // time of the last report by a member
-	SeenBy    string    `json:"seen_by"`                            // member that sent the last report
-	BoundBy   string    `json:"bound_by"`
+	BackendID string    `json:"backend_id" see:"all"`
+	Identity  string    `json:"identity" see:"censored"`
+	InUse     bool      `json:"in_use" see:"all"` // the committed site, or the storage's own claim while the storage is ahead of the log
+	Epoch     uint64    `json:"epoch" see:"all"`  // with Claim: the highest fencing token that the site had seen at SeenAt
+	Claim     uint64    `json:"claim" see:"all"`
+	Volumes   uint64    `json:"volumes" see:"all"`                            // at SeenAt
+	SeenAt    time.Time `json:"seen_at,omitzero" see:"all" schema:"nullable"` // time of the last report by a member
+	SeenBy    string    `json:"seen_by" see:"all"`                            // member that sent the last report
+	BoundBy   string    `json:"bound_by" see:"all"`
 
-	Aside Aside `json:"set_aside,omitzero"`
+	Aside Aside `json:"set_aside,omitzero" see:"all"`
 }
 
 // Aside describes data that only one site had when it began to follow another one again. They
@@ -26,33 +26,33 @@ type StorageSite struct {
 //
 //openapi:name set_aside
 type Aside struct {
-	Copies     uint64 `json:"copies"`     // of volumes and snapshots
-	Mark       string `json:"mark"`       // changes whenever the copies do
-	Where      string `json:"where"`      // how to get at them
-	Discarding bool   `json:"discarding"` // an operator has given them up
-	Message    string `json:"message"`    // what that means, and what to do
+	Copies     uint64 `json:"copies" see:"all"`       // of volumes and snapshots
+	Mark       string `json:"mark" see:"all"`         // changes whenever the copies do
+	Where      string `json:"where" see:"censored"`   // how to get at them
+	Discarding bool   `json:"discarding" see:"all"`   // an operator has given them up
+	Message    string `json:"message" see:"censored"` // what that means, and what to do
 }
 
 // GroupSite is a replication group that works at another site than its cluster.
 type GroupSite struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
-	Site string `json:"site"`
+	ID   string `json:"id" see:"id" owner:"record"`
+	Name string `json:"name" see:"owner"`
+	Site string `json:"site" see:"all"`
 }
 
 // OldSite is a site that a failover has left, and that does not follow the active one yet.
 type OldSite struct {
-	BackendID string    `json:"backend_id"`
-	State     string    `json:"state" schema:"old_site_state"`      // unreachable and open sites may accept writes: the cluster closes them; a closed one waits for an operator, and a forgotten one for new storage
-	Message   string    `json:"message"`                            // what that means, and what to do
-	Owner     string    `json:"owner"`                              // the member that closes and resynchronises the site
-	LeftAt    time.Time `json:"left_at,omitzero" schema:"nullable"` // time of the switch to another site
-	AskedBy   string    `json:"asked_by"`                           // the user who requested the resync
-	Remaining uint64    `json:"remaining"`                          // volumes that do not follow yet
-	Note      string    `json:"note"`                               // what the driver is waiting for
+	BackendID string    `json:"backend_id" see:"all"`
+	State     string    `json:"state" see:"all" schema:"old_site_state"`      // unreachable and open sites may accept writes: the cluster closes them; a closed one waits for an operator, and a forgotten one for new storage
+	Message   string    `json:"message" see:"censored"`                       // what that means, and what to do
+	Owner     string    `json:"owner" see:"all"`                              // the member that closes and resynchronises the site
+	LeftAt    time.Time `json:"left_at,omitzero" see:"all" schema:"nullable"` // time of the switch to another site
+	AskedBy   string    `json:"asked_by" see:"all"`                           // the user who requested the resync
+	Remaining uint64    `json:"remaining" see:"all"`                          // volumes that do not follow yet
+	Note      string    `json:"note" see:"censored"`                          // what the driver is waiting for
 
 	// DamageRisk is about the volumes that have replaced those of the site.
-	DamageRisk DamageRisk `json:"damage_risk,omitzero"`
+	DamageRisk DamageRisk `json:"damage_risk,omitzero" see:"all"`
 }
 
 // States of an old site.

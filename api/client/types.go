@@ -46,9 +46,9 @@ func (c *Client) VolumeTypes(ctx context.Context) iter.Seq2[VolumeType, error] {
 
 // DefaultType is the type of the volumes that are created without one, in projects without a default of their own.
 type DefaultType struct {
-	ID         string `json:"id"`
-	Name       string `json:"name"`
-	Replicated bool   `json:"replicated"`
+	ID         string `json:"id" see:"all"`
+	Name       string `json:"name" see:"all"`
+	Replicated bool   `json:"replicated" see:"all"`
 }
 
 // DefaultTypeRequest chooses the [DefaultType]. Set exactly one field.

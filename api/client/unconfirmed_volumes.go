@@ -7,28 +7,28 @@ import (
 
 // UnconfirmedVolume is closed, because its record comes from a state backup or a quorum recovery, and may be outdated.
 type UnconfirmedVolume struct {
-	ID        string   `json:"id"`
-	Name      string   `json:"name,omitempty"`
-	ProjectID string   `json:"project_id"`          // its owner on record
-	Instances []string `json:"instances,omitempty"` // those of its attachments
+	ID        string   `json:"id" see:"id"`
+	Name      string   `json:"name,omitempty" see:"owner"`
+	ProjectID string   `json:"project_id" see:"owner" owner:"project"` // its owner on record
+	Instances []string `json:"instances,omitempty" see:"owner"`        // those of its attachments
 
-	OwnerInDoubt bool `json:"owner_in_doubt"` // another project may have accepted it
-	UseInDoubt   bool `json:"use_in_doubt"`   // an instance may have attached it
+	OwnerInDoubt bool `json:"owner_in_doubt" see:"all"` // another project may have accepted it
+	UseInDoubt   bool `json:"use_in_doubt" see:"all"`   // an instance may have attached it
 
 	// UsedBy is another project, if one of its instances has the volume. A confirmation of all volumes leaves it closed.
-	UsedBy string `json:"used_by,omitempty"`
+	UsedBy string `json:"used_by,omitempty" see:"owner"`
 
 	// NovaInstance has the volume in Nova, but not on record. A confirmation of all volumes leaves it closed too.
-	NovaInstance string `json:"nova_instance,omitempty"`
+	NovaInstance string `json:"nova_instance,omitempty" see:"owner"`
 
 	// NovaMayBeOlder says that the record comes from a quorum recovery. Where the two differ, either may be the older one.
-	NovaMayBeOlder bool `json:"nova_may_be_older,omitempty"`
+	NovaMayBeOlder bool `json:"nova_may_be_older,omitempty" see:"all"`
 }
 
 // UnconfirmedVolumes are those of the whole deployment.
 type UnconfirmedVolumes struct {
-	Count   int                 `json:"count"`
-	Volumes []UnconfirmedVolume `json:"volumes"` // the first 1,000, by ID
+	Count   int                 `json:"count" see:"all"`
+	Volumes []UnconfirmedVolume `json:"volumes" see:"all"` // the first 1,000, by ID
 }
 
 // UnconfirmedVolumes returns the volumes that are closed since a state restore or a quorum recovery.

@@ -10,38 +10,38 @@ import (
 type Verification struct {
 	Naming
 
-	Cluster string `json:"cluster"`
-	State   string `json:"state" enum:"on,off,unsupported,unrecorded"` // unsupported is by the driver; unrecorded lasts until the upgrade is finalized
-	Period  string `json:"period" schema:"duration"`
-	Rate    int64  `json:"rate"` // bytes per second; unless an operator has set it, it grows with the cluster
+	Cluster string `json:"cluster" see:"all"`
+	State   string `json:"state" see:"all" enum:"on,off,unsupported,unrecorded"` // unsupported is by the driver; unrecorded lasts until the upgrade is finalized
+	Period  string `json:"period" see:"all" schema:"duration"`
+	Rate    int64  `json:"rate" see:"all"` // bytes per second; unless an operator has set it, it grows with the cluster
 
 	// These count the volumes by their worst replica.
-	Verified   int `json:"verified"`   // volumes whose replicas were all equal within the period
-	Pending    int `json:"pending"`    // their first period has not ended
-	Unverified int `json:"unverified"` // volumes without a verification, while the state is not on
-	Overdue    int `json:"overdue"`
-	Differing  int `json:"differing"`
+	Verified   int `json:"verified" see:"all"`   // volumes whose replicas were all equal within the period
+	Pending    int `json:"pending" see:"all"`    // their first period has not ended
+	Unverified int `json:"unverified" see:"all"` // volumes without a verification, while the state is not on
+	Overdue    int `json:"overdue" see:"all"`
+	Differing  int `json:"differing" see:"all"`
 
-	Disks        int `json:"disks,omitempty"`         // how many of all these are disks of Nova
-	OverdueDisks int `json:"overdue_disks,omitempty"` // how many of the overdue ones are disks of Nova
+	Disks        int `json:"disks,omitempty" see:"all"`         // how many of all these are disks of Nova
+	OverdueDisks int `json:"overdue_disks,omitempty" see:"all"` // how many of the overdue ones are disks of Nova
 
-	Requested        int       `json:"requested"` // volumes for which a request is open
-	OldestVerifiedAt time.Time `json:"oldest_verified_at,omitzero"`
+	Requested        int       `json:"requested" see:"all"` // volumes for which a request is open
+	OldestVerifiedAt time.Time `json:"oldest_verified_at,omitzero" see:"all"`
 
-	AllocatedBytes int64  `json:"allocated_bytes"`             // of all replicas, as far as they are measured
-	PassTime       string `json:"pass_time" schema:"duration"` // for those bytes at the rate
-	TooLarge       bool   `json:"too_large"`                   // that time exceeds the period
+	AllocatedBytes int64  `json:"allocated_bytes" see:"all"`             // of all replicas, as far as they are measured
+	PassTime       string `json:"pass_time" see:"all" schema:"duration"` // for those bytes at the rate
+	TooLarge       bool   `json:"too_large" see:"all"`                   // that time exceeds the period
 
-	Changes *ComparedChanges `json:"changes,omitempty"` // nil without replicas, or if the driver cannot verify
+	Changes *ComparedChanges `json:"changes,omitempty" see:"all"` // nil without replicas, or if the driver cannot verify
 
-	Repairs       uint64 `json:"repairs"`
-	RepairedBytes int64  `json:"repaired_bytes"`
+	Repairs       uint64 `json:"repairs" see:"all"`
+	RepairedBytes int64  `json:"repaired_bytes" see:"all"`
 
-	Problems []VerifiedReplica `json:"problems,omitempty"` // the first 100, the worst first
-	Repaired []RepairedReplica `json:"repaired,omitempty"` // the first 100 that were repaired after the last request for their volumes
+	Problems []VerifiedReplica `json:"problems,omitempty" see:"all"` // the first 100, the worst first
+	Repaired []RepairedReplica `json:"repaired,omitempty" see:"all"` // the first 100 that were repaired after the last request for their volumes
 
-	ChangedSnapshotCount int               `json:"changed_snapshot_count"`
-	ChangedSnapshots     []ChangedSnapshot `json:"changed_snapshots,omitempty"` // the first 100
+	ChangedSnapshotCount int               `json:"changed_snapshot_count" see:"all"`
+	ChangedSnapshots     []ChangedSnapshot `json:"changed_snapshots,omitempty" see:"all"` // the first 100
 }
 
 // Results of the verification of a replica.
@@ -57,59 +57,59 @@ const (
 
 // ComparedChanges says how old the last passes over the changed data of a cluster's volumes are.
 type ComparedChanges struct {
-	State string `json:"state" enum:"on,off,unrecorded"` // unrecorded lasts until the upgrade is finalized
+	State string `json:"state" see:"all" enum:"on,off,unrecorded"` // unrecorded lasts until the upgrade is finalized
 
 	// These count the volumes by their oldest pass.
-	Compared int `json:"compared"` // volumes whose changes were compared in time
-	Pending  int `json:"pending"`  // volumes that await their first pass, or all while the state is not on
-	Late     int `json:"late"`
+	Compared int `json:"compared" see:"all"` // volumes whose changes were compared in time
+	Pending  int `json:"pending" see:"all"`  // volumes that await their first pass, or all while the state is not on
+	Late     int `json:"late" see:"all"`
 
-	ComparedAt time.Time `json:"compared_at,omitzero"`            // when the oldest known pass began
-	Age        string    `json:"age,omitempty" schema:"duration"` // the time since then, rounded up
-	Interval   string    `json:"interval" schema:"duration"`      // between the passes over a volume that is not at risk
+	ComparedAt time.Time `json:"compared_at,omitzero" see:"all"`            // when the oldest known pass began
+	Age        string    `json:"age,omitempty" see:"all" schema:"duration"` // the time since then, rounded up
+	Interval   string    `json:"interval" see:"all" schema:"duration"`      // between the passes over a volume that is not at risk
 
-	AtRisk         int    `json:"at_risk,omitempty"` // volumes whose changes replication can damage
-	AtRiskAge      string `json:"at_risk_age,omitempty" schema:"duration"`
-	AtRiskInterval string `json:"at_risk_interval,omitempty" schema:"duration"`
+	AtRisk         int    `json:"at_risk,omitempty" see:"all"` // volumes whose changes replication can damage
+	AtRiskAge      string `json:"at_risk_age,omitempty" see:"all" schema:"duration"`
+	AtRiskInterval string `json:"at_risk_interval,omitempty" see:"all" schema:"duration"`
 
-	UncomparedSnapshots int `json:"uncompared_snapshots,omitempty"` // a forced failover would put these snapshots into error
-	LateSnapshots       int `json:"late_snapshots,omitempty"`       // those of them that should have been compared by now
+	UncomparedSnapshots int `json:"uncompared_snapshots,omitempty" see:"all"` // a forced failover would put these snapshots into error
+	LateSnapshots       int `json:"late_snapshots,omitempty" see:"all"`       // those of them that should have been compared by now
 
-	LateReplicas []LateReplica `json:"late_replicas,omitempty"` // the first 100; not in a [Coverage]
+	LateReplicas []LateReplica `json:"late_replicas,omitempty" see:"all"` // the first 100; not in a [Coverage]
 }
 
 // LateReplica is a replica whose changes should have been compared by now.
 type LateReplica struct {
-	VolumeID   string    `json:"volume_id"`
-	Site       string    `json:"site"`
-	ComparedAt time.Time `json:"compared_at,omitzero"`
-	Disk       string    `json:"disk,omitempty"` // as in [VerifiedReplica]
+	VolumeID   string    `json:"volume_id" see:"owner" owner:"record"`
+	Site       string    `json:"site" see:"all"`
+	ComparedAt time.Time `json:"compared_at,omitzero" see:"all"`
+	Disk       string    `json:"disk,omitempty" see:"owner"` // as in [VerifiedReplica]
 }
 
 // VerifiedReplica is a replica that differs, is overdue, or could not be compared.
 type VerifiedReplica struct {
-	VolumeID   string    `json:"volume_id"`
-	Site       string    `json:"site"`
-	Result     string    `json:"result" schema:"verification_result"` // see [VolumeProtection].Verification
-	VerifiedAt time.Time `json:"verified_at,omitzero"`
-	Detail     string    `json:"detail,omitempty"` // what differs, or why the replica could not be compared
-	Disk       string    `json:"disk,omitempty"`   // its name, if it is a disk that Nova keeps itself
+	VolumeID   string    `json:"volume_id" see:"owner" owner:"record"`
+	Site       string    `json:"site" see:"all"`
+	Result     string    `json:"result" see:"all" schema:"verification_result"` // see [VolumeProtection].Verification
+	VerifiedAt time.Time `json:"verified_at,omitzero" see:"all"`
+	Detail     string    `json:"detail,omitempty" see:"owner"` // what differs, or why the replica could not be compared
+	Disk       string    `json:"disk,omitempty" see:"owner"`   // its name, if it is a disk that Nova keeps itself
 }
 
 // RepairedReplica is a replica that was repaired after the last [VerificationRequest] for its volume.
 type RepairedReplica struct {
-	VolumeID string `json:"volume_id"`
-	Site     string `json:"site"`
-	Bytes    int64  `json:"bytes"`          // 0 if the storage has repaired it by other means
-	Disk     string `json:"disk,omitempty"` // as in [VerifiedReplica]
+	VolumeID string `json:"volume_id" see:"owner" owner:"record"`
+	Site     string `json:"site" see:"all"`
+	Bytes    int64  `json:"bytes" see:"all"`            // 0 if the storage has repaired it by other means
+	Disk     string `json:"disk,omitempty" see:"owner"` // as in [VerifiedReplica]
 }
 
 // ChangedSnapshot is a snapshot whose replica has other bytes, and cannot be repaired.
 type ChangedSnapshot struct {
-	ID       string `json:"id"`
-	VolumeID string `json:"volume_id"`
-	Site     string `json:"site,omitempty"`     // of the replica, unless it is promoted
-	Promoted bool   `json:"promoted,omitempty"` // by a failover, so the snapshot itself now has those bytes
+	ID       string `json:"id" see:"id"`
+	VolumeID string `json:"volume_id" see:"owner" owner:"record"`
+	Site     string `json:"site,omitempty" see:"all"`     // of the replica, unless it is promoted
+	Promoted bool   `json:"promoted,omitempty" see:"all"` // by a failover, so the snapshot itself now has those bytes
 }
 
 // VerificationSettings is a change of a cluster's verification. A zero field keeps its value.

@@ -79,19 +79,19 @@ func (c *Client) RenameVolume(ctx context.Context, id, name string) error {
 
 // VolumeProblem says why a volume, or a snapshot of it, is in error.
 type VolumeProblem struct {
-	ID        string            `json:"id" schema:"uuid"`
-	Status    string            `json:"status"`
-	Reason    string            `json:"reason"`           // empty if nothing is wrong; only operators see what the driver said
-	Snapshots []SnapshotProblem `json:"snapshots"`        // the first 1,000 that are in error; none while the volume is out of reach
-	Doubts    []string          `json:"doubts,omitempty"` // what is wrong with its copies, whatever its status
+	ID        string            `json:"id" see:"id" owner:"record" schema:"uuid"`
+	Status    string            `json:"status" see:"all"`
+	Reason    string            `json:"reason" see:"owner"`           // empty if nothing is wrong; only operators see what the driver said
+	Snapshots []SnapshotProblem `json:"snapshots" see:"all"`          // the first 1,000 that are in error; none while the volume is out of reach
+	Doubts    []string          `json:"doubts,omitempty" see:"owner"` // what is wrong with its copies, whatever its status
 }
 
 // SnapshotProblem says why a snapshot is in error.
 type SnapshotProblem struct {
-	ID     string `json:"id" schema:"uuid"`
-	Name   string `json:"name"`
-	Status string `json:"status"`
-	Reason string `json:"reason"`
+	ID     string `json:"id" see:"id" owner:"record" schema:"uuid"`
+	Name   string `json:"name" see:"owner"`
+	Status string `json:"status" see:"all"`
+	Reason string `json:"reason" see:"owner"`
 }
 
 // VolumeProblem returns why a volume is in error, or why the last operation on it failed.

@@ -3,7 +3,6 @@ package v1
 import (
 	"crypto/sha256"
 	"fmt"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,9 +54,7 @@ type scope struct {
 	project string
 	sees    func(project string) bool
 
-	// These are filled at their first use.
-	instances map[string]bool           // with an attachment in the project
-	public    map[reflect.Type][]string // see [publicMessages]
+	instances map[string]bool // with an attachment in the project; filled at its first use
 }
 
 func scopeOf(x *web.Exchange) *scope {

@@ -1,17 +1,39 @@
 package v1
 
 import (
-	"encoding/json"
 	"reflect"
 	"strings"
-	"time"
-
-	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// This file hides other projects from a caller who may see only one. It copies an answer by reflection, and
-// rewrites each string in the copy. A struct in an answer is called a row. How much of a string remains depends on
-// the owner of its row, and on its field: see [scope.restrictText].
+// This file hides other projects from a caller who may see only one. It copies an answer by reflection. A struct in
+// an answer is called a row. What remains of a field depends on its tag see, and on the owner of its row, which the
+// tag owner tells. A row of another project stays, without its identity, because screens count rows for their verdicts.
+
+// The values of the tag see. A field without one of them is treated like one for operators.
+const (
+	// seeAll is for numbers, times, constants, and names of parts of the deployment. Nested rows have their own tags.
+	seeAll = "all"
+
+	// seeCensored is for text that has no name which a tenant has chosen. It may have IDs, see [scope.censor].
+	// It is hidden in a row of another project.
+	seeCensored = "censored"
+
+	// seeID is for the ID of a row that a project may own. Other projects get a pseudonym.
+	seeID = "id"
+
+	// seeReference is for the ID of a project, or of a record or an instance. Only that project sees it.
+	seeReference = "reference"
+
+	// seeOwner is for anything that only the owner of the row sees.
+	seeOwner = "owner"
+)
+
+// The values of the tag owner. A row without one belongs to the owner of the row that contains it.
+const (
+	ownerIsProject  = "project"  // the field has the ID of the project
+	ownerOfRecord   = "record"   // the field has the ID of a volume, a snapshot, a group or an instance
+	ownerOfEmbedded = "embedded" // the owner of this embedded struct also owns the other fields
+)
 
 // owner says whose record a part of an answer describes.
 type owner uint8
@@ -22,183 +44,135 @@ const (
 	ownedByOtherProject              // another project, or an unknown one
 )
 
-// answerField says where a value is in an answer.
-type answerField struct {
-	row  reflect.Type // of the struct or the map that has the field
-	name string       // as in JSON
-}
-
-// restrict returns an answer as the caller may see it. It goes by the names of the fields in JSON, so it also
-// covers a report that is added later. A row of another project stays, without its identity, because screens
-// count rows for their verdicts. The answer itself is not changed: it may share memory with the state.
+// restrict returns an answer as the caller may see it. The answer itself is not changed: it may share memory with
+// the state.
 func (s *scope) restrict(answer any) any {
-	if s.sees("") || answer == nil {
+	if s.sees("") {
 		return answer
 	}
-	return s.restrictedCopy(reflect.ValueOf(answer), answerField{}, ownedByDeployment).Interface()
+	v := reflect.ValueOf(answer)
+	if reflect.Indirect(v).Kind() != reflect.Struct {
+		return nil // it has no tags
+	}
+	return s.restrictedCopy(v, seeAll, ownedByDeployment).Interface()
 }
 
-// restrictedCopy returns a deep copy of the value of a field, with its strings restricted. A slice passes its field
-// on to its elements, and a map uses its keys as names.
-func (s *scope) restrictedCopy(v reflect.Value, f answerField, rowOwner owner) reflect.Value {
+// restrictedCopy returns a deep copy of the value of a field with the tag see. Hidden text becomes a placeholder, and
+// any other hidden value becomes zero.
+func (s *scope) restrictedCopy(v reflect.Value, see string, rowOwner owner) reflect.Value {
 	out := reflect.New(v.Type()).Elem()
-	isAuditRecord := v.Type() == reflect.TypeFor[json.RawMessage]() && f.name == "record"
-	if v.IsZero() || isAuditRecord {
-		return out // a record for the audit is of use only if it is whole
+	isVisible := see == seeAll || (see == seeOwner && rowOwner == ownedByCaller)
+	if v.IsZero() || (!isVisible && !isText(v.Type())) {
+		return out
 	}
 
 	out.Set(v)
 	switch v.Kind() { //nolint:exhaustive // the others hold no text
 	case reflect.String:
-		out.SetString(s.restrictText(v.String(), f, rowOwner))
+		out.SetString(s.restrictText(v.String(), see, rowOwner))
 	case reflect.Interface:
-		out.Set(s.restrictedCopy(v.Elem(), f, rowOwner))
+		out.Set(s.restrictedCopy(v.Elem(), see, rowOwner))
 	case reflect.Pointer:
-		out.Set(s.restrictedCopy(v.Elem(), f, rowOwner).Addr())
+		out.Set(s.restrictedCopy(v.Elem(), see, rowOwner).Addr())
 	case reflect.Slice:
 		out.Set(reflect.MakeSlice(v.Type(), v.Len(), v.Len()))
 		for i := range v.Len() {
-			out.Index(i).Set(s.restrictedCopy(v.Index(i), f, rowOwner))
+			out.Index(i).Set(s.restrictedCopy(v.Index(i), see, rowOwner))
 		}
 	case reflect.Map:
 		out.Set(reflect.MakeMap(v.Type()))
 		for key, value := range v.Seq2() {
-			out.SetMapIndex(key, s.restrictedCopy(value, answerField{row: v.Type(), name: key.String()}, rowOwner))
+			out.SetMapIndex(key, s.restrictedCopy(value, see, rowOwner))
 		}
 	case reflect.Struct:
-		rowOwner = s.ownerOf(v, rowOwner)
-		s.restrictFields(out, rowOwner)
-		if rowOwner == ownedByDeployment {
-			s.rebuildMessages(out.Addr().Interface())
-		}
+		s.restrictRow(out, s.ownerOf(v, rowOwner))
 	}
-
 	return out
 }
 
-// restrictFields replaces the exported fields of a copied struct by restricted copies.
-func (s *scope) restrictFields(row reflect.Value, rowOwner owner) {
-	for i := range row.NumField() {
-		declared := row.Type().Field(i)
-		value := row.Field(i)
+// isText reports whether a type is a string, or a list of them.
+func isText(t reflect.Type) bool {
+	return t.Kind() == reflect.String || (t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.String)
+}
+
+// restrictRow replaces the exported fields of a copied struct by restricted copies.
+func (s *scope) restrictRow(row reflect.Value, rowOwner owner) {
+	for declared, value := range row.Fields() {
 		switch {
+		case declared.Anonymous && value.Kind() == reflect.Struct: // JSON shows its fields, even if it is unexported
+			s.restrictRow(value, s.ownerOf(value, rowOwner))
 		case value.CanSet():
-			value.Set(s.restrictedCopy(value, answerField{row: row.Type(), name: jsonName(declared)}, rowOwner))
-		case declared.Anonymous && value.Kind() == reflect.Struct: // JSON shows the fields of an unexported view
-			s.restrictFields(value, rowOwner)
+			value.Set(s.restrictedCopy(value, declared.Tag.Get("see"), rowOwner))
 		}
+	}
+	if rowOwner == ownedByDeployment && row.CanInterface() {
+		s.rebuildMessages(row.Addr().Interface())
 	}
 }
 
-func jsonName(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	return name
-}
-
-// ownerOf returns whose record a row describes. A row that names no owner has that of the row that contains it.
-// Everything within another project's row counts as that project's.
+// ownerOf returns whose record a row describes. Everything within another project's row counts as that project's.
 func (s *scope) ownerOf(row reflect.Value, parent owner) owner {
 	if parent == ownedByOtherProject {
 		return ownedByOtherProject
 	}
-	project, isOwned := s.projectOfRow(row)
+	isOwn, isOwned := s.ownsRow(row)
 	switch {
 	case !isOwned:
 		return parent
-	case s.sees(project):
+	case isOwn:
 		return ownedByCaller
 	}
 	return ownedByOtherProject
 }
 
-// projectOfRow returns an empty project for a record that is gone, which is then not the caller's.
-func (s *scope) projectOfRow(row reflect.Value) (project string, isOwned bool) {
-	// Collect the text fields that the answer shows. A row that names its project needs no lookup.
-	texts := map[string]string{}
-	for i := range row.NumField() {
-		declared := row.Type().Field(i)
-		value := row.Field(i)
-		isOmitted := value.IsZero() && strings.Contains(declared.Tag.Get("json"), ",omit")
-		if value.Kind() == reflect.String && !isOmitted {
-			texts[jsonName(declared)] = value.String()
+// ownsRow reports whether a row is the caller's, and whether it names an owner at all. Its project takes precedence
+// over its record. An empty project, or a record that the state does not know, is not the caller's.
+func (s *scope) ownsRow(row reflect.Value) (isOwn, isOwned bool) {
+	record := ""
+	for declared, value := range row.Fields() {
+		switch declared.Tag.Get("owner") {
+		case ownerIsProject:
+			isOmitted := value.IsZero() && strings.Contains(declared.Tag.Get("json"), ",omit")
+			if !isOmitted {
+				return s.sees(value.String()), true
+			}
+		case ownerOfRecord:
+			record = value.String()
+		case ownerOfEmbedded:
+			return s.ownsRow(value)
 		}
 	}
-	for _, name := range []string{"project_id", "project"} {
-		if project, ok := texts[name]; ok {
-			return project, true
-		}
+	if record == "" {
+		return false, false
 	}
-
-	// Otherwise find the volume or instance that the row is about. Some types have it under another name.
-	id := texts["volume_id"]
-	switch report := row.Interface().(type) {
-	case client.DiskReport:
-		return report.Project, true
-	case client.InstanceReport:
-		return report.Project, true
-	case client.FailedVolume, client.BlockedVolume, client.Stray, client.RecoveryException, client.Straggler:
-		id = texts["id"]
-	case client.Twin:
-		id = texts["server"]
-	case client.ReplicaCounts:
-		id = texts["first_broken"]
-	}
-
-	// A row without such a reference has an owner only if its own ID is that of a known record. A reference
-	// that is not the caller's counts as another project's, even if the state does not know it.
-	switch {
-	case id == "":
-		return s.projectOf(texts["id"])
-	case s.isOwn(id):
-		return s.project, true
-	}
-	return "", true
+	return s.isOwn(record), true
 }
 
-// restrictText returns the value of a field as the caller may see it.
-func (s *scope) restrictText(value string, f answerField, rowOwner owner) string {
+// restrictText returns the value of a field with the tag see, as the caller may see it.
+func (s *scope) restrictText(value, see string, rowOwner owner) string {
 	switch {
-	case rowOwner == ownedByOtherProject && f.name == "id":
+	case see == seeAll:
+		return value
+	case rowOwner == ownedByOtherProject && see == seeID:
 		return pseudonym(value)
 	case rowOwner == ownedByOtherProject:
-		// Only durations and constants remain. A tenant can choose a name that looks like a duration.
-		_, err := time.ParseDuration(value)
-		isDuration := err == nil && !strings.Contains(f.name, "name")
-		if isDuration || isImpersonal(f.name) {
-			return value
-		}
 		return otherProject
-	case strings.HasPrefix(f.name, "next") && !isMessage(value, f.name): // the marker of the next page must stay usable
+	case see == seeReference && s.isOwn(value):
 		return value
-	case namesARecord(f.name) && !s.isOwn(value):
+	case see == seeReference:
 		return unknownOwner
-	case rowOwner == ownedByDeployment && isMessage(value, f.name):
-		if s.isPublic(f) { //mutant:messages-of-other-projects
-			return s.censor(value)
-		}
+	}
+
+	isPublic := see == seeCensored || see == seeID //mutant:messages-of-other-projects
+	isOwnText := see == seeOwner && rowOwner == ownedByCaller
+	switch {
+	case !isPublic && !isOwnText:
 		return hiddenMessage
+	case rowOwner == ownedByDeployment:
+		return s.censor(value)
 	case s.mentionsOthers(value):
 		// Even the caller's own row may mention a record of another project, and a name may be next to that ID.
 		return otherProject
 	}
 	return value
-}
-
-// isImpersonal reports whether a field of a row has a constant, or names a part of the deployment.
-func isImpersonal(name string) bool {
-	switch name {
-	case "state", "status", "stage", "verdict", "outlook", "result", "change", "way", "kind", "code", "cause", "causes",
-		"cluster", "backend_id", "site", "volume_site", "primary_site_name", "open_at", "host", "new_host", "queued_on":
-		return true
-	}
-	return false
-}
-
-// namesARecord reports whether a field outside a row refers to a project, or to something that a project owns.
-func namesARecord(name string) bool {
-	switch name {
-	case "projects", "servers", "leave", "unknown_leave", "others", "set", "sets", "remaining", "changed_snapshots", "closed_snapshots":
-		return true
-	}
-	return false
 }

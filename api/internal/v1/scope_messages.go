@@ -1,10 +1,7 @@
 package v1
 
 import (
-	"reflect"
 	"slices"
-	"strings"
-	"unicode"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
@@ -13,88 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// This file decides which messages a caller with one project gets outside the rows of that project.
-// Nothing can find a tenant's name in free text, so every message is hidden, with two exceptions: the fields in
-// [publicMessages], and those that [scope.rebuildMessages] builds from codes. So a new field is hidden by default.
-
-// isMessage reports whether the value of a field may be free text, and not a constant, an ID or the name of a node.
-func isMessage(value, name string) bool {
-	switch name {
-	case "message", "error", "detail", "problem", "why", "warnings", "waits_for", "clean_up_error":
-		return true // the output of a hook can be a single word
-	}
-	return strings.ContainsFunc(value, unicode.IsSpace)
-}
-
-// isPublic reports whether every caller may read the message in a field.
-func (s *scope) isPublic(f answerField) bool {
-	if s.public == nil {
-		s.public = publicMessages()
-	}
-	return isImpersonal(f.name) || isOperatorInput(f.name) || slices.Contains(s.public[f.row], f.name)
-}
-
-// isOperatorInput reports whether a field has the name of an operator, or a text that an operator has typed.
-func isOperatorInput(name string) bool {
-	switch name {
-	case "by", "operator", "reason", "disabled_reason", "expect", "network", "property":
-		return true
-	}
-	return strings.HasSuffix(name, "_by")
-}
-
-// publicMessages lists, by the type of their row, the fields whose messages have no name that another project has
-// chosen. They may have IDs, which [scope.censor] removes. List no field that stores text about instances.
-func publicMessages() map[reflect.Type][]string {
-	return map[reflect.Type][]string{
-		// Nodes.
-		reflect.TypeFor[client.Status]():         {"not_ready", "not_started", "version", "unreplicated_default_type"},
-		reflect.TypeFor[client.Disk]():           {"dir"},
-		reflect.TypeFor[client.Peer]():           {"error", "no_vote", "version"},
-		reflect.TypeFor[client.Upkeep]():         {"lost_entries"},
-		reflect.TypeFor[client.Backups]():        {"directory", "error"},
-		reflect.TypeFor[client.Policies]():       {"error"},
-		reflect.TypeFor[client.Access]():         {"account_error", "keystone_error"},
-		reflect.TypeFor[client.Catalog]():        {"error"},
-		reflect.TypeFor[client.VolumeEndpoint](): {"error"},
-		reflect.TypeFor[client.Guard]():          {"problem"},
-		reflect.TypeFor[client.NodeFormat]():     {"problem", "version"},
-
-		// Clusters and their sites.
-		reflect.TypeFor[client.Cluster]():          {"error", "shown", "missing_steps"},
-		reflect.TypeFor[client.ClusterMember]():    {"error"},
-		reflect.TypeFor[client.Report]():           {"error"},
-		reflect.TypeFor[client.StorageSite]():      {"identity"},
-		reflect.TypeFor[client.OldSite]():          {"message", "note"},
-		reflect.TypeFor[client.Aside]():            {"where", "message"},
-		reflect.TypeFor[client.Replication]():      {"error"},
-		reflect.TypeFor[client.GroupReplication](): {"error"},
-		reflect.TypeFor[client.SetupFault]():       {"message", "remedy"},
-		reflect.TypeFor[client.Outlook]():          {"message", "error", "location"},
-		reflect.TypeFor[client.Readiness]():        {"message"},
-		reflect.TypeFor[client.Prospect]():         {"why_not"},
-		reflect.TypeFor[client.Loss]():             {"message"},
-		reflect.TypeFor[client.Breach]():           {"message"},
-		reflect.TypeFor[client.PointStatus]():      {"no_points"},
-		reflect.TypeFor[client.PointGap]():         {"message"},
-		reflect.TypeFor[client.DiskPlan]():         {"problem"},
-
-		// Failovers and auto-failover policies.
-		reflect.TypeFor[client.Attempt]():        {"error"},
-		reflect.TypeFor[client.FailoverMember](): {"error"},
-		reflect.TypeFor[client.MemberReport]():   {"error"},
-		reflect.TypeFor[client.Check]():          {"value", "threshold"},
-		reflect.TypeFor[client.AutoPolicy]():     {"command"},
-		reflect.TypeFor[client.AutoVerdict]():    {"why"},
-		reflect.TypeFor[client.AutoCheck]():      {"message"},
-
-		// The protection reports, which are built for the caller.
-		reflect.TypeFor[client.Protection]():  {"warnings"},
-		reflect.TypeFor[client.Cause]():       {"message"},
-		reflect.TypeFor[client.SharedCause](): {"example", "remedy"},
-		reflect.TypeFor[client.UnreadPart]():  {"why"},
-	}
-}
+// Nothing can find a tenant's name in free text, so the messages that may have one are only for operators. This file
+// gives a caller with one project sentences in their place, which it builds from codes.
 
 // rebuildMessages replaces the hidden messages of a restricted row by sentences that are built from codes.
 func (s *scope) rebuildMessages(row any) {

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -78,6 +79,7 @@ func (s *source) addRecord(schemas object, decl *declaration) string {
 		if f.has("schema", "-") {
 			continue
 		}
+		s.checkVisibility(f)
 		schema, item := s.answerValue(schemas, f, f.typ)
 		f.addKeywords("schema", schema, item)
 		s.describeField(schema, f, fields)
@@ -89,6 +91,17 @@ func (s *source) addRecord(schemas object, decl *declaration) string {
 		record[key] = schema
 	}
 	return name
+}
+
+// checkVisibility requires that a field of an answer says who may see it.
+func (s *source) checkVisibility(f field) {
+	audiences := []string{"all", "censored", "id", "reference", "owner", "operator"}
+	if !slices.Contains(audiences, f.tag.Get("see")) {
+		s.complain(f, "must say who may see it: give it the tag see, with one of "+strings.Join(audiences, ", "))
+	}
+	if owner, isSet := f.tag.Lookup("owner"); isSet && owner != "project" && owner != "record" {
+		s.complain(f, "has the owner "+owner+": use project or record")
+	}
 }
 
 // answerValue returns the schema for a field's type or for a part of that type, and the schema of its innermost items.

@@ -8,6 +8,7 @@
 //	//openapi:request NAME [nullable]  the type is a request body; with nullable, its optional fields take null
 //	//openapi:enum NAME [VALUE...]     the constants of a block, and further quoted values, are an enumeration
 //
+// Each field of an answer needs the tag see, which api/DESIGN.md explains.
 // The tag enum lists the values of a field that has no constants. The tag schema has options for answers, and the
 // tag request has those for requests. An option for text or numbers applies to the items of a list.
 //

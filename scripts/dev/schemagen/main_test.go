@@ -9,6 +9,7 @@ import (
 
 const repository = "../../.."
 
+// It also fails for a field of an answer that does not say who may see it.
 func TestTheGeneratedSchemasAreCurrent(t *testing.T) {
 	t.Parallel()
 	files, err := generate(repository)
@@ -59,17 +60,17 @@ func TestCommentsAndTagsBecomeSchemas(t *testing.T) {
 //
 //openapi:request thing_set nullable
 type Thing struct {
-	Parts []SmallPart 'json:"parts" request:"-"' // the first 50
-	Color string      'json:"color,omitempty" schema:"color"'
-	Name  string      'json:"name" request:"required,minLength=1"'
+	Parts []SmallPart 'json:"parts" see:"all" request:"-"' // the first 50
+	Color string      'json:"color,omitempty" see:"all" schema:"color"'
+	Name  string      'json:"name" see:"all" request:"required,minLength=1"'
 
 	// EndedAt is zero unless Color is [ColorRed].
-	EndedAt time.Time 'json:"ended_at,omitzero" schema:"nullable" request:"-"'
+	EndedAt time.Time 'json:"ended_at,omitzero" see:"all" schema:"nullable" request:"-"'
 }
 
 // SmallPart belongs to a [Thing].
 type SmallPart struct {
-	Size int 'json:"size"'
+	Size int 'json:"size" see:"all"'
 }
 
 // Colors of a thing.
@@ -106,8 +107,20 @@ const ColorRed = "red" // like a brick
 
 func TestAFieldWithoutASchemaIsRefused(t *testing.T) {
 	t.Parallel()
-	_, err := generateFrom(t, `type Thing struct { Extra any 'json:"extra"' }`)
+	_, err := generateFrom(t, `type Thing struct { Extra any 'json:"extra" see:"all"' }`)
 	if err == nil || !strings.Contains(err.Error(), "client.Thing.Extra has the type any") {
 		t.Errorf("got %v, want the field and its type", err)
+	}
+}
+
+func TestEachFieldOfAnAnswerMustSayWhoMaySeeIt(t *testing.T) {
+	t.Parallel()
+	for _, tags := range []string{``, `see:"everyone"`, `see:"owner" owner:"tenant"`} {
+		_, err := generateFrom(t, `
+type Thing struct { Parts []Part 'json:"parts" see:"all"' }
+type Part struct { Word string 'json:"word" `+tags+`' }`)
+		if err == nil || !strings.HasPrefix(err.Error(), "client.Part.Word ") {
+			t.Errorf("with the tags %q: got %v, want an error about the field", tags, err)
+		}
 	}
 }

@@ -49,7 +49,7 @@
 - name: messages-of-other-projects
   guarantee: trust
   rule: a caller who sees one project gets no free text that may name another
-  new: 'if true {'
+  new: 'isPublic := true'
   tests: [./api NoMessageOf]
 
 - name: last-copy-discarded
