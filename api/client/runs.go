@@ -37,7 +37,7 @@ type Run struct {
 	Servers     []RunServer    `json:"servers,omitempty" see:"all"`      // the highest priority first; lists and events leave them out
 
 	Progress *RunProgress `json:"progress,omitempty" see:"all"`    // nil until it has listed a server
-	Causes   []RunCause   `json:"causes,omitempty" see:"operator"` // of its servers: the most urgent 20; only for a caller who may see all projects
+	Causes   []RunCause   `json:"causes,omitempty" see:"operator"` // of its servers: the most urgent 20; only for a caller that sees all projects
 
 	Drill *Drill `json:"drill,omitempty" see:"all"` // exactly with KindDrill
 

@@ -1610,7 +1610,7 @@ components:
       record:
         asked: {"is":"run_options"}
         cancelled_by: {"is":"text"}
-        causes?: {"description":"Of its servers: the most urgent 20; only for a caller who may see all projects.","items":{"is":"run_cause"},"type":"array"}
+        causes?: {"description":"Of its servers: the most urgent 20; only for a caller that sees all projects.","items":{"is":"run_cause"},"type":"array"}
         cluster: {"description":"Or the host of a standalone service.","is":"text"}
         drill?: {"description":"Exactly with `drill`.","is":"drill"}
         error: {"description":"Why it has stopped or failed.","is":"text"}

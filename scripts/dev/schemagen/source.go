@@ -76,7 +76,7 @@ func readSource(dir string) (*source, error) {
 }
 
 func (s *source) addBlock(block *ast.GenDecl) {
-	// Several blocks may add to one enumeration. The constants of an ordinary block go into one that nobody reads.
+	// Several blocks may add to one enumeration. The constants of an ordinary block go into one that is not kept.
 	values := &enum{}
 	words := directive(block.Doc, "enum")
 	if len(words) > 0 {
