@@ -13,12 +13,6 @@ func (s *State) strandsVolumes(cl *Cluster, mode Mode, target string) bool {
 	return mode == Planned && leavesSecondary && s.has(protectsByDefault)
 }
 
-// optsOut reports whether the volumes of a type may stay behind.
-func (s *State) optsOut(volumeType string) bool {
-	t, _ := s.VolumeType(volumeType)
-	return t.OptsOut()
-}
-
 // checkStranded rejects a planned move that would leave such a volume behind, unless its type opts out of protection.
 func (c RequestFailover) checkStranded(s *State, cl *Cluster) error {
 	if c.Group != "" || !s.strandsVolumes(cl, c.Mode, c.targetSite(s)) {

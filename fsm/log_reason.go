@@ -320,6 +320,7 @@ const (
 	RecordsTooMany      Reason = "records_too_many"
 
 	// Guards of volumes.
+	VolumeHasCondition       Reason = "volume_has_condition"
 	VolumeInMaintenance      Reason = "volume_in_maintenance"
 	VolumeReadOnly           Reason = "volume_read_only"
 	AttachmentReadOnly       Reason = "attachment_read_only"

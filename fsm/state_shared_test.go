@@ -78,6 +78,9 @@ func callReader(call reflect.Value, given ...string) {
 		}
 		args = append(args, arg)
 	}
+	if call.Type().IsVariadic() {
+		args = args[:len(args)-1]
+	}
 	for _, result := range call.Call(args) {
 		switch {
 		case result.Kind() != reflect.Func:

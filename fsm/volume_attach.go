@@ -40,13 +40,12 @@ func (c MoveAttaching) apply(s *State, m Meta) error {
 	return s.editVolumeWith(c.VolumeID, m, func(v, seen *Volume) error {
 		status := c.effectiveStatus(s, v, seen)
 		reserving := c.Step == StepReserve
+		if err := s.refuseAttachment(v); err != nil && reserving {
+			return err
+		}
 
 		switch {
 		case c.Step == StepBeginDetaching && s.swapping(v.ID): // it stays in use, so that its server can be evacuated
-		case reserving && s.checkAttachable(v) != nil:
-			return s.checkAttachable(v)
-		case reserving && s.RefuseUnconfirmed(v.ID) != nil:
-			return s.RefuseUnconfirmed(v.ID)
 		case status == from:
 			v.Status = to
 			s.noteWriteAccess(v.ID)
@@ -134,10 +133,11 @@ func (c CreateAttachment) apply(s *State, m Meta) error {
 
 // reservation returns the status of a volume with a new attachment, or why it takes none.
 func (s *State) reservation(a *Attachment, v, seen *Volume) (VolumeStatus, error) {
-	if err := s.checkAttachable(v); err != nil {
-		return "", err
+	var except []Condition
+	if s.migrates(a, v) { // a recorded server may still move
+		except = []Condition{ConditionUnconfirmedOwner, ConditionUnconfirmedUse}
 	}
-	if err := s.RefuseUnconfirmed(v.ID); err != nil && !s.migrates(a, v) { // a recorded server may still move
+	if err := s.refuseAttachment(v, except...); err != nil {
 		return "", err
 	}
 
@@ -227,10 +227,9 @@ func (c UpdateAttachment) apply(s *State, m Meta) error {
 		if v.busy() {
 			return busyRefusal(v.Status)
 		}
-		if _, lost := s.derive(v); lost { //mutant:lost-volumes-connected
-			return refuseField(ErrConflict, VolumeLost, "volume_id", v.ID)
-		}
-		if err := s.RefuseBlocked(v.ID); err != nil { //mutant:blocked-volume-connected
+
+		// The guard has checked for maintenance, and an incomplete volume gets Cinder's words below.
+		if err := s.refuseUse(v.ID, UseConnect, ConditionMaintenance, ConditionIncomplete); err != nil { //mutant:blocked-volume-connected
 			return err
 		}
 		if c.forbiddenBy(v) {

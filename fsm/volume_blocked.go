@@ -39,7 +39,7 @@ func (s *State) blockReason(volume string) *Refusal {
 	if v.Blocked == 0 {
 		return nil
 	}
-	return refuseField(ErrConflict, VolumeBlocked, "volume_id", v.ID, v.Site, v.Blocked.list())
+	return blockRefusal(&judged{Volume: &v})
 }
 
 // RefuseBlockedInput returns an error if an operation would copy the data of a blocked volume elsewhere. Such an
@@ -186,7 +186,7 @@ func (c AcceptVolume) check(s *State, v *Volume, d *Divergence) error {
 	case s.workedOn(v.ID):
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", v.ID)
 	}
-	return cmp.Or(s.refuseMigrating(v), s.refuseHeld("volume_id", append(s.VolumeSnapshots(v.ID), v.ID)...))
+	return cmp.Or(s.refuseUse(v.ID, UseAdminister), s.refuseHeld("volume_id", append(s.VolumeSnapshots(v.ID), v.ID)...))
 }
 
 // returnVolume undoes the transfers of a volume that no later owner has written to. The caller stores the volume.

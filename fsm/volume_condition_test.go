@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,6 +67,11 @@ func conditionCases() []conditionCase {
 		}},
 		{"maintenance", func(l *log) { l.do(fsm.ResetVolume{ID: "v", Status: fsm.StatusMaintenance}) }},
 		{"migrating", func(l *log) { l.do(migrationTo(otherHost)) }},
+		{"stranded", func(l *log) {
+			l.done(fsm.DeleteVolume{ID: "v"})
+			l.failsOver("f1", "site-b")
+			l.done(fsm.SetClusterDisabled{Cluster: dev}, fsm.CreateVolume{Volume: fsm.Volume{ID: "v", ProjectID: "old", Size: 1, Host: n1}})
+		}},
 		{"being_copied", func(l *log) {
 			l.do(fsm.CreateVolume{Volume: fsm.Volume{ID: "reader", ProjectID: "old", Size: 1, Host: n1, Cluster: dev, SourceVolumeID: "v"}})
 		}},
@@ -86,6 +92,7 @@ func everyAbility(can fsm.Abilities) fsm.Abilities {
 // requestCase is a request about the volume v, and what must exist before its condition arises.
 type requestCase struct {
 	name    string
+	use     fsm.Use
 	request fsm.Command
 	needs   []fsm.Command
 }
@@ -94,29 +101,29 @@ func requestCases() []requestCase {
 	snapshot := []fsm.Command{fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s", VolumeID: "v", ProjectID: "old"}}}
 	reserved := []fsm.Command{attachmentAt("a", "v", "vm")}
 	return []requestCase{
-		{"reserve", fsm.MoveAttaching{VolumeID: "v", Step: fsm.StepReserve}, nil},
-		{"attach", attachmentAt("a", "v", "vm"), nil},
-		{"connect", fsm.UpdateAttachment{ID: "a", HostName: "compute1", Mode: "rw"}, reserved},
-		{"detach", fsm.DeleteAttachments{VolumeID: "v", ID: "a"}, reserved},
-		{"snapshot", fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "new", VolumeID: "v"}, Force: true}, nil},
-		{"clone", fsm.CreateVolume{Volume: fsm.Volume{ID: "new", Size: 1, Host: n1, Cluster: dev, SourceVolumeID: "v"}}, nil},
-		{"copy a snapshot", fsm.CreateVolume{Volume: fsm.Volume{ID: "new", Size: 1, Host: n1, Cluster: dev, SnapshotID: "s"}}, snapshot},
-		{"back up", backUp("new", "v"), nil},
-		{"upload", fsm.UploadVolume{ID: "v", Image: fsm.Image{ID: "image"}}, nil},
-		{"extend", fsm.ExtendVolume{ID: "v", Size: 2}, nil},
-		{"retype", fsm.RetypeVolume{ID: "v", Type: "mirrored"}, nil},
-		{"migrate", fsm.MigrateVolume{ID: "v", CopyID: "second", Type: "mirrored", Host: otherHost}, nil},
-		{"reimage", reimage("v", "other"), nil},
-		{"revert", fsm.RevertVolume{ID: "v", SnapshotID: "s"}, snapshot},
-		{"restore a backup", fsm.RestoreVolume{ID: "v", BackupID: "b"}, []fsm.Command{backUp("b", "v")}},
-		{"offer", fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "second", VolumeID: "v", KeyHash: "h"}}, nil},
-		{"join a group", fsm.EditGroup{ID: "g1", Add: []string{"v"}}, nil},
-		{"rename", fsm.EditVolume{ID: "v", Edit: fsm.Edit{Name: new("other")}}, nil},
-		{"reset the status", fsm.ResetVolume{ID: "v", Status: fsm.StatusAvailable}, nil},
-		{"delete a snapshot", fsm.DeleteSnapshot{ID: "s"}, snapshot},
-		{"unmanage", fsm.UnmanageVolume{ID: "v"}, nil},
-		{"delete", fsm.DeleteVolume{ID: "v"}, nil},
-		{"delete by force", fsm.DeleteVolume{ID: "v", Force: true}, nil},
+		{"reserve", fsm.UseAttach, fsm.MoveAttaching{VolumeID: "v", Step: fsm.StepReserve}, nil},
+		{"attach", fsm.UseAttach, attachmentAt("a", "v", "vm"), nil},
+		{"connect", fsm.UseConnect, fsm.UpdateAttachment{ID: "a", HostName: "compute1", Mode: "rw"}, reserved},
+		{"detach", 0, fsm.DeleteAttachments{VolumeID: "v", ID: "a"}, reserved},
+		{"snapshot", fsm.UseCopy, fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "new", VolumeID: "v"}, Force: true}, nil},
+		{"clone", fsm.UseCopy, fsm.CreateVolume{Volume: fsm.Volume{ID: "new", Size: 1, Host: n1, Cluster: dev, SourceVolumeID: "v"}}, nil},
+		{"copy a snapshot", fsm.UseCopySnapshots, fsm.CreateVolume{Volume: fsm.Volume{ID: "new", Size: 1, Host: n1, Cluster: dev, SnapshotID: "s"}}, snapshot},
+		{"back up", fsm.UseCopy, backUp("new", "v"), nil},
+		{"upload", fsm.UseUpload, fsm.UploadVolume{ID: "v", Image: fsm.Image{ID: "image"}}, nil},
+		{"extend", fsm.UseChange, fsm.ExtendVolume{ID: "v", Size: 2}, nil},
+		{"retype", fsm.UseChange, fsm.RetypeVolume{ID: "v", Type: "mirrored"}, nil},
+		{"migrate", fsm.UseChange, fsm.MigrateVolume{ID: "v", CopyID: "second", Type: "mirrored", Host: otherHost}, nil},
+		{"reimage", fsm.UseOverwrite, reimage("v", "other"), nil},
+		{"revert", fsm.UseOverwrite, fsm.RevertVolume{ID: "v", SnapshotID: "s"}, snapshot},
+		{"restore a backup", fsm.UseOverwrite, fsm.RestoreVolume{ID: "v", BackupID: "b"}, []fsm.Command{backUp("b", "v")}},
+		{"offer", fsm.UseTransfer, fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "second", VolumeID: "v", ProjectID: "old", KeyHash: "h"}}, nil},
+		{"join a group", fsm.UseAdminister, fsm.EditGroup{ID: "g1", Add: []string{"v"}}, nil},
+		{"rename", fsm.UseEdit, fsm.EditVolume{ID: "v", Edit: fsm.Edit{Name: new("other")}}, nil},
+		{"reset the status", fsm.UseSetStatus, fsm.ResetVolume{ID: "v", Status: fsm.StatusAvailable}, nil},
+		{"delete a snapshot", fsm.UseDeleteSnapshots, fsm.DeleteSnapshot{ID: "s"}, snapshot},
+		{"unmanage", fsm.UseUnmanage, fsm.UnmanageVolume{ID: "v"}, nil},
+		{"delete", fsm.UseDelete, fsm.DeleteVolume{ID: "v"}, nil},
+		{"delete by force", fsm.UseDelete, fsm.DeleteVolume{ID: "v", Force: true}, nil},
 	}
 }
 
@@ -146,6 +153,47 @@ func logFor(t *testing.T, condition conditionCase, request requestCase) (l *log)
 	condition.cause(l)
 	l.tb = t
 	return l
+}
+
+// decidedCells has the requests whose outcome differs from what their condition is said to forbid, with the reason.
+func decidedCells() map[string]string {
+	return map[string]string{
+		"unsurveyed/offer":            "only the API refuses a transfer, when it is accepted",
+		"being_copied/offer":          "only the acceptance waits for the copy",
+		"maintenance/delete by force": "force overrides the status, as in Cinder",
+		"incomplete/revert":           "Cinder reverts only an available volume",
+		"incomplete/restore a backup": "Cinder restores only into an available volume",
+		"untransferred/offer":         "the request names the former owner",
+	}
+}
+
+func TestAConditionForbidsWhatItSays(t *testing.T) {
+	t.Parallel()
+	for _, condition := range conditionCases() {
+		for _, request := range requestCases() {
+			l := logFor(t, condition, request)
+			if l == nil {
+				continue
+			}
+			cell := condition.name + "/" + request.name
+
+			var forbidden fsm.Use
+			names := []string{"none"}
+			for found := range l.s.Conditions(new(l.vol("v")), false) {
+				forbidden |= found.Forbids
+				names = append(names, string(found.Condition))
+			}
+			if !slices.Contains(names, condition.name) || (condition.name == "none" && len(names) > 1) {
+				t.Errorf("%s: the volume has the conditions %v", cell, names[1:])
+			}
+
+			isRefused := l.try(request.request) != nil
+			isAsSaid := isRefused == (forbidden&request.use != 0)
+			if _, isDecided := decidedCells()[cell]; isAsSaid == isDecided {
+				t.Errorf("%s: refused: %t, listed in decidedCells: %t; the conditions forbid %v", cell, isRefused, isDecided, forbidden.Names())
+			}
+		}
+	}
 }
 
 func TestEachRequestMeetsEachConditionAsRecorded(t *testing.T) {

@@ -97,29 +97,5 @@ func (s *State) endSurveyedDoubts(cl *Cluster, unreached []string) {
 	}
 }
 
-// RefuseUnconfirmed returns an error while the owner or the use of a volume is in doubt.
-func (s *State) RefuseUnconfirmed(volume string) error {
-	if _, inDoubt := s.doubts.Get(volume); inDoubt {
-		return refuseField(ErrConflict, VolumeUnconfirmed, "volume_id", volume)
-	}
-	return nil
-}
-
-// RefuseUnconfirmedOwner returns an error while another project may own a volume.
-func (s *State) RefuseUnconfirmedOwner(volume string) error {
-	if d, _ := s.Doubt(volume); d.Owner {
-		return s.RefuseUnconfirmed(volume)
-	}
-	return nil
-}
-
-// refuseUnconfirmedOperation rejects an operation on an unconfirmed volume. A backup only needs the right owner.
-func (s *State) refuseUnconfirmedOperation(volume string, op *Operation) error {
-	if op.BacksUp() {
-		return s.RefuseUnconfirmedOwner(volume)
-	}
-	return s.RefuseUnconfirmed(volume)
-}
-
 // belongsToUser reports whether a user has created the volume. It may be retained.
 func (v *Volume) belongsToUser() bool { return v.Role == "" || v.Retained() }

@@ -145,7 +145,7 @@ func TestTheTargetConfirmsTheOwnersThatALostSiteCouldNot(t *testing.T) {
 	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Owners: true}})
 	l.losesItsQuorum()
 	l.survey(fsm.ReportFound{Unreached: []string{fsm.DefaultBackendID}})
-	equal(t, "a backup before the failover", fsm.CodeOf(l.s.RefuseUnconfirmedOwner("v")), fsm.ErrConflict)
+	equal(t, "a backup before the failover", fsm.CodeOf(l.s.Refuse("v", fsm.UseCopy)), fsm.ErrConflict)
 
 	l.failsOver("f", "site-b")
 	l.survey(fsm.ReportFound{Unreached: []string{fsm.DefaultBackendID}})

@@ -152,7 +152,7 @@ func (c ResetVolume) check(s *State, v *Volume) error {
 	if v.busy() {
 		return busyRefusal(v.Status)
 	}
-	if err := s.RefuseBlocked(v.ID); err != nil && c.Status != "" {
+	if err := s.refuseUse(v.ID, UseSetStatus); err != nil && c.Status != "" {
 		return err
 	}
 	if c.Status == StatusInUse && !s.attached(v.ID) && s.has(checksInUse) {

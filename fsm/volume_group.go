@@ -305,11 +305,12 @@ func (c EditGroup) checkMoves(s *State, g *Group) error {
 
 	for _, id := range slices.Concat(c.Add, c.Remove) {
 		v, ok := s.stored(id)
+		heldBack := s.refuseUse(id, UseAdminister)
 		switch adds := slices.Contains(c.Add, id); {
 		case !ok:
 			return noVolume(id)
-		case s.refuseMigrating(&v) != nil:
-			return s.refuseMigrating(&v)
+		case heldBack != nil:
+			return heldBack
 		case adds && v.GroupID != "":
 			return refuseField(ErrConflict, VolumeInAnotherGroup, "add_volumes", id, v.GroupID)
 		case adds && v.ClusterName() != g.Cluster:

@@ -75,7 +75,7 @@ func (c DeleteGroup) check(s *State, g *Group, volumes []string) error {
 
 	for _, id := range volumes {
 		v, _ := s.Volume(id)
-		if err := cmp.Or(s.refuseLost(&v), s.RefuseUnconfirmed(id)); err != nil { //mutant:lost-group-deleted
+		if err := cmp.Or(s.refuseLost(&v), s.refuseUse(id, UseDelete, ConditionRetained, ConditionBeingCopied)); err != nil { //mutant:lost-group-deleted
 			return err
 		}
 		switch {

@@ -50,27 +50,19 @@ func (c DeleteGroup) guard(s *State) error {
 		if v, _ := s.stored(id); v.ProjectID != g.ProjectID && !c.Others { //mutant:group-deletes-another-project
 			return groupRefusal(g, VolumeOfAnotherProject, id)
 		}
-		if err := s.RefuseMaintenance(id); err != nil { //mutant:group-deletes-in-maintenance
+		if err := s.refuseFor(id, ConditionMaintenance); err != nil { //mutant:group-deletes-in-maintenance
 			return err
 		}
 	}
 	return nil
 }
 
-// RefuseMaintenance returns an error if an administrator has taken a volume out of use.
-func (s *State) RefuseMaintenance(volume string) error {
-	if v, _ := s.stored(volume); v.Status != StatusMaintenance {
-		return nil
-	}
-	return refuseField(ErrConflict, VolumeInMaintenance, "volume_id", volume)
-}
-
-func (c EditVolume) guard(s *State) error        { return s.RefuseMaintenance(c.ID) }
-func (c EditImageMetadata) guard(s *State) error { return s.RefuseMaintenance(c.ID) }
+func (c EditVolume) guard(s *State) error        { return s.refuseUse(c.ID, UseEdit) }
+func (c EditImageMetadata) guard(s *State) error { return s.refuseUse(c.ID, UseEdit) }
 
 func (c ResetVolume) guard(s *State) error {
 	if v, _ := s.stored(c.ID); v.Role != "" || !c.endsMigration() {
-		return s.refuseMigrating(&v)
+		return s.refuseUse(c.ID, UseAdminister)
 	}
 	return nil
 }
@@ -103,7 +95,7 @@ func (c UpdateAttachment) guard(s *State) error {
 	if !c.Complete && a.Mode == ModeReadOnly && c.Mode != ModeReadOnly { //mutant:read-only-becomes-writable
 		return refuseField(ErrConflict, AttachmentReadOnly, "mode", c.Mode, a.ID)
 	}
-	return s.RefuseMaintenance(a.VolumeID) //mutant:connected-in-maintenance
+	return s.refuseFor(a.VolumeID, ConditionMaintenance) //mutant:connected-in-maintenance
 }
 
 func (c CreateVolume) guard(s *State) error { return s.checkSize(c.Volume.VolumeType, c.Volume.Size) }

@@ -94,7 +94,7 @@ func (c UploadVolume) Check(s *State) error {
 		return statusRefusal(v.Status, StatusAvailable)
 	}
 	cl, _ := s.Cluster(v.ClusterName())
-	return cmp.Or(s.Supports(c), v.refuseUnadopted(), s.refuseMigrating(&v), s.serves(&cl))
+	return cmp.Or(s.Supports(c), v.refuseUnadopted(), s.refuseUse(v.ID, UseAdminister), s.serves(&cl))
 }
 
 func (c UploadVolume) apply(s *State, m Meta) error {

@@ -99,14 +99,3 @@ func (s *State) dropMigration(volume string) {
 		s.count(typeKey(mg.ProjectID, mg.Type), mg.Reserved.negative())
 	}
 }
-
-// refuseMigrating rejects work on a volume that is about to leave its storage, or that is internal.
-func (s *State) refuseMigrating(v *Volume) error {
-	if v.Retained() || v.Disk != nil {
-		return noVolume(v.ID)
-	}
-	if mg, ok := s.migrations.Get(v.ID); (ok && !mg.Switched) || v.Role != "" { //mutant:volume-changed-while-it-migrates
-		return refuseField(ErrConflict, VolumeMigrating, "volume_id", v.ID)
-	}
-	return nil
-}

@@ -92,8 +92,7 @@ func (s *State) CheckMigration(v *Volume, volumeType string) error {
 
 	return cmp.Or(
 		v.refuseUnadopted(),
-		s.RefuseUnconfirmed(v.ID),
-		s.refuseHeld("volume_id", v.ID),
+		s.refuseUse(v.ID, UseChange),
 		s.serves(&cl),
 		s.CheckClusterCanMigrate(cl.Name),
 		s.checkSwap(v, &t),

@@ -59,22 +59,26 @@ func (s *State) recordCopyConnected(v *Volume) {
 	}
 }
 
-// checkAttachable rejects a new attachment to either side of a migration, with two exceptions.
-func (s *State) checkAttachable(v *Volume) error {
+// refuseAttachment returns why a volume takes no new attachment, whatever its status.
+func (s *State) refuseAttachment(v *Volume, except ...Condition) error {
+	if s.attachesDuringMigration(v) {
+		return s.refuseUse(v.ID, UseAttach, append(except, ConditionMigrating, ConditionRetained)...)
+	}
+	return cmp.Or(s.refuseUse(v.ID, UseAdminister), s.refuseUse(v.ID, UseAttach, except...))
+}
+
+// attachesDuringMigration reports whether a volume is a side of a migration that Nova may attach now.
+func (s *State) attachesDuringMigration(v *Volume) bool {
 	// Nova may attach the copy, once.
 	if mg, ok := s.migrationTo(v); ok && mg.awaitsNova() && !mg.Connected && !s.attached(v.ID) {
-		return nil
+		return true
 	}
 
 	// An instance must be able to leave a dead host, so Nova may attach the source again until the
 	// instance has moved to the copy. That ends the migration, see serverProblem.
-	if mg, ok := s.Migration(v.ID); ok && mg.Server != "" {
-		dest, _ := s.stored(mg.CopyID)
-		if !mg.serverMovedTo(&dest) {
-			return nil
-		}
-	}
-	return s.refuseMigrating(v)
+	mg, migrates := s.Migration(v.ID)
+	dest, _ := s.stored(mg.CopyID)
+	return migrates && mg.Server != "" && !mg.serverMovedTo(&dest)
 }
 
 // awaitsNova reports whether Nova has been asked to copy the volume, and the request still stands.

@@ -213,16 +213,17 @@ func (s *State) admitOperation(v *Volume, op *Operation) error {
 	if err := s.serves(cl); err != nil {
 		return err
 	}
-	if err := s.RefuseBlocked(v.ID); err != nil && op.Kind != OpDeleteVolume { //mutant:operation-on-a-blocked-volume
-		return err
-	}
-	if err := s.refuseLosingPoints(v.ID); err != nil && op.deletesPoints() {
-		return err
+	if op.deletesPoints() {
+		if err := cmp.Or(s.RefuseBlocked(v.ID), s.refuseLosingPoints(v.ID)); err != nil {
+			return err
+		}
 	}
 
 	op.VolumeID = v.ID
 	op.Cluster = cl.Name
-	return cmp.Or(s.refuseUnconfirmedOperation(v.ID, op), s.refuseMigrating(v), s.refuseBesideReaders(v.ID, op))
+
+	// Whether an operation disturbs a copy depends on the kinds of both.
+	return cmp.Or(s.refuseUse(v.ID, op.use(), ConditionBeingCopied), s.refuseBesideReaders(v.ID, op)) //mutant:operation-on-a-blocked-volume
 }
 
 // deletesPoints reports whether an operation may delete the recovery points of a volume that stays.

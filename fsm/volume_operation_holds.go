@@ -74,7 +74,7 @@ func (s *State) refuseBesideReaders(volume string, op *Operation) error {
 
 // heldRefusal says that an operation needs a record. It names a scheduled backup, because the volume's owner
 // has not requested that, and the volume's status does not show it.
-func (s *State) heldRefusal(field, id string) error {
+func (s *State) heldRefusal(field, id string) *Refusal {
 	for op := range tree.Values(s.readers) {
 		if !op.BacksUp() || op.VolumeID != id {
 			continue

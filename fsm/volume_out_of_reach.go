@@ -66,7 +66,7 @@ func (c ForgetVolume) apply(s *State, _ Meta) error {
 
 	site, lost := s.lostAt(v)
 	snapshots, busy := s.snapshotsIn(v.ID)
-	isMigrating := v.Role != RoleRemains && !v.Retained() && s.refuseMigrating(v) != nil
+	isMigrating := v.Role != RoleRemains && !v.Retained() && s.refuseUse(v.ID, UseAdminister) != nil
 	switch {
 	case !lost:
 		return refuseField(ErrConflict, VolumeWithinReach, "volume_id", v.ID)

@@ -121,13 +121,3 @@ func (s *State) giveSnapshot(id string, to owner, m Meta) {
 	s.chargeSnapshot(&sn, u)
 	s.putSnapshot(&sn, m)
 }
-
-// RefuseUnsurveyed returns an error while the storage may know a later owner of a volume. Operations
-// wait for the survey by themselves, but a transfer and a local path need no driver.
-func (s *State) RefuseUnsurveyed(volume string) error {
-	cluster, _ := s.clusterOfVolume(volume)
-	if cl, _ := s.Cluster(cluster); cl.Survey.AskedIn != 0 { //mutant:served-before-the-survey
-		return refuseField(ErrBehind, VolumeNotSurveyed, "volume_id", volume)
-	}
-	return nil
-}

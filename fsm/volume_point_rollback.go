@@ -162,16 +162,18 @@ func (s *State) refuseReturn(p *Point, volume, set string) error {
 	case v.busy() || s.workedOn(volume):
 		return refuseField(ErrConflict, VolumeBusy, "volume_id", volume)
 	}
-	return cmp.Or(s.RefuseUnconfirmed(volume), s.refuseMigratingTenantData(&v), s.refuseHeld("volume_id", volume))
+
+	// If the volume is blocked, then only by an earlier rollback, which this one replaces.
+	return s.refusePointUse(volume, UseOverwrite, ConditionRollingBack, ConditionBlocked)
 }
 
-// refuseMigratingTenantData is like [State.refuseMigrating], but accepts a disk of Nova and a retained volume, which
-// never migrate.
-func (s *State) refuseMigratingTenantData(v *Volume) error {
-	if v.Disk != nil || (v.Retained() && s.has(protectsPoints)) {
-		return nil
+// refusePointUse is like [State.refuseUse], but accepts a disk of Nova and a retained volume, which have points too.
+func (s *State) refusePointUse(volume string, use Use, except ...Condition) error {
+	except = append(except, ofNova)
+	if s.has(protectsPoints) {
+		except = append(except, ConditionRetained)
 	}
-	return s.refuseMigrating(v)
+	return s.refuseUse(volume, use, except...)
 }
 
 // beginRollback records a rollback with the point for its kept writes, and blocks its volumes. Requested is
@@ -466,7 +468,7 @@ func (s *State) checkPointSource(v *Volume, from PointSource) error {
 		case source.Status == StatusDeleting || source.Status == StatusUnmanaging || source.Status == StatusRetyping:
 			return refuseField(ErrConflict, VolumeBusy, "volume_id", source.ID)
 		}
-		return cmp.Or(s.RefuseBlocked(source.ID), s.RefuseUnconfirmedOwner(source.ID), s.refuseMigratingTenantData(&source))
+		return s.refusePointUse(source.ID, UseCopySnapshots)
 	}
 	return refuseField(ErrNotFound, PointNotFound, "point", from.ID, from.VolumeID)
 }

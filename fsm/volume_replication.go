@@ -74,7 +74,7 @@ func (c CorrectReplication) check(s *State, v *Volume) error {
 	case c.Replicated && !s.hasTargets(cl.Name):
 		return refuseField(ErrConflict, NoReplicationTarget, "volume_id", v.ID, cl.Name)
 	}
-	if err := s.refuseMigrating(v); err != nil {
+	if err := s.refuseUse(v.ID, UseAdminister); err != nil {
 		return err
 	}
 	return s.serves(cl)

@@ -27,7 +27,7 @@ func (c PurgeVolume) apply(s *State, m Meta) error {
 	if err != nil || v.busy() {
 		return err
 	}
-	if err := cmp.Or(s.checkPurge(v), s.RefuseUnconfirmed(v.ID), s.refusePurgingPoints(v.ID)); err != nil {
+	if err := cmp.Or(s.checkPurge(v), s.refuseUse(v.ID, UseDelete, ConditionRetained, ofNova), s.refusePurgingPoints(v.ID)); err != nil {
 		return err
 	}
 	isEarly := !s.hasExpired(v, m.At) || s.HasProtectedPoints(v.ID)

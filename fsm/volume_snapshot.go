@@ -164,8 +164,7 @@ func (c CreateSnapshot) admit(s *State, m Meta) (*Snapshot, *Operation, error) {
 	}
 	err := cmp.Or(
 		s.unlessReplayingOldLog(v.refuseUnadopted()),
-		s.RefuseUnconfirmedOwner(v.ID),
-		s.refuseMigrating(&v),
+		s.refuseUse(v.ID, UseCopy),
 		s.serves(cl),
 		cl.enabled(),
 	)
@@ -224,7 +223,7 @@ func (c DeleteSnapshot) begin(s *State, kind OperationKind, m Meta) error {
 	if err := cmp.Or(seen.refuseGrouped(), err); err != nil {
 		return err
 	}
-	if err := s.RefuseBlocked(seen.VolumeID); err != nil && kind == OpUnmanageSnapshot {
+	if err := s.refuseUse(seen.VolumeID, UseCopySnapshots); err != nil && kind == OpUnmanageSnapshot {
 		return err
 	}
 
@@ -256,7 +255,7 @@ func (s *State) snapshotRemoval(id, asked string) (*Operation, error) {
 	}
 
 	op := &Operation{Kind: OpDeleteSnapshot, VolumeID: v.ID, SnapshotID: id, Host: host, Cluster: cl.Name}
-	return op, cmp.Or(s.serves(cl), s.refuseLost(&v), s.RefuseUnconfirmedOwner(v.ID), s.refuseHeld("snapshot_id", id))
+	return op, cmp.Or(s.serves(cl), s.refuseLost(&v), s.refuseUse(v.ID, UseDeleteSnapshots), s.refuseHeld("snapshot_id", id))
 }
 
 // announce gives a snapshot the status of an operation that a member owes.

@@ -32,7 +32,7 @@ func (s *State) checkOriginal(v *Volume, from string) error {
 		return noVolume(from)
 	}
 
-	if err := s.RefuseUnconfirmedOwner(from); err != nil {
+	if err := s.refuseFor(from, ConditionUnconfirmedOwner); err != nil {
 		return err
 	}
 	if source.ClusterName() != v.ClusterName() {
@@ -42,10 +42,12 @@ func (s *State) checkOriginal(v *Volume, from string) error {
 		return refuseField(ErrConflict, EncryptionDiffers, "source_volid", from)
 	}
 
+	err := s.refuseUse(from, UseCopySnapshots)
 	if v.SnapshotID == "" {
-		if err := cmp.Or(s.checkClone(source), s.refuseMigrating(&source), v.checkSourceSize(&source)); err != nil {
-			return err
-		}
+		err = cmp.Or(s.checkClone(source), s.refuseUse(from, UseCopy), v.checkSourceSize(&source))
+	}
+	if err != nil {
+		return err
 	}
 
 	// The new volume must be created at the site that has its source.

@@ -47,6 +47,14 @@ func (s *State) SuspectsOf(volume string) (all []Suspect) {
 	return all
 }
 
+// RelevantSuspects is [State.SuspectsOf] without the findings about replicas that a volume no longer has.
+func (s *State) RelevantSuspects(v *Volume) []Suspect {
+	if s.suspects.Len() == 0 { // spares each reader of a volume the key
+		return nil
+	}
+	return slices.DeleteFunc(s.SuspectsOf(v.ID), func(f Suspect) bool { return !v.Replicated && f.Site != v.Site })
+}
+
 // Suspects yields the findings about the replicas that a failover to a site would promote: those of
 // a group, or of the whole cluster.
 func (s *State) Suspects(cluster, group, site string) iter.Seq[Suspect] {

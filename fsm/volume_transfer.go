@@ -109,7 +109,7 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 
 // transferred returns the snapshots that go with a volume, or why the volume cannot be transferred now.
 func (s *State) transferred(t *Transfer, seen *Volume, wanted VolumeStatus) (snapshots []Snapshot, err error) {
-	if err := s.RefuseUnconfirmed(seen.ID); err != nil {
+	if err := s.refuseUse(seen.ID, UseTransfer, ConditionBeingCopied); err != nil { // only the acceptance waits for a copy
 		return nil, err
 	}
 
@@ -183,7 +183,7 @@ func (c AcceptTransfer) apply(s *State, m Meta) error {
 
 	return s.editVolumeWith(t.VolumeID, m, func(v, seen *Volume) error {
 		snapshots, err := s.transferred(t, seen, StatusAwaitingTransfer)
-		if err := cmp.Or(err, c.checkQuota(s, v, snapshots), s.refuseHeld("volume_id", v.ID)); err != nil {
+		if err := cmp.Or(err, c.checkQuota(s, v, snapshots), s.refuseUse(v.ID, UseTransfer)); err != nil {
 			return err
 		}
 

@@ -83,14 +83,6 @@ func (s *State) needStorageTransfer(v *Volume, to owner) {
 	s.putStorageTransfer(&needed)
 }
 
-// RefuseUntransferred returns an error while a connection to a volume would have its former owner's credentials.
-func (s *State) RefuseUntransferred(volume string) error {
-	if _, isPending := s.storageTransfers.Get(volume); !isPending {
-		return nil
-	}
-	return refuseField(ErrConflict, VolumeNotTransferred, "volume_id", volume)
-}
-
 // TransferAtStorage makes a member owe the driver's call for a [StorageTransfer].
 type TransferAtStorage struct {
 	VolumeID string `cbor:"1,keyasint"`

@@ -22,7 +22,7 @@ func TestATransferredVolumeStaysClosedUntilTheStorageHasFollowed(t *testing.T) {
 	l.s = restored(t, l.s)
 	pending, _ := l.s.StorageTransfer("v")
 	equal(t, "the project at the storage", pending.ProjectID, "old")
-	equal(t, "the refusal", facts(t, l.s.RefuseUntransferred("v")).Reason, fsm.VolumeNotTransferred)
+	equal(t, "the refusal", facts(t, l.s.Refuse("v", fsm.UseConnect)).Reason, fsm.VolumeNotTransferred)
 
 	l.do(call)
 	l.do(l.end(l.s.Owed(n1, 1)[0], "the array says no"))
@@ -32,7 +32,7 @@ func TestATransferredVolumeStaysClosedUntilTheStorageHasFollowed(t *testing.T) {
 	end.Update.ProviderAuth = "sealed for third"
 	l.do(end)
 	equal(t, "the credentials", l.vol("v").ProviderAuth, "sealed for third")
-	equal(t, "the refusal in the end", l.s.RefuseUntransferred("v"), nil)
+	equal(t, "the refusal in the end", l.s.Refuse("v", fsm.UseConnect), nil)
 	equal(t, "the problem in the end", l.s.VolumeProblem("v"), nil)
 }
 
@@ -48,7 +48,7 @@ func TestAnOperatorEndsATransferThatTheStorageKeepsRefusing(t *testing.T) {
 	l.conflict(fsm.AcceptVolume{ID: "v", Causes: accept.Causes, ProjectID: "old"}, fsm.BlockNotAsShown)
 	l.conflict(fsm.AcceptVolume{ID: "v", Causes: []string{"damage"}, ProjectID: "new"}, fsm.BlockNotAsShown)
 	l.do(accept)
-	equal(t, "the refusal", l.s.RefuseUntransferred("v"), nil)
+	equal(t, "the refusal", l.s.Refuse("v", fsm.UseConnect), nil)
 	equal(t, "the problem", l.s.VolumeProblem("v"), nil)
 	l.now += 60 * second
 	l.refused(call, fsm.ErrStale)

@@ -349,7 +349,7 @@ func TestInstancesAreRecoveredWhileTheirVolumesAreUnconfirmed(t *testing.T) {
 		s.recoverFromLoss(nil)
 		s.want("plain", "followed active az2/ [evacuate]")
 		s.want("off", "followed stopped az2/ [evacuate]")
-		if s.log.Applied().RefuseUnconfirmed("plain"+member) == nil {
+		if s.log.Applied().Refuse("plain"+member, fsm.UseAttach) == nil {
 			s.log.t.Error("the volume is open, although nothing has confirmed it")
 		}
 	})

@@ -160,10 +160,11 @@ func (d describer) connection(token driverhost.Token, c Connection) (req driverh
 	case lost:
 		return req, false, fmt.Errorf("volume %s is at site %q, which is out of reach: %w",
 			c.VolumeID, site, fsm.ErrConflict)
-	case !c.Ends && v.Blocked != 0:
-		return req, false, d.RefuseBlocked(v.ID)
-	case !c.Ends && d.RefuseUntransferred(v.ID) != nil:
-		return req, false, d.RefuseUntransferred(v.ID)
+	}
+
+	// The API has refused a new connection for the two exceptions, and an existing one may be shown again.
+	if err := d.Refuse(v.ID, fsm.UseConnect, fsm.ConditionMaintenance, fsm.ConditionIncomplete); err != nil && !c.Ends {
+		return req, false, err
 	}
 
 	req = driverhost.ConnectionRequest{

@@ -110,14 +110,16 @@ func fact(r *fsm.Refusal, name string) string {
 		return strings.Join(quoted, ", ")
 	}
 
-	// Any other name is the number of an argument, from 1. It may be followed by a noun to count, by "causes", or
-	// by "..." for a list of all arguments from that one on.
+	// Any other name is the number of an argument, from 1. It may be followed by a noun to count, by "causes" or
+	// "condition", or by "..." for a list of all arguments from that one on.
 	number, noun, _ := strings.Cut(name, " ")
 	number, list := strings.CutSuffix(number, "...")
 	n, err := strconv.Atoi(number)
 	switch {
 	case err != nil || n < 1 || n > len(r.Args):
 		return ""
+	case noun == "condition":
+		return ConditionPhrase(fsm.Condition(r.Args[n-1]))
 	case noun == "causes":
 		return BlockCauses(strings.Split(r.Args[n-1], ","))
 	case list:

@@ -156,6 +156,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.ImageMetadataTooLarge:  "the image metadata would have {value} keys and {1} bytes, and may have {2} keys and {3} bytes: remove some",
 
 	// Guards of volumes.
+	fsm.VolumeHasCondition:       "volume {value} {1 condition}; for its remedy, type: lockstep volume show {value}",
 	fsm.VolumeInMaintenance:      "volume {value} is in maintenance: wait until an administrator resets its status",
 	fsm.VolumeReadOnly:           `volume {1} is read-only, so the mode must be "ro", not "{value}"`,
 	fsm.AttachmentReadOnly:       `attachment {1} is read-only, and cannot become "{value}": delete it, and create another`,

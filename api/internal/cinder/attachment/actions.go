@@ -19,10 +19,12 @@ func initializeConnection(x *kit.Exchange, v *fsm.Volume, args web.Object) error
 	if v.ProviderLocation == "" && !connects(x, v) {
 		return web.BadRequest("Invalid volume: Volume %s is nowhere yet: its status is %s.", v.ID, v.Status)
 	}
-	if err := cmp.Or(x.Serving(), refuseUncertain(x, v), x.State.RefuseMaintenance(v.ID), x.State.RefuseUntransferred(v.ID)); err != nil {
+	if err := cmp.Or(x.Serving(), refuseUncertain(x, v), x.State.Refuse(v.ID, fsm.UseConnect)); err != nil {
 		return err
 	}
-	if err := x.State.RefuseUnconfirmed(v.ID); err != nil && len(x.State.Attachments(v.ID)) == 0 {
+
+	// Without an attachment, the connection attaches the volume. Nova may also connect the sides of a migration.
+	if err := x.State.Refuse(v.ID, fsm.UseAttach, fsm.ConditionMigrating); err != nil && len(x.State.Attachments(v.ID)) == 0 {
 		return err
 	}
 

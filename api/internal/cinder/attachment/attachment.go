@@ -83,7 +83,8 @@ func connect(x *kit.Exchange, a *fsm.Attachment, connector web.Object, def strin
 		mode = fsm.ModeReadOnly
 	}
 
-	if err := cmp.Or(refuseUncertain(x, &v), x.State.RefuseUntransferred(v.ID)); err != nil {
+	// The log refuses an incomplete volume in Cinder's words.
+	if err := cmp.Or(refuseUncertain(x, &v), x.State.Refuse(v.ID, fsm.UseConnect, fsm.ConditionIncomplete)); err != nil {
 		return err
 	}
 

@@ -1,7 +1,6 @@
 package attachment
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -37,19 +36,18 @@ func connectedByDriver(x *kit.Exchange, v *fsm.Volume, a *fsm.Attachment) bool {
 // refuseUncertain returns an error for a volume whose connection might lead to the wrong side, or to
 // the data of a later owner.
 func refuseUncertain(x *kit.Exchange, v *fsm.Volume) error {
-	if err := x.State.RefuseBlocked(v.ID); err != nil {
-		return err
-	}
 	if _, switched := x.Stray(v); switched { //mutant:stray-is-attached
 		return fsm.RefuseSwitched(v.ID)
 	}
-	if x.Admin {
-		return nil
+
+	var except []fsm.Condition
+	switch {
+	case x.Admin:
+		except = []fsm.Condition{fsm.ConditionUnconfirmedOwner, fsm.ConditionUnsurveyed}
+	case x.KnowsServices() && x.ByService(): // Nova acts only for a server that has the volume
+		except = []fsm.Condition{fsm.ConditionUnconfirmedOwner}
 	}
-	if x.KnowsServices() && x.ByService() { // Nova acts only for a server that has the volume
-		return x.State.RefuseUnsurveyed(v.ID)
-	}
-	return cmp.Or(x.State.RefuseUnsurveyed(v.ID), x.State.RefuseUnconfirmedOwner(v.ID))
+	return x.State.Refuse(v.ID, fsm.UseShowConnection, except...)
 }
 
 // connectionInfo returns how a server reaches a volume at the site in use. Without the help

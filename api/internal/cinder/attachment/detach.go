@@ -42,7 +42,7 @@ func deleteAttachment(x *kit.Exchange) error {
 // detachVolume answers os-detach. Detaching a detached volume succeeds and changes
 // nothing.
 func detachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
-	if err := x.State.RefuseMaintenance(v.ID); err != nil && !x.Repeated {
+	if err := x.State.Refuse(v.ID, fsm.UseEdit); err != nil && !x.Repeated {
 		return err
 	}
 	return answerDetach(x, "detaching", detach(x, v, fsm.DeleteAttachments{VolumeID: v.ID, ID: args.Text("attachment_id")}))

@@ -98,8 +98,8 @@ func accept(x *kit.Exchange) error {
 	if !opens(&t, web.PyStr(body.Sub("accept")["auth_key"])) { //mutant:transfer-without-its-key
 		return web.BadRequest("Invalid auth key: Attempt to transfer %s with invalid auth key.", t.ID)
 	}
-	if err := x.State.RefuseUnsurveyed(t.VolumeID); err != nil {
-		return err
+	if err := x.State.Refuse(t.VolumeID, fsm.UseTransfer); err != nil {
+		return refusal(err)
 	}
 
 	if err := passKey(x, &t, x.NodeKeys(), x.Keys(), func(id string) error {

@@ -37,13 +37,13 @@
 - name: operation-on-a-blocked-volume
   guarantee: G26
   rule: the only operation on a blocked volume is its deletion
-  new: 'if err := s.RefuseBlocked(v.ID); err != nil && op.Kind == 0 {'
+  new: 'return cmp.Or(s.refuseUse(v.ID, op.use(), ConditionBeingCopied, ConditionBlocked), s.refuseBesideReaders(v.ID, op))'
   tests: [./fsm TestG26_NothingReads]
 
 - name: blocked-volume-connected
   guarantee: G26
   rule: an attachment of a blocked volume gets no connector
-  new: 'if err := s.RefuseBlocked(""); err != nil {'
+  new: 'if err := s.refuseUse(v.ID, UseConnect, ConditionMaintenance, ConditionIncomplete, ConditionBlocked); err != nil {'
   tests: [./fsm TestG26_AServerCanOnlyLeave]
 
 - name: copy-of-a-blocked-volume-continues

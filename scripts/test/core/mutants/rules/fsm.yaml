@@ -472,10 +472,10 @@
   new: 'return cmp.Or(firstWorking, first)'
   tests: [./fsm AMemberThatWasToldTheSite]
 
-- name: lost-volumes-connected
+- name: condition-forbids-nothing
   guarantee: G10
   rule: a volume that the switch left out of reach gets no connections
-  new: 'if _, lost := s.derive(v); lost && c.Complete {'
+  new: 'return r.forbids&use != 0 && r.condition != ConditionLeftBehind && !r.outsideLog && !slices.Contains(except, r.condition)'
   tests: [./fsm LostVolumeIsNot]
 
 - name: operations-move-to-the-broken
@@ -1414,7 +1414,7 @@
 - name: served-before-the-survey
   guarantee: security
   rule: a user gets no path before the storage has named the owner
-  new: 'if cluster == "" {'
+  new: 'return exists && cl.Name == ""'
   tests: ['./api/internal/v1 UserGetsNoPath']
 
 - name: transfer-in-cinder-undone
@@ -1468,7 +1468,7 @@
 - name: group-deletes-in-maintenance
   guarantee: data
   rule: a group takes no volume along that is in maintenance
-  new: 'if err := s.RefuseMaintenance(id); false {'
+  new: 'if err := s.refuseFor(id, ConditionMaintenance); false {'
   tests: [./fsm GroupDeletionSpares]
 
 - name: connected-in-maintenance
@@ -1624,7 +1624,7 @@
 - name: volume-changed-while-it-migrates
   guarantee: G21
   rule: a source stays as it is while it is copied
-  new: 'if v.Role != "" {'
+  new: 'return (migrates && mg.ID == 0) || isInternal'
   tests: [./fsm G21_]
 
 - name: recovery-deletes-the-copy
