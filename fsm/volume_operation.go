@@ -241,11 +241,6 @@ func (s *State) oweAs(v *Volume, status VolumeStatus, op *Operation, m Meta) {
 	}
 	s.putVolume(v, m)
 	s.owe(op, m)
-
-	// The driver deletes its snapshots, and a later retype would not bring them back.
-	if op.Kind == OpRetypeVolume && !op.Replicated { //mutant:retype-back-revives-points
-		s.replaceInPoints(v.ID, "")
-	}
 }
 
 // ownerFor returns the member that should do work on a volume: the requested one, else

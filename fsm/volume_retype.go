@@ -108,6 +108,11 @@ func endRetype(e *ending) {
 		} else if !e.v.Replicated {
 			e.noteFormerReplica(e.v, e.m)
 		}
+
+		// The driver has deleted its snapshots of points, and a later retype would not bring them back.
+		if !e.v.Replicated { //mutant:retype-back-revives-points
+			e.replaceInPoints(e.v.ID, "")
+		}
 	}
 
 	e.followAttachments(e.v)
