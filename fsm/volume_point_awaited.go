@@ -87,7 +87,14 @@ func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string
 		}
 	}
 
-	isNewlyRetained := func(v Volume) bool { return v.Retained() && v.Disk != nil && s.ProtectedPointOf(v.ID).isRecent(policy) }
+	// Many points share a disk, and each answer reads the whole history.
+	answers := map[string]bool{}
+	isNewlyRetained := func(v Volume) bool {
+		if _, isKnown := answers[v.ID]; !isKnown {
+			answers[v.ID] = v.Retained() && v.Disk != nil && s.ProtectedPointOf(v.ID).isRecent(policy)
+		}
+		return answers[v.ID]
+	}
 
 	// Points replicate in order. So the first current one after the last arrival is on its way, and all later ones are.
 	isOnItsWay := false

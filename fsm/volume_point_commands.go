@@ -28,15 +28,17 @@ const abandonedChecks = 4
 // a point of all disks, whatever the target does. If the two differ, they take turns.
 func (s *State) NextPoint(set *PointSet, replicating []string, interval time.Duration, now Time) (volumes []string, wait time.Duration) {
 	h := s.PointHistory(set.Cluster, set.ID)
-	cannotTake := func(id string) bool {
+	var forHistory, forTarget []string
+	for _, id := range set.Volumes {
 		v, _ := s.Volume(id)
-		return !s.canTakePoint(&v)
+		if !s.canTakePoint(&v) {
+			continue
+		}
+		forHistory = append(forHistory, id)
+		if slices.Contains(replicating, id) && !v.awaitsFirstCopy() {
+			forTarget = append(forTarget, id)
+		}
 	}
-	forTarget := slices.DeleteFunc(slices.Clone(replicating), func(id string) bool {
-		v, _ := s.Volume(id)
-		return v.awaitsFirstCopy() || !s.canTakePoint(&v)
-	})
-	forHistory := slices.DeleteFunc(slices.Clone(set.Volumes), cannotTake)
 
 	if s.ClusterPoints(set.Cluster).Policy.History == 0 { //mutant:history-waits-for-the-target
 		if len(forTarget) < 2 || s.awaitedPoints(&h, set.Site) >= maxAwaitedPoints {
