@@ -127,8 +127,14 @@ func (s *State) PointAt(histories []PointHistory, site string, at Time, worth fu
 	h := s.PointHistory(cluster, found.History)
 	last, hasHistory := s.GapAfter(cluster, h.Points)
 	isRecorded := slices.ContainsFunc(h.Gaps, func(gap HistoryGap) bool { return gap.From < at && at < gap.To })
-	isOld := at.Sub(found.Point.CurrentAt()) > tolerance
-	found.InGap = isOld && (isRecorded || !hasHistory || last.From < at || h.hasLaterUpTo(&found.Point, at, site))
+	distance := at.Sub(found.Point.CurrentAt())
+
+	// No gap is recorded while the history is off, but a hold keeps its points from before.
+	ageOfTime := s.RetentionClock() - found.Point.Clock - distance
+	exceedsThinning := distance > 2*pointSpacing(ageOfTime)+tolerance //mutant:pinned-point-stands-for-ever
+
+	isMissing := isRecorded || !hasHistory || last.From < at || h.hasLaterUpTo(&found.Point, at, site)
+	found.InGap = distance > tolerance && (isMissing || exceedsThinning)
 	return found, true
 }
 

@@ -130,6 +130,18 @@ func TestTheHistoryContinuesWithoutATarget(t *testing.T) {
 	equal(t, "after a partial point", next("data"), "data log")
 }
 
+func TestAPinnedPointDoesNotStandForTheNextDay(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(fsm.SetPointPolicy{Cluster: dev, Policy: fsm.PointPolicy{Hold: true}, Pins: true})
+	l.passes(oneDay + 6*time.Hour)
+	l.takesPoint("p2", "default", "site-b", "site-c")
+
+	cover := l.s.PointCover(l.db(), "site-b", fsm.RecoveryMoment{Before: l.now - 7200*second})
+	equal(t, "the point", cover.Point.ID, "p1")
+	equal(t, "in a gap", cover.InGap, true)
+}
+
 func TestAFailoverToATimeInAGapNeedsConsent(t *testing.T) {
 	t.Parallel()
 	l := withHistory(t)

@@ -70,6 +70,12 @@
   new: '_ = p.copyPoints'
   tests: [./scripts/test/core/keep SimulatedCloud]
 
+- name: pinned-point-stands-for-ever
+  guarantee: G28
+  rule: a pinned point does not stand for a much later time
+  new: 'exceedsThinning := ageOfTime == 0'
+  tests: [./fsm TestAPinnedPointDoesNotStand]
+
 - name: gap-unrecorded
   guarantee: G28
   rule: the history records its gaps
