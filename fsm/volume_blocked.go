@@ -131,7 +131,7 @@ func (d *Divergence) Recipient(present string) string {
 
 // AcceptVolume is an operator's consent to use a blocked volume as it is. A transferred volume returns to
 // its former owner with its snapshots, even if that exceeds the quota. For a volume that is not blocked, it
-// gives up a [StorageTransfer] that has failed.
+// gives up a [StorageTransfer] that has failed. A retained volume stays so, and its points can be copied again.
 type AcceptVolume struct {
 	ID string `cbor:"1,keyasint"`
 
@@ -165,7 +165,7 @@ func (c AcceptVolume) check(s *State, v *Volume, d *Divergence) error {
 	recipient := d.Recipient(v.OwningProject())
 	offer, offered := s.transferOf.Get(v.ID)
 	switch {
-	case v.Retained():
+	case v.Retained() && !s.has(protectsPoints):
 		return noVolume(v.ID)
 	case v.Blocked == 0:
 		return refuseField(ErrConflict, VolumeNotBlocked, "volume_id", v.ID)
@@ -181,6 +181,8 @@ func (c AcceptVolume) check(s *State, v *Volume, d *Divergence) error {
 		return nil
 
 	// The volume changes hands, so nothing of the present owner may keep a way to it.
+	case v.Retained():
+		return refuseField(ErrConflict, VolumeHasCondition, "volume_id", v.ID, ConditionRetained)
 	case v.GroupID != "":
 		return refuseField(ErrConflict, BlockedVolumeInGroup, "volume_id", v.ID, v.GroupID)
 	case s.workedOn(v.ID):

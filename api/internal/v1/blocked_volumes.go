@@ -61,7 +61,7 @@ func showBlock(x *web.Exchange) (any, error) {
 	}
 	id := x.Param("id")
 	v, ok := x.State.Volume(id)
-	if !ok || !v.HasTenantData() {
+	if !ok || (!v.HasTenantData() && !v.Retained()) {
 		return nil, noVolume(id)
 	}
 

@@ -175,6 +175,15 @@ func (h *cloudHistory) copyPoint(p *toldPoint) bool {
 		return false
 	}
 
+	// A volume that was deleted while it was blocked still needs the consent.
+	if source.Status == "deleted" && h.call(operator, "GET /v1/volumes/"+d.VolumeID+"/block", nil) {
+		if h.lockstep("volume accept %s --yes", d.VolumeID).code != 0 {
+			h.mustRun("volume undelete %s", d.VolumeID)
+			h.lookAtVolumes()
+			return false
+		}
+	}
+
 	result := h.lockstep("points copy %s %s --volume %s --wait -o json", p.set, p.ID, d.VolumeID)
 	if result.code != 0 {
 		h.fail("unusable: the listed point %s gives no copy of %s", p.ID, d.VolumeID)
