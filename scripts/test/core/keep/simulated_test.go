@@ -199,9 +199,9 @@ func (d *simulation) lead(ctx context.Context) {
 		var plan []fsm.Command
 		var soon <-chan time.Time
 		changed := d.ViewFor("", func(s *fsm.State) {
-			seen := fsm.Observation{Term: 1, Now: fsm.TimeOf(d.now()), Node: "node1", Live: live, Limits: limits}
+			seen := fsm.Observation{Term: 1, Now: fsm.TimeOf(time.Now()), Node: "node1", Live: live, Limits: limits}
 			if d.isDated {
-				seen.Date = seen.Now
+				seen.Date = fsm.TimeOf(d.now()) // only the date can jump
 			}
 			plan = s.Plan(seen)
 			for cl := range s.Clusters() {
