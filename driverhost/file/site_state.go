@@ -1,6 +1,7 @@
 package file
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -47,13 +48,19 @@ type siteState struct {
 }
 
 func decodeState(data []byte) (siteState, error) {
-	if err := checkVersion(data); err != nil {
-		return siteState{}, err
+	var marked struct {
+		siteState
+
+		Version int `json:"version"`
 	}
-	var st siteState
-	if err := json.Unmarshal(data, &st); err != nil {
-		return siteState{}, fmt.Errorf("damaged: %w", err)
+	err := json.Unmarshal(data, &marked)
+
+	// Every call of the driver reads this file, so only an unusual one is decoded twice.
+	if err != nil || marked.Version > siteVersion {
+		return siteState{}, cmp.Or(checkVersion(data), fmt.Errorf("damaged: %w", err))
 	}
+
+	st := marked.siteState
 	switch st.Role {
 	case roleActive, roleOpening, roleDemoted, roleSecondary:
 	default:
