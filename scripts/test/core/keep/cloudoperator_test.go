@@ -122,7 +122,7 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	if h.chance(50) {
 		h.pinPointOnItsWay(b)
 	}
-	if h.lockstep("switchover %s %s --yes --allow-attached", b.cluster(), b.target).code != 0 {
+	if !h.lockstep("switchover %s %s --yes --allow-attached", b.cluster(), b.target).isDone() {
 		return false
 	}
 	h.forgetBackupsOf(b)
