@@ -79,10 +79,11 @@ func (c *Census) storageWarnings() []string {
 			faults = append(faults, client.SetupFault(fault))
 		}
 		for _, step := range advice.SetupSteps(name, cl.ActiveBackendID, faults, explain.NamingOf(c.State, name)) {
+			warning := step.Problem()
 			if step.Action != "" {
-				step.Problem += "; to fix it: " + step.String()
+				warning += "; to fix it: " + step.String()
 			}
-			warnings = append(warnings, step.Problem)
+			warnings = append(warnings, warning)
 		}
 
 		groups := slices.DeleteFunc(c.State.InconsistentGroups(name, ""), func(g fsm.Group) bool { return !c.counts(g.ProjectID) })

@@ -53,15 +53,15 @@ func showAttachments(x *web.Exchange, l *look) (sheet, error) {
 			s.Next = append(s.Next, step{
 				Link:    root + "/clusters/" + url.PathEscape(cl.Name) + "/servers",
 				Level:   advice.Warn,
-				Problem: "Nova instances on " + cl.Name + " may need recovery",
-				Command: "lockstep instances recover " + cl.Name + " --wait",
+				Summary: "Nova instances on " + cl.Name + " may need recovery",
+				Task:    advice.TaskServers.In(cl.Name).With("--wait"),
 			})
 		}
 	}
 	s.Next = append(s.Next, step{
-		Level:   advice.Warn,
-		Action:  "list the new connections for consumers other than Nova",
-		Command: "lockstep volume attachment list --stale -o json",
+		Level:  advice.Warn,
+		Action: "list the new connections for consumers other than Nova",
+		Task:   advice.Task{Kind: advice.TaskListConnections},
 	})
 	return s, nil
 }

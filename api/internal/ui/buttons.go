@@ -60,14 +60,16 @@ func (l *look) taskButton(t advice.Task) *button {
 func (l *look) moveButton(cl client.Cluster, t advice.Task) *button {
 	home := "/failover?mode=" + client.Planned + "&target=" + fsm.DefaultBackendID
 	site := advice.CommonNaming(l.clusters).SiteName(t.Site)
-	switch {
-	case t.Kind == advice.TaskSiteFailover:
+	switch t.Kind { //nolint:exhaustive // the others move nothing
+	case advice.TaskFailover, advice.TaskSwitchover, advice.TaskResolve:
+		return l.failoverButton(cl, t.Site)
+	case advice.TaskSiteFailover:
 		return l.button("Move all clusters away from "+site, mayFailOver, sitePath(t.Site)+"/failover")
-	case t.Kind == advice.TaskFailback && t.Cluster == "":
+	case advice.TaskSiteFailback:
 		return l.button("Move all clusters back from "+site, mayFailOver, sitePath(t.Site)+home)
-	case t.Kind == advice.TaskFailback:
+	case advice.TaskFailback:
 		return l.button("Fail back "+t.Cluster+" to "+cl.SiteName(fsm.DefaultBackendID), mayFailOver, clusterPath(t.Cluster)+home)
-	case t.Kind == advice.TaskPlan:
+	case advice.TaskPlan:
 		return l.button("Check a failover to "+cl.SiteName(t.Site), mayFailOver, clusterPath(t.Cluster)+"/failover?target="+url.QueryEscape(t.Site))
 	}
 	return nil
@@ -90,10 +92,11 @@ func (l *look) formButton(cl client.Cluster, t advice.Task) *button {
 		advice.TaskPromise:    {"Set RPO target", mayPromise, at + "/promise"},
 
 		// The page of a run or a drill has these forms.
-		advice.TaskRetryRun:  {"Retry the step", maySteer, run},
-		advice.TaskSkipStep:  {"Skip the step", maySteer, run},
-		advice.TaskCancelRun: {"Give up the run", maySteer, run},
-		advice.TaskEndDrill:  {"End the drill", maySteer, root + "/drills/" + url.PathEscape(t.ID)},
+		advice.TaskRetryRun:     {"Retry the step", maySteer, run},
+		advice.TaskSkipStep:     {"Skip the step", maySteer, run},
+		advice.TaskCancelRun:    {"Give up the run", maySteer, run},
+		advice.TaskCancelDrill:  {"End the drill", maySteer, drillPath(t.ID)},
+		advice.TaskAbandonDrill: {"End the drill", maySteer, drillPath(t.ID)},
 	}[t.Kind]
 	if !found {
 		return nil
@@ -119,19 +122,25 @@ func (l *look) actionButton(t advice.Task) *button {
 func pageButton(t advice.Task) *button {
 	id := url.PathEscape(t.ID)
 	page, found := map[advice.TaskKind]struct{ label, link string }{
-		advice.TaskAttachments:    {"Show the attachments", root + "/attachments"},
-		advice.TaskCountdown:      {"Show the policy", policiesPath},
-		advice.TaskGuide:          {"Failback guide for " + t.Cluster, clusterPath(t.Cluster) + "/failback"},
-		advice.TaskShowCluster:    {"Show " + t.Cluster, clusterPath(t.Cluster)},
-		advice.TaskShowDrill:      {"Show the drill", root + "/drills/" + id},
-		advice.TaskShowFailover:   {"Show the record", strings.TrimSuffix(root+"/failovers/"+id, "/")},
-		advice.TaskShowInstances:  {"Show the instances", clusterPath(t.Cluster) + "/servers"},
-		advice.TaskShowNodes:      {"Show the nodes", root + "/nodes"},
-		advice.TaskShowPolicy:     {"Show the policy", policiesPath},
-		advice.TaskShowProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{Cluster: t.Cluster})},
-		advice.TaskShowRun:        {"Show the run", root + "/runs/" + id},
-		advice.TaskShowStatus:     {"Show the overview", root},
-		advice.TaskShowVolume:     {"Show the volume", pathOfVolume(t.ID)},
+		advice.TaskAttachments: {"Show the attachments", root + "/attachments"},
+
+		advice.TaskGuide:             {"Failback guide for " + t.Cluster, clusterPath(t.Cluster) + "/failback"},
+		advice.TaskShowCluster:       {"Show " + t.Cluster, clusterPath(t.Cluster)},
+		advice.TaskListFailovers:     {"Show the records", root + "/failovers"},
+		advice.TaskShowAllProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{})},
+		advice.TaskShowCause:         {"Show the volumes", linkTo("volumes", client.ProtectionQuery{Cluster: t.Cluster, Cause: t.ID})},
+		advice.TaskShowDrill:         {"Show the drill", drillPath(t.ID)},
+		advice.TaskShowFailover:      {"Show the record", root + "/failovers/" + id},
+		advice.TaskShowInstances:     {"Show the instances", clusterPath(t.Cluster) + "/servers"},
+		advice.TaskShowNodes:         {"Show the nodes", root + "/nodes"},
+		advice.TaskShowPolicy:        {"Show the policy", policiesPath},
+		advice.TaskShowProtection:    {"Show the causes", linkTo("protection", client.ProtectionQuery{Cluster: t.Cluster})},
+
+		advice.TaskShowStatus:    {"Show the overview", root},
+		advice.TaskShowVolume:    {"Show the volume", pathOfVolume(t.ID)},
+		advice.TaskWatchDrill:    {"Show the drill", drillPath(t.ID)},
+		advice.TaskWatchFailover: {"Show the record", root + "/failovers/" + id},
+		advice.TaskWatchRun:      {"Show the run", root + "/runs/" + id},
 	}[t.Kind]
 
 	if !found {
@@ -144,24 +153,16 @@ func pageButton(t advice.Task) *button {
 func (l *look) leaveButton(site string) *button {
 	t := advice.Task{Kind: advice.TaskSiteFailover, Site: site}
 	if allGoHome(l.clustersAt(site)) && advice.LeavingMode(l.clusters, site) == client.Planned {
-		t.Kind = advice.TaskFailback
+		t.Kind = advice.TaskSiteFailback
 	}
 	return l.taskButton(t)
 }
 
 // failoverButton returns the button for a failover, or nil. The form moves a whole cluster to another
 // site, or unblocks a cluster that is held.
-func (l *look) failoverButton(f *client.FailoverRequest) *button {
-	if f == nil {
-		return nil
-	}
-	cl, _ := l.cluster(f.Cluster) // the advice is about one of l.clusters
-	if f.Group != cl.HeldGroup.ID {
-		return nil
-	}
-
+func (l *look) failoverButton(cl client.Cluster, target string) *button {
 	for _, s := range advice.Sites(cl) {
-		if s.Name == f.BackendID && (!s.InUse || cl.Held) {
+		if s.Name == target && (!s.InUse || cl.Held) {
 			if cl.Held {
 				s.Mode = advice.HeldFailover(cl).Mode
 			}

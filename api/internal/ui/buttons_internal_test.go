@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
@@ -32,6 +33,9 @@ func taskKinds(t *testing.T) (kinds []advice.TaskKind) {
 			}
 			name, _ := spec.Type.(*ast.Ident)
 			literal, _ := spec.Values[0].(*ast.BasicLit)
+			if sum, isSum := spec.Values[0].(*ast.BinaryExpr); isSum && name != nil && name.Name == "TaskKind" {
+				t.Errorf("%s: the kind at %v must be one literal", path, sum.Pos())
+			}
 			if name != nil && name.Name == "TaskKind" && literal != nil {
 				kind, _ := strconv.Unquote(literal.Value)
 				kinds = append(kinds, advice.TaskKind(kind))
@@ -51,7 +55,7 @@ func TestEveryTaskHasAButtonThatLeadsToAPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	parameter := regexp.MustCompile(`:\w+`)
-	l := &look{allowed: func(...string) error { return nil }}
+	l := &look{allowed: func(...string) error { return nil }, clusters: []client.Cluster{{Name: "a@b", ActiveBackendID: "default", Targets: []string{"site-b"}}}}
 	for _, kind := range taskKinds(t) {
 		task := advice.Task{Kind: kind, Cluster: "a@b", Site: "site-b", ID: "x"}
 		b := l.taskButton(task)

@@ -54,7 +54,7 @@ func detailsOf(cluster string, fact advice.Fact) string {
 	switch {
 	case fact.Name == advice.FactVolumes:
 		return linkTo("volumes", client.ProtectionQuery{Cluster: cluster, All: true})
-	case fact.Command == advice.WholeProtection:
+	case fact.Task.Kind == advice.TaskShowAllProtection:
 		return linkTo("protection", client.ProtectionQuery{})
 	case fact.Name == advice.FactInstances, fact.Name == advice.FactVerification:
 		return linkTo("protection", client.ProtectionQuery{Cluster: cluster})

@@ -243,10 +243,10 @@ func TestErrorsUseTheLabelsOfTheForm(t *testing.T) {
 	t.Parallel()
 	_, b := replicating(t)
 	for typed, want := range map[string]string{
-		"max_loss=soon":                 `“Lose at most (RPO)” "soon" must be a duration`,
-		"max_loss=drill_every":          `“Lose at most (RPO)” "drill_every" must be a duration`,
-		"drill_every=1s":                "“Drill every” must be",
-		"sample=3":                      "use “Drill every”.",
+		"max_loss=soon":                 `“Lose at most (RPO)”: max_loss "soon" must be a duration`,
+		"max_loss=drill_every":          `“Lose at most (RPO)”: max_loss "drill_every" must be a duration`,
+		"drill_every=1s":                "Invalid input for “Drill every”",
+		"sample=3":                      "Invalid input for “Volumes to copy”",
 		"drill_every=24h&sample=999999": "“Volumes to copy”",
 	} {
 		wantText(t, b.open(promiseForm, b.fill(promiseForm, typed)), want)

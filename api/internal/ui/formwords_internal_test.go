@@ -32,28 +32,3 @@ func TestAFormWordsARefusalWhateverItsMessageSays(t *testing.T) {
 		}
 	}
 }
-
-func TestAFormReplacesOnlyFieldsAndFlags(t *testing.T) {
-	t.Parallel()
-	for message, want := range map[string]string{
-		"try --instances, or max_loss":           "try “Recover instances”, or “Lose at most (RPO)”",
-		"loss with --recovery newest: 1s":        "loss with “Newest writes”: 1s",
-		"see lockstep drill --keep; or --sample": "see lockstep drill --keep; or “Volumes to copy”",
-	} {
-		if got := inForm(message); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-
-	for _, message := range []string{
-		"try --instances=false",
-		"try --unknown",
-		`the name "max_loss" and the host max_loss@ceph`,
-		"run `rbd ls --group g`",
-		"to see them, enter openstack server list --project p",
-	} {
-		if got := inForm(message); got != message {
-			t.Errorf("got %q, want %q", got, message)
-		}
-	}
-}

@@ -46,7 +46,7 @@ func showGuide(x *web.Exchange, l *look) (sheet, error) {
 		g.Stages = append(g.Stages, stage{Stage: one, Next: next})
 	}
 	if cl.Nova && advice.IsAway(cl) {
-		g.Hosts = advice.GuidedFailbackCommand(cl.Name)
+		g.Hosts = advice.TaskGuide.In(cl.Name).Command()
 	}
 	s.Body = g
 
@@ -71,7 +71,7 @@ func (l *look) offerMoves(s *sheet, clusters ...client.Cluster) {
 		case advice.IsAway(cl), l.awaitsArming(cl):
 			s.offer(l.taskButton(advice.Task{Kind: advice.TaskGuide, Cluster: cl.Name}))
 		case cl.Failover == "" && advice.CanSwitchOver(cl, target.Name):
-			if b := l.failoverButton(&client.FailoverRequest{Cluster: cl.Name, BackendID: target.Name}); b != nil {
+			if b := l.failoverButton(cl, target.Name); b != nil {
 				s.offer(b)
 			}
 		}

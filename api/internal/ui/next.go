@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -21,13 +20,9 @@ type step struct {
 
 // stepOf adds to a step the way to take it.
 func (l *look) stepOf(s advice.Step) step {
-	t := s.Does()
-	next := step{Step: s, Button: cmp.Or(l.taskButton(t), l.failoverButton(s.Failover)), Where: t.Where()}
-	if t.Kind == advice.TaskServers {
+	next := step{Step: s, Button: l.taskButton(s.Task), Where: s.Task.Where()}
+	if s.Task.Kind == advice.TaskServers {
 		next.Link = root + "/attachments"
-	}
-	if s.Failover != nil && s.Failover.Group != "" && next.Button == nil {
-		next.Where = "Only the command line fails over a single group."
 	}
 	return next
 }
@@ -87,7 +82,7 @@ func (l *look) asSummary(s sheet) sheet {
 	s.Say = advice.Escalate(s.Say, steps)
 	s.Countdowns = l.countdowns()
 	if len(s.Countdowns) > 0 {
-		s.Next = slices.DeleteFunc(s.Next, func(next step) bool { return next.Task.Kind == advice.TaskCountdown })
+		s.Next = slices.DeleteFunc(s.Next, func(next step) bool { return next.Code == advice.CodeCountdown })
 	}
 	return s
 }

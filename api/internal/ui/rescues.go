@@ -75,7 +75,7 @@ func rescueMany(ctx context.Context, c *client.Client, e *entry, copies referenc
 			case outcome.Existing:
 				others[value] = advice.AlreadyRescued(outcome)
 			case outcome.Error != "":
-				others[value] = cmp.Or(describeRescueRefusal(outcome.Cause, outcome.Subject), inForm(outcome.Error))
+				others[value] = cmp.Or(describeRescueRefusal(outcome.Cause, outcome.Subject), outcome.Error)
 			default:
 				begun++
 			}

@@ -344,7 +344,7 @@ func (f *siteFailoverForm) request(ctx context.Context, c *client.Client) error 
 			continue
 		}
 		begun--
-		f.Refusals.Add(m, cmp.Or(whyUnanswered(m.Err), inForm(m.Err.Error())))
+		f.Refusals.Add(m, cmp.Or(whyUnanswered(m.Err), m.Err.Error()))
 		if client.Outdated(m.Err) {
 			f.forgetChoices()
 		}

@@ -70,7 +70,6 @@ func (h *Handlers) functions() template.FuncMap {
 		"seconds":    func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
 		"exact":      exact,
 		"join":       strings.Join,
-		"inForm":     inForm,
 
 		"volumePath":   volumePath,
 		"instancePath": instancePath,

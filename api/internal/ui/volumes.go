@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -106,9 +105,7 @@ func volumeSheet(v client.VolumeReport) sheet {
 		LastDrill:    advice.LastDrillOf(v),
 		Sections:     []section{r.attachments(), r.replicas(), r.recoveryPoints(), r.backups(), r.drills(nil)},
 	}}
-	if remedy := advice.Protect(client.SharedCause{Cause: v.Cause}); remedy.String() != "" {
-		remedy.Problem = ""
-		remedy.Command = strings.ReplaceAll(remedy.Command, "VOLUME", v.ID)
+	if remedy := advice.VolumeRemedy(v.VolumeProtection); remedy.String() != "" {
 		s.Next = []step{{Step: remedy}}
 	}
 	return s

@@ -186,7 +186,7 @@ func TestAPolicySaysWhatItHasDoneUntilItIsArmed(t *testing.T) {
 	if !strings.HasPrefix(said, "Policy berlin failed over to site-b on ") || !strings.HasSuffix(said, "and lost up to 600ms of writes, plus any writes after the last contact.") {
 		t.Errorf("got %q", said)
 	}
-	if steps := advice.AutoSteps(must(c.Status(t.Context())).Auto[0]); len(steps) != 1 || steps[0].Command != "lockstep auto arm berlin" {
+	if steps := advice.AutoSteps(must(c.Status(t.Context())).Auto[0]); len(steps) != 1 || steps[0].Command() != "lockstep auto arm berlin" {
 		t.Errorf("got the steps %+v", steps)
 	}
 	n.Do(t, fsm.ArmAuto{Name: "berlin"})

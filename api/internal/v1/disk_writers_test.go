@@ -54,7 +54,7 @@ func TestAFailoverWarnsOfAnInstanceThatHasOnlyDisks(t *testing.T) {
 	cl := must(c.Cluster(t.Context(), apitest.ClusterAA))
 	steps := advice.Following(cl)
 	want := "mycluster@aa has 1 instance disk in use at a former primary, and no reboot changes that"
-	if len(steps) == 0 || steps[0].Problem != want || !advice.ServersWait(cl) {
+	if len(steps) == 0 || steps[0].Problem() != want || !advice.ServersWait(cl) {
 		t.Errorf("got the advice %+v, want %q", steps, want)
 	}
 }

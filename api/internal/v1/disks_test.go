@@ -288,7 +288,7 @@ func TestAClusterCountsTheInstancesThatAreStillUnselected(t *testing.T) {
 	})
 	d.boot(t, fromImage("selected", "shop"), fsm.DisksFlattening, "")
 	cl := must(d.api.Cluster(t.Context(), apitest.ClusterAA))
-	if fact := advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts[1]; cl.Coverage.UnselectedServers != 2 || fact.Command != "lockstep protection" {
+	if fact := advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts[1]; cl.Coverage.UnselectedServers != 2 || fact.Task.Command() != "lockstep protection" {
 		t.Errorf("got %+v and %+v", cl.Coverage, fact)
 	}
 }

@@ -1,7 +1,6 @@
 package advice
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -28,17 +27,19 @@ func Access(peers []client.Peer) []Step {
 
 	if len(rejected) > 0 {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: "on " + strings.Join(rejected, ", ") + ", " + accountError,
-			Action:  "correct the account, its password file, or auth.keystone",
+			Code: "account_rejected", Level: Bad,
+			Summary:  "on " + strings.Join(rejected, ", ") + ", " + accountError,
+			headline: "Keystone rejects the account of a node",
+			Action:   "correct the account, its password file, or auth.keystone",
 		})
 	}
 	if len(withoutToken) > 0 {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "no emergency access on " + strings.Join(withoutToken, ", ") + ": a Keystone outage would lock operators out",
+			Code: "no_emergency_access", Level: Warn,
+			Summary: "no emergency access on " + strings.Join(withoutToken, ", "),
+			Detail:  "a Keystone outage would lock operators out",
 			Action:  "set auth.emergency_tokens to a token file, and add a token from",
-			Command: "lockstep security token create --user NAME --role operator",
+			Task:    Task{Kind: taskCreateToken},
 		})
 	}
 	return steps
@@ -57,10 +58,10 @@ func keystoneOutageSteps(peers []client.Peer) []Step {
 		return nil
 	}
 	return []Step{{
-		Level: Bad,
-		Problem: "Keystone is unavailable from " + strings.Join(nodes, ", ") +
-			", so users' requests and instance recovery fail: " + lastError,
-		Action: "repair Keystone, and use an emergency token until then: see docs/runbooks.md#keystone-is-down",
+		Code: "keystone_unavailable", Level: Bad,
+		Summary: "Keystone is unavailable from " + strings.Join(nodes, ", ") + ", so users' requests and instance recovery fail",
+		Detail:  lastError,
+		Action:  "repair Keystone, and use an emergency token until then: see docs/runbooks.md#keystone-is-down",
 	}}
 }
 
@@ -70,9 +71,9 @@ func addKeystoneCaveats(needs []need, peers []client.Peer) {
 		return
 	}
 	caveat := followUp("while Keystone is unavailable, fail over without --instances, and recover the instances later",
-		"lockstep instances recover CLUSTER --wait")
+		TaskServers.In("").With("--wait"))
 	for i, n := range needs {
-		if n.rank == rankOutage && slices.Contains(strings.Fields(n.steps[0].Command), "--instances") {
+		if n.rank == rankOutage && n.steps[0].needsNova {
 			needs[i].steps = append(needs[i].steps, caveat)
 		}
 	}

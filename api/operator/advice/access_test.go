@@ -26,7 +26,7 @@ func TestStatusShowsWhatLiveNodesReportOfOpenStack(t *testing.T) {
 			}
 			var shown strings.Builder
 			for _, step := range advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next() {
-				_, _ = fmt.Fprintln(&shown, step.Problem)
+				_, _ = fmt.Fprintln(&shown, step.Problem())
 			}
 			if strings.Contains(shown.String(), want) != alive {
 				t.Errorf("%q, node alive: %v: got %s", want, alive, &shown)

@@ -9,13 +9,10 @@
 package advice
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/lockstep-storage/lockstep/api/client"
 )
 
 // Level says how urgently something needs an operator.
@@ -39,48 +36,6 @@ type Sentence struct {
 	stem string // Text before a clause was added; empty without one
 
 	onlyUnselected bool // its only warning is about instances that belong to no cluster
-}
-
-// Step is a problem and its remedy. Each text may be empty, and has no final full stop.
-type Step struct {
-	Level   Level
-	Problem string
-	Action  string // what to do; it leads to the command
-	Command string
-	Note    string // follows the command: its purpose, or how to fill it in
-
-	// Failover is the failover that Command requests. Its Cluster may name a standalone service.
-	Failover *client.FailoverRequest
-
-	Task Task // what any other Command does
-
-	// Continuation marks an alternative or a follow-up to the previous step, which states the problem.
-	Continuation bool
-
-	clause string // for the headline, if the step needs no Problem
-}
-
-// String returns the remedy in one line, or "" for a problem without a remedy.
-func (s Step) String() string { return join(", ", join(": ", s.Action, s.Command), s.Note) }
-
-// followUp returns a step that continues the previous one.
-func followUp(action, command string) Step {
-	return Step{Level: Warn, Action: action, Command: command, Continuation: true}
-}
-
-func (s Step) hasRemedy() bool { return s.Action != "" || s.Command != "" || s.Note != "" }
-
-// Text returns the remedy for a screen that shows the command on its own, below the text.
-func (s Step) Text() string {
-	text := cmp.Or(s.Action, s.Note)
-	if text == "" {
-		return ""
-	}
-	end := ":"
-	if s.Command == "" {
-		end = "."
-	}
-	return strings.ToUpper(text[:1]) + text[1:] + end // both begin with an English word
 }
 
 // Duration formats a duration, with milliseconds if it is short.

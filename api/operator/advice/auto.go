@@ -114,48 +114,63 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	status := Auto(p)
 	step := Step{
 		Level:   status.Level,
-		Problem: join(": ", clauseOf(status), status.More),
+		Code:    Code("policy_" + p.State),
+		Summary: clauseOf(status),
+		Detail:  status.More,
 		Action:  "see its checks",
-		Command: "lockstep auto show " + p.Name,
+		Task:    TaskShowPolicy.For(p.Name),
 	}
 
 	state := fsm.AutoState(p.State)
 	switch {
 	case p.Fence == client.FenceFailed:
 		step.Action = "fix the fence, then try again"
-		step.Command = "lockstep history runs retry " + p.Run + " --wait"
-		return []Step{step, followUp("or power off the hosts of the site yourself, and continue", "lockstep history runs skip "+p.Run+" --wait")}
+		step.Task = TaskRetryRun.For(p.Run)
+		return []Step{step, followUp("or power off the hosts of the site yourself, and continue", TaskSkipStep.For(p.Run))}
 	case p.Fence == client.FenceInDoubt:
 		step.Action = "if the site works, give up the failover"
-		step.Command = "lockstep history runs cancel " + p.Run + " --wait"
-		return []Step{step, followUp("then power on the fenced hosts, and arm the policy", "lockstep auto arm "+p.Name)}
+		step.Task = TaskCancelRun.For(p.Run)
+		return []Step{step, followUp("then power on the fenced hosts, and arm the policy", TaskArm.For(p.Name))}
 	case state == fsm.AutoDue:
-		step.Action = "make sure that the site is lost, then fail over"
-		step.Command = p.Command
+		return dueFailoverSteps(step.Finding, p)
 	case state == fsm.AutoWaiting && p.Mode == string(fsm.AutoOn):
-		pause := followUp("or, if the site is not lost, pause the policy", "lockstep auto pause "+p.Name+" "+PauseDuration)
-		pause.Task.Kind = TaskCountdown
-		step.Task.Kind = TaskCountdown
+		pause := followUp("or, if the site is not lost, pause the policy", TaskPause.For(p.Name).With(PauseDuration))
+		pause.Code = CodeCountdown
+		step.Code = CodeCountdown
 		step.Action = "wait for it, and see its checks"
 		return []Step{step, pause}
 	case state == fsm.AutoDisarmed && p.Failover != nil:
-		step.Problem = clauseOf(status)
+		step.Detail = ""
 		step.Action = "when its clusters are protected again, arm the policy"
-		step.Command = "lockstep auto arm " + p.Name
+		step.Task = TaskArm.For(p.Name)
 	case state == fsm.AutoDisarmed:
 		step.Action = "when its clusters are protected, arm the policy"
-		step.Command = "lockstep auto arm " + p.Name
+		step.Task = TaskArm.For(p.Name)
 	case state == fsm.AutoPaused:
 		step.Action = "when the maintenance is over, end the pause"
-		step.Command = "lockstep auto arm " + p.Name
+		step.Task = TaskArm.For(p.Name)
 	case state == fsm.AutoActing:
 		step.Action = ""
-		step.Command = "lockstep history runs watch " + p.Run
+		step.Task = TaskWatchRun.For(p.Run)
 	case state == fsm.AutoReady, p.JudgedAt.IsZero():
 		return nil
 	}
 
 	return []Step{step}
+}
+
+// dueFailoverSteps returns the failovers that a policy advises, in its order.
+func dueFailoverSteps(due Finding, p client.AutoPolicy) (steps []Step) {
+	for i, cluster := range p.Clusters {
+		failover := TaskFailover.At(cluster, p.SiteLabel(p.Target)).With(runFlags(client.RunOptions{Servers: p.Servers, Enable: p.Enable}))
+		step := Step{Finding: due, Action: "make sure that the site is lost, then fail over", Task: failover}
+		if i > 0 {
+			step = followUp("then", failover)
+		}
+		step.needsNova = p.Servers
+		steps = append(steps, step)
+	}
+	return steps
 }
 
 func autoNeeds(policies []client.AutoPolicy) (needs []need) {
@@ -185,15 +200,14 @@ func deferToPolicies(needs []need, policies []client.AutoPolicy) {
 			continue
 		}
 		for i, n := range needs {
-			manual := n.steps[0].Failover
-			if n.rank != rankOutage || manual == nil || !slices.Contains(p.Clusters, manual.Cluster) {
+			manual := n.steps[0].Task
+			if n.rank != rankOutage || !manual.movesCluster() || !slices.Contains(p.Clusters, manual.Cluster) {
 				continue
 			}
 			wait := Step{
-				Level:   Bad,
-				Problem: n.steps[0].Problem,
+				Finding: n.steps[0].Finding,
 				Action:  "let policy " + p.Name + " finish the failover",
-				Command: "lockstep auto show " + p.Name,
+				Task:    TaskShowPolicy.For(p.Name),
 			}
 			needs[i] = rankOutage.effectOf(wait.String(), wait)
 		}

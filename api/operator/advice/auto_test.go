@@ -47,12 +47,12 @@ func TestAFailingFenceComesFirstAndNoManualFailoverIsAdvised(t *testing.T) {
 
 	status := client.Status{Leader: "n1", Auto: []client.AutoPolicy{p}}
 	steps := advice.QuorumOf(status, nil).Next(fenced, lostAtHome("d"), unreplicated)
-	if !strings.Contains(steps[0].Problem, "the BMC is busy") {
-		t.Errorf("the first problem is %q", steps[0].Problem)
+	if !strings.Contains(steps[0].Problem(), "the BMC is busy") {
+		t.Errorf("the first problem is %q", steps[0].Problem())
 	}
 	for _, step := range steps {
-		if step.String() == "" || strings.HasPrefix(step.Command, "lockstep failover") {
-			t.Errorf("for %q it advises %q", step.Problem, step)
+		if step.String() == "" || strings.HasPrefix(step.Command(), "lockstep failover") {
+			t.Errorf("for %q it advises %q", step.Problem(), step)
 		}
 	}
 }

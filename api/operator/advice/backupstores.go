@@ -10,10 +10,10 @@ import (
 func BackupStores(unavailable []string) (steps []Step) {
 	for _, store := range unavailable {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "backup store " + store + " is unavailable",
+			Code: "store_unavailable", Level: Warn,
+			Summary: "backup store " + store + " is unavailable",
 			Action:  "see where, and why",
-			Command: "lockstep volume backup store list",
+			Task:    Task{Kind: taskListStores},
 		})
 	}
 	return steps

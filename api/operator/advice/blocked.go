@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
@@ -17,14 +18,16 @@ func Blocked(cl client.Cluster) (steps []Step) {
 	named := cl.Blocked.Volumes[:min(len(cl.Blocked.Volumes), namedBlocked)]
 	for _, v := range named {
 		step := Step{
-			Level:   Bad,
-			Problem: cl.Name + ": " + describeBlocked(v),
-			Action:  "delete it, or see what accepting it does",
-			Command: "lockstep volume accept " + v.ID,
+			Code: "volume_blocked", Level: Bad,
+			Subject:  cl.Name,
+			Summary:  describeBlocked(v),
+			headline: "volume " + cmp.Or(v.Name, v.ID) + " is blocked",
+			Action:   "delete it, or see what accepting it does",
+			Task:     TaskAccept.For(v.ID),
 		}
 		if explain.OnlyRollback(v.Causes) { // the loss of a part of the log has interrupted it
 			step.Action = "restore that point again, or accept the volume"
-			step.Command = "lockstep points list " + v.ID
+			step.Task = taskListVolumePoints.For(v.ID)
 		}
 		if slices.Contains(v.Causes, "superseded") {
 			step.Action = "only it has the writes from after its last backup, so accept it, and compare it with the rescued volume"
@@ -33,10 +36,11 @@ func Blocked(cl client.Cluster) (steps []Step) {
 	}
 	if more := cl.Blocked.Count - uint64(len(named)); more > 0 {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: fmt.Sprintf("%s: a failover has blocked %s", cl.Name, explain.Count(more, "further volume")),
+			Code: "volume_blocked", Level: Bad,
+			Subject: cl.Name,
+			Summary: "a failover has blocked " + explain.Count(more, "further volume"),
 			Action:  "list them",
-			Command: "lockstep protection " + cl.Name + " --cause blocked",
+			Task:    showCause(cl.Name, string(fsm.ConditionBlocked)),
 		})
 	}
 	return steps
@@ -49,10 +53,10 @@ func Untransferred(all client.BlockedVolumes) []Step {
 	}
 	id := all.Volumes[0].ID
 	return []Step{{
-		Level:   Bad,
-		Problem: "the storage has failed to transfer " + explain.Count(all.Count, "volume") + ", which cannot be attached",
+		Code: "volume_untransferred", Level: Bad,
+		Summary: "the storage has failed to transfer " + explain.Count(all.Count, "volume") + ", which cannot be attached",
 		Action:  "fix the driver's error, and the call is repeated; or give up with 'lockstep volume accept " + id + "'",
-		Command: "lockstep volume show " + id,
+		Task:    TaskShowVolume.For(id),
 	}}
 }
 

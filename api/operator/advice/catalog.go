@@ -104,10 +104,10 @@ func mergeEndpointReports(peers []client.Peer) []client.VolumeEndpoint {
 func (q Quorum) volumeEndpointNeeds() (needs []need) {
 	for _, s := range q.VolumeEndpoints() {
 		if s.Level == Bad {
-			needs = append(needs, rankOutage.each(Step{Level: Bad, Problem: s.Text, Action: s.More})...)
+			needs = append(needs, rankOutage.each(Step{Code: "foreign_endpoint", Level: Bad, Summary: s.Text, Action: s.More})...)
 		}
 		if s.Level == Warn {
-			needs = append(needs, rankUpkeep.each(Step{Level: Warn, Problem: s.Text + ": " + s.More})...)
+			needs = append(needs, rankUpkeep.each(Step{Code: "unchecked_endpoint", Level: Warn, Summary: s.Text, Detail: s.More})...)
 		}
 	}
 	return needs

@@ -67,7 +67,7 @@ func TestOnlyAConfirmedVolumeEndpointIsGood(t *testing.T) {
 			got = append(got, s.Level)
 			lastText = s.Text
 			isStep := slices.ContainsFunc(q.Next(), func(step advice.Step) bool {
-				return strings.HasPrefix(step.Problem, s.Text) && step.Level == s.Level
+				return strings.HasPrefix(step.Problem(), s.Text) && step.Level == s.Level
 			})
 			if needsOperator := s.Level == advice.Bad || s.Level == advice.Warn; isStep != needsOperator {
 				t.Errorf("%s: %+v, but the steps are %+v", name, s, q.Next())

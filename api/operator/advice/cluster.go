@@ -19,7 +19,7 @@ func Cluster(cl client.Cluster) Sentence {
 
 	switch {
 	case cl.Move != "":
-		return say(Busy, "%s.", cinderMigrationStep(cl).Problem)
+		return say(Busy, "%s.", cinderMigrationStep(cl).Summary)
 	case cl.Error != "":
 		return say(Bad, "%s is down, because its storage does not match Lockstep's records.", cl.Name)
 	case cl.Held:
@@ -29,12 +29,12 @@ func Cluster(cl client.Cluster) Sentence {
 	case isActiveSiteLost(cl):
 		return siteDown("", cl)
 	case serving == 0:
-		return say(Bad, "%s.", whyDown(cl))
+		return say(Bad, "%s.", whyDown(cl).Problem())
 	case cl.Strays != nil:
 		return say(Bad, "%s was switched at the storage: %s cannot be attached.",
 			cl.Name, explain.Count(cl.Strays.Count, "volume"))
 	case len(cl.Stranded()) > 0:
-		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Problem)
+		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Summary)
 	case active.SilentFor != "":
 		return say(Warn, "%s may be down: %s has not answered for %s.", cl.Name, cl.SitePhrase(cl.ActiveBackendID), active.SilentFor)
 	case standbys > 0 && serving+standbys == all:
@@ -92,18 +92,21 @@ func startingMember(cl client.Cluster) string {
 	return m.Host
 }
 
-func whyDown(cl client.Cluster) string {
-	if isActiveSiteLost(cl) {
-		return fmt.Sprintf("%s is down: %s is lost", cl.Name, cl.SitePhrase(cl.ActiveBackendID))
+func whyDown(cl client.Cluster) Finding {
+	down := Finding{Code: "cluster_down", Level: Bad, Summary: cl.Name + " is down"}
+	starting := startingMember(cl)
+	switch {
+	case isActiveSiteLost(cl):
+		down.Code = "site_lost"
+		down.Detail = cl.SitePhrase(cl.ActiveBackendID) + " is lost"
+	case awaitsTakeOver(cl):
+		down.Summary += " until a standby member has taken over"
+	case starting != "":
+		down.Summary += " until " + starting + " has started its driver"
+	default:
+		down.Detail = fmt.Sprintf("none of its %s works at %s", explain.Count(len(cl.Members), "member"), cl.SiteName(cl.ActiveBackendID))
 	}
-	if awaitsTakeOver(cl) {
-		return cl.Name + " is down until a standby member has taken over"
-	}
-	if host := startingMember(cl); host != "" {
-		return fmt.Sprintf("%s is down until %s has started its driver", cl.Name, host)
-	}
-	return fmt.Sprintf("%s is down: none of its %s works at %s",
-		cl.Name, explain.Count(len(cl.Members), "member"), cl.SiteName(cl.ActiveBackendID))
+	return down
 }
 
 // Member says the state of a member in words.

@@ -9,19 +9,21 @@ import (
 )
 
 // DownComputeHosts says which compute hosts are down. It names only the first few.
-func DownComputeHosts(hosts []string) string {
+func DownComputeHosts(hosts []string) string { return downComputeHosts(hosts).Problem() }
+
+func downComputeHosts(hosts []string) Finding {
 	const maxNamed = 10
 	names := strings.Join(hosts[:min(len(hosts), maxNamed)], ", ")
 	if len(hosts) > maxNamed {
 		names += fmt.Sprintf(" and %d more", len(hosts)-maxNamed)
 	}
-	return fmt.Sprintf("Nova reports %s down: %s", explain.Count(len(hosts), "compute host"), names)
+	return Finding{Code: "compute_host_down", Level: Warn, Summary: "Nova reports " + explain.Count(len(hosts), "compute host") + " down", Detail: names}
 }
 
 func computeHostRemedy() Step {
 	return Step{
-		Action:  "restart each host, or power it off and evacuate its instances; then check",
-		Command: "openstack compute service list --service nova-compute",
+		Action: "restart each host, or power it off and evacuate its instances; then check",
+		Task:   Task{Kind: taskListHosts, Options: "--service nova-compute"},
 	}
 }
 
@@ -31,8 +33,7 @@ func computeHostSteps(peers []client.Peer) []Step {
 	for _, p := range peers {
 		if p.Alive && p.Upkeep != nil && len(p.Upkeep.DownComputeHosts) > 0 {
 			step := computeHostRemedy()
-			step.Level = Warn
-			step.Problem = DownComputeHosts(p.Upkeep.DownComputeHosts)
+			step.Finding = downComputeHosts(p.Upkeep.DownComputeHosts)
 			return []Step{step}
 		}
 	}

@@ -18,10 +18,11 @@ func Strays(cl client.Cluster) []Step {
 	first := cl.Strays.Volumes[0]
 	return []Step{{
 		Level:   Bad,
-		Command: "lockstep cluster settle " + cl.Name + " --wait",
+		Task:    TaskSettle.In(cl.Name),
 		Note:    "to undo that; no data are discarded",
-		Problem: fmt.Sprintf("someone has switched %s of %s at the storage: %s %s",
-			explain.Count(cl.Strays.Count, "volume"), cl.Name, cmp.Or(first.Name, first.ID), first.Message),
+		Code:    "volume_switched",
+		Summary: fmt.Sprintf("someone has switched %s of %s at the storage", explain.Count(cl.Strays.Count, "volume"), cl.Name),
+		Detail:  cmp.Or(first.Name, first.ID) + " " + first.Message,
 	}}
 }
 
@@ -77,10 +78,10 @@ func groupReplicationSteps(cl client.Cluster) (steps []Step) {
 			continue
 		}
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: Group(r).Text,
+			Code: "group_not_replicating", Level: Warn,
+			Summary: Group(r).Text,
 			Action:  "find out why",
-			Command: "lockstep cluster show " + cl.Name,
+			Task:    TaskShowCluster.In(cl.Name),
 		})
 	}
 	return steps

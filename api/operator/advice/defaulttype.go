@@ -6,8 +6,8 @@ func DefaultType(unreplicated string) []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: "new volumes are not replicated unless they name a type, because the default type is " + unreplicated,
-		Command: "lockstep volume type default --replicated",
+		Code: "unreplicated_default_type", Level: Warn,
+		Summary: "new volumes are not replicated unless they name a type, because the default type is " + unreplicated,
+		Task:    Task{Kind: TaskDefaultType},
 	}}
 }

@@ -24,10 +24,11 @@ func TestTheFaultsOfNovasPoolShareOneStep(t *testing.T) {
 		{Code: "nova_pool", BackendID: "b", Message: "no trash", Remedy: "add a trash"},
 		{Code: "nova_pool", BackendID: "b", Message: "no mirroring", Remedy: "enable mirroring"},
 	}})
-	want := advice.Step{
-		Level: advice.Warn, Problem: "c: Nova's pool has 3 problems, such as: no trash", Action: "at a and b, add a trash; at b, enable mirroring",
+	const want = "at a and b, add a trash; at b, enable mirroring"
+	if len(steps) != 2 || steps[0].Action != "add a peer" || steps[1].Code != "setup_nova_pool" || steps[1].Action != want {
+		t.Fatalf("got %+v", steps)
 	}
-	if len(steps) != 2 || steps[0].Action != "add a peer" || steps[1] != want {
-		t.Errorf("got %+v", steps)
+	if got := advice.Escalate(advice.Sentence{Level: advice.Good, Text: "It works."}, steps[1:]).Text; got != "It works, but Nova's pool has 3 problems." {
+		t.Errorf("the headline is %q", got)
 	}
 }

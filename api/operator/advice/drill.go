@@ -2,7 +2,6 @@ package advice
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -109,8 +108,8 @@ func Staying(d *client.Drill) (text string) {
 	return text
 }
 
-// Caveat says why a failover may not bring everything back, although a drill has passed. It has the
-// cause of the first warning, and is empty if the drill has found no reason.
+// Caveat says why a failover may not bring everything back, although a drill has passed. It is empty
+// if the drill has found no reason.
 func Caveat(d *client.Drill) (text string) {
 	if staying := Staying(d); staying != "" {
 		text = staying + " would stay behind"
@@ -122,12 +121,7 @@ func Caveat(d *client.Drill) (text string) {
 		text = join(", and ", text, caveat)
 	}
 	if len(d.Warnings) > 0 {
-		// The record keeps a warning as one text, which is too long for a summary. Only the display depends on this cut.
-		cause, _, _ := strings.Cut(d.Warnings[0], ": ")
-		text = join(", and ", text, cause)
-	}
-	if more := len(d.Warnings) - 1; more > 0 {
-		text += ", with " + explain.Count(more, "more warning")
+		text = join(", and ", text, "its report has "+explain.Count(len(d.Warnings), "warning"))
 	}
 	return text
 }
@@ -185,21 +179,22 @@ func drillSteps(r client.Run) []Step {
 	case r.Drill.CleanUpError != "":
 		return []Step{
 			{
-				Level:   Warn,
-				Problem: name + " cannot clean up: " + r.Drill.CleanUpError,
+				Code: "drill_cannot_clean_up", Level: Warn,
+				Summary: name + " cannot clean up",
+				Detail:  r.Drill.CleanUpError,
 				Action:  "fix the cause; the clean-up repeats by itself",
 			},
-			followUp("or, if a site is lost for good", "lockstep history drills abandon "+r.ID),
+			followUp("or, if a site is lost for good", TaskAbandonDrill.For(r.ID)),
 		}
 	case !r.Drill.KeptUntil.IsZero():
 		return []Step{{
-			Level:   Busy,
-			Problem: name + " keeps its copies until " + formatMinute(r.Drill.KeptUntil),
-			Command: "lockstep history drills cancel " + r.ID,
+			Code: "drill_keeps_copies", Level: Busy,
+			Summary: name + " keeps its copies until " + formatMinute(r.Drill.KeptUntil),
+			Task:    TaskCancelDrill.For(r.ID),
 			Note:    "to remove them earlier",
 		}}
 	}
-	return []Step{{Level: Busy, Problem: name + " is " + currentActivity(r), Command: "lockstep history drills watch " + r.ID}}
+	return []Step{{Level: Busy, Code: "drill_running", Summary: name + " is " + currentActivity(r), Task: TaskWatchDrill.For(r.ID)}}
 }
 
 // DrillStakes returns the side effects of a drill, for the confirmation prompt.

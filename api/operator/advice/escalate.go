@@ -2,7 +2,6 @@ package advice
 
 import (
 	"cmp"
-	"strings"
 )
 
 // Escalate gives a verdict the level and the problem of the most urgent step, if that is worse. Clusters that
@@ -38,7 +37,7 @@ const longestClause = 100
 // problemAt returns a clause about the first problem of a level that fits into a headline.
 func problemAt(level Level, steps []Step) string {
 	for _, s := range steps {
-		if clause := cmp.Or(mainClause(s.Problem), s.clause); s.Level == level && clause != "" && len(clause) <= longestClause {
+		if clause := cmp.Or(s.headline, s.Summary); s.Level == level && clause != "" && len(clause) <= longestClause {
 			return clause
 		}
 	}
@@ -47,15 +46,4 @@ func problemAt(level Level, steps []Step) string {
 		Busy: "work is under way",
 		Bad:  "the deployment needs urgent attention",
 	}[level]
-}
-
-// mainClause returns the first problem of a step, without a name before it and without the details after it.
-func mainClause(problem string) string {
-	first, _, _ := strings.Cut(problem, "; ")
-	for part := range strings.SplitSeq(first, ": ") {
-		if strings.Contains(part, " ") {
-			return part
-		}
-	}
-	return ""
 }

@@ -17,14 +17,14 @@ func TestAHeadlinesWordsFollowItsLevel(t *testing.T) {
 	cl.Members[0].Up = new(true)
 	state := advice.Cluster(cl)
 	verdict := advice.GlanceAt(cl, state, nil).Verdict
-	stopped := advice.Step{Level: advice.Bad, Problem: "c: the run has stopped at step dns: exit status 1; and more"}
+	stopped := advice.Step{Level: advice.Bad, Subject: "c", Summary: "the run has stopped at step dns", Detail: "exit status 1"}
 	for name, tc := range map[string]struct {
 		steps []advice.Step
 		level advice.Level
 		end   string
 	}{
-		"a tip":                {[]advice.Step{{Problem: "there is no drill"}}, advice.Good, "and all 7 volumes are protected."},
-		"a stopped run":        {[]advice.Step{{Level: advice.Warn, Problem: "a disk is slow"}, stopped}, advice.Bad, "but the run has stopped at step dns."},
+		"a tip":                {[]advice.Step{{Summary: "there is no drill"}}, advice.Good, "and all 7 volumes are protected."},
+		"a stopped run":        {[]advice.Step{{Level: advice.Warn, Summary: "a disk is slow"}, stopped}, advice.Bad, "but the run has stopped at step dns."},
 		"a step without words": {[]advice.Step{{Level: advice.Warn}}, advice.Warn, "but the deployment needs a look."},
 	} {
 		got := advice.Escalate(verdict, tc.steps)

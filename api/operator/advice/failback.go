@@ -7,11 +7,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// GuidedFailbackCommand returns the command that does every step from the return of a primary site to renewed protection.
-func GuidedFailbackCommand(cluster string) string {
-	return "lockstep failback " + cluster + " --guided"
-}
-
 // AwaitedReturn says why the unreplicated writes of a cluster's primary site are not final yet. It is empty
 // once the site is back and demoted, and if waiting cannot help.
 func AwaitedReturn(cl client.Cluster) string {

@@ -21,9 +21,9 @@ type Glance struct {
 type Fact struct {
 	Sentence
 
-	Name    string
-	ID      string // of the drill, the failover or the policy that it is about; may be empty
-	Command string // shows more, or improves the fact; may be empty
+	Name string
+	ID   string // of the drill, the failover or the policy that it is about; may be empty
+	Task Task   // shows more, or improves the fact; may be zero
 
 	concern string // the clause that keeps the verdict from being Good; empty if the fact does not
 }

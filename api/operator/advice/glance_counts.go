@@ -38,12 +38,9 @@ func volumesFact(cl client.Cluster) Fact {
 	default:
 		return fact
 	}
-	fact.Command = "lockstep protection " + cl.Name
+	fact.Task = TaskShowProtection.In(cl.Name)
 	return fact
 }
-
-// WholeProtection is the command that also lists the instances that belong to no cluster.
-const WholeProtection = "lockstep protection"
 
 // instancesFact is no concern for its unknown instances, because only some nodes ask Nova, and only at intervals.
 // Nor is it for the unselected ones, which an operator may have left out on purpose.
@@ -63,7 +60,7 @@ func instancesFact(cl client.Cluster) Fact {
 		fact.concern = countWithVerb(0, n.Unprotected) + " not protected"
 	}
 	if n.Unprotected+n.Unknown > 0 {
-		fact.Command = "lockstep protection " + cl.Name
+		fact.Task = TaskShowProtection.In(cl.Name)
 	}
 
 	// Add the instances that have only Nova's own disks, and that no cluster replicates.
@@ -71,7 +68,7 @@ func instancesFact(cl client.Cluster) Fact {
 	switch {
 	case unselected == 0 && cl.Nova && n == client.ProtectionCount{}: // only the periodic check finds the others
 		fact.Text = "none with volumes or replicated disks"
-		fact.Command = WholeProtection
+		fact.Task = Task{Kind: TaskShowAllProtection}
 		return fact
 	case unselected == 0:
 		return fact
@@ -84,7 +81,7 @@ func instancesFact(cl client.Cluster) Fact {
 	if fact.Level != Bad {
 		fact.Level = Warn
 	}
-	fact.Command = WholeProtection
+	fact.Task = Task{Kind: TaskShowAllProtection}
 	return fact
 }
 
@@ -92,7 +89,7 @@ func uncountedFact(name string, cl client.Cluster) Fact {
 	if isLeaderless(cl) {
 		return Fact{Name: name, Text: "unknown without a leader"}
 	}
-	return Fact{Name: name, Text: "not counted yet", Command: "lockstep protection " + cl.Name}
+	return Fact{Name: name, Text: "not counted yet", Task: TaskShowProtection.In(cl.Name)}
 }
 
 func countFact(name string, n client.ProtectionCount) Fact {
@@ -125,10 +122,9 @@ func staleAttachmentSteps(cl client.Cluster) []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: fmt.Sprintf("%s has %s at a former primary", cl.Name, explain.Count(cl.Coverage.StaleAttachments, "attachment")),
+		Code: "stale_attachments", Level: Warn,
+		Summary: fmt.Sprintf("%s has %s at a former primary", cl.Name, explain.Count(cl.Coverage.StaleAttachments, "attachment")),
 		Action:  "connect each consumer to the active site",
-		Command: "lockstep volume attachment list --stale",
 		Task:    Task{Kind: TaskAttachments, Cluster: cl.Name},
 	}}
 }

@@ -116,9 +116,9 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 	canDrill := site.State == client.SiteFollowing && site.outlook(cl).Drillable && isStable(cl)
 	switch {
 	case fact.concern == concernDrillCaveat && hasUnprotected(cl): // another drill would have the same caveat
-		fact.Command = "lockstep protection " + cl.Name
+		fact.Task = TaskShowProtection.In(cl.Name)
 	case canDrill && (standing.Passed == "" || fact.Level == Warn):
-		fact.Command = Step{}.withDrillCommand(cl, site.Name).Command
+		fact.Task = drillTask(cl, site.Name)
 	}
 	return fact
 }

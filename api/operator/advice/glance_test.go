@@ -137,7 +137,7 @@ func TestAStaleAttachmentNeedsAttentionWithoutNova(t *testing.T) {
 	cl := protectedCluster()
 	cl.Coverage.StaleAttachments = 1
 	steps := advice.Steps(cl, nil)
-	if len(steps) != 1 || steps[0].Command != "lockstep volume attachment list --stale" || advice.Escalate(advice.Cluster(cl), steps).Level != advice.Warn {
+	if len(steps) != 1 || steps[0].Command() != "lockstep volume attachment list --stale" || advice.Escalate(advice.Cluster(cl), steps).Level != advice.Warn {
 		t.Errorf("got %+v", steps)
 	}
 }
@@ -151,7 +151,7 @@ func TestADrillIsRepeatedOnlyOnceThatCanClearItsWarning(t *testing.T) {
 		cl.Coverage.Volumes.Unprotected = unprotected
 		commands := map[string]string{}
 		for _, fact := range advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts {
-			commands[fact.Name] = fact.Command
+			commands[fact.Name] = fact.Task.Command()
 		}
 		if got := commands[advice.FactDrill]; got != want {
 			t.Errorf("%d unprotected: got %q, want %q", unprotected, got, want)
@@ -168,7 +168,7 @@ func TestUnselectedInstancesAreOneWarningForAllClusters(t *testing.T) {
 	if got.Level != advice.Warn || got.Text != "All 2 clusters are up, and all 8 volumes are protected, but 3 instances are not protected." {
 		t.Errorf("got %+v", got)
 	}
-	stopped := []advice.Step{{Level: advice.Warn, Problem: "a run has stopped"}}
+	stopped := []advice.Step{{Level: advice.Warn, Summary: "a run has stopped"}}
 	if got := advice.Escalate(verdict, stopped); !got.BlamesCluster() || !strings.Contains(got.Text, "a run has stopped") {
 		t.Errorf("the warning hides a problem of the cluster: %+v", got)
 	}

@@ -10,10 +10,10 @@ func guardNeeds(guards client.GuardCounts) []need {
 	var steps []Step
 	if guards.Faulty > 0 {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "the guard has a problem on " + explain.Count(guards.Faulty, "compute host"),
+			Code: "guard_faulty", Level: Warn,
+			Summary: "the guard has a problem on " + explain.Count(guards.Faulty, "compute host"),
 			Action:  "see where, and why",
-			Command: "lockstep guard list",
+			Task:    Task{Kind: taskListGuards},
 		})
 	}
 	return rankFault.each(append(steps, FencedHosts(guards)...)...)
@@ -25,10 +25,10 @@ func FencedHosts(guards client.GuardCounts) []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: "a fence keeps instances from starting on " + explain.Count(guards.Fenced, "compute host"),
+		Code: "hosts_fenced", Level: Warn,
+		Summary: "a fence keeps instances from starting on " + explain.Count(guards.Fenced, "compute host"),
 		Action:  "once the instances are recovered and the hosts are back, readmit the hosts",
-		Command: "lockstep guard readmit --all",
+		Task:    Task{Kind: TaskReadmit},
 	}}
 }
 
@@ -38,8 +38,8 @@ func pausedGuestsNeeds(guards client.GuardCounts) []need {
 		return nil
 	}
 	return rankServers.each(Step{
-		Level:   Bad,
-		Problem: "without a majority of the voters, guards pause instances on " + explain.Count(guards.Enforcing, "compute host"),
+		Code: "guests_paused", Level: Bad,
+		Summary: "without a majority of the voters, guards pause instances on " + explain.Count(guards.Enforcing, "compute host"),
 		Action:  "to resume the instances, see docs/guards.md#guests-are-paused",
 	})
 }

@@ -62,11 +62,11 @@ func returnStage(cl client.Cluster) Stage {
 	switch {
 	case primary.InUse:
 	case primary.State == client.SiteAway:
-		stage.Step = Step{Problem: "it is unreachable", Action: "start its storage, and keep its old instances off"}
+		stage.Step = Step{Summary: "it is unreachable", Action: "start its storage, and keep its old instances off"}
 	default:
-		stage.Step.Problem = Unclosed(cl, primary.Name)
+		stage.Step.Summary = Unclosed(cl, primary.Name)
 	}
-	stage.Done = stage.Step.Problem == ""
+	stage.Done = stage.Step.Summary == ""
 	return stage
 }
 
@@ -82,11 +82,11 @@ func rescueStage(cl client.Cluster, rescues client.Rescues) Stage {
 		return stage
 	}
 	stage.Step = Step{
-		Problem: "the next step discards what you have not rescued",
-		Command: fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, cl.SiteLabel(fsm.DefaultBackendID)),
+		Summary: "the next step discards what you have not rescued",
+		Task:    TaskLostWrites.At(cl.Name, cl.SiteLabel(fsm.DefaultBackendID)),
 	}
 	if rescues.Done+rescues.Copying+rescues.Failed > 0 {
-		stage.Step.Problem += fmt.Sprintf("; rescues so far: %d done, %d copying, %d failed", rescues.Done, rescues.Copying, rescues.Failed)
+		stage.Step.Summary += fmt.Sprintf("; rescues so far: %d done, %d copying, %d failed", rescues.Done, rescues.Copying, rescues.Failed)
 	}
 	return stage
 }
@@ -95,8 +95,8 @@ func reprotectStage(cl client.Cluster) Stage {
 	stage := Stage{Title: "Reprotect " + cl.SitePhrase(fsm.DefaultBackendID), Done: !awaitsDiscard(cl)}
 	if !stage.Done && MayDiscard(cl) {
 		stage.Step = Step{
-			Action:  "when you have what you need, discard what only that site has",
-			Command: fmt.Sprintf("lockstep reprotect %s %s --wait", cl.Name, cl.SiteLabel(fsm.DefaultBackendID)),
+			Action: "when you have what you need, discard what only that site has",
+			Task:   TaskReprotect.At(cl.Name, cl.SiteLabel(fsm.DefaultBackendID)),
 		}
 	}
 	return stage
@@ -109,8 +109,8 @@ func syncStage(cl client.Cluster) Stage {
 	if wasPrimary && former.State != client.OldSiteResyncing { // the copy has not begun
 		return stage
 	}
-	stage.Step.Problem = AwaitedSync(cl, primary.Name)
-	stage.Done = primary.InUse || stage.Step.Problem == ""
+	stage.Step.Summary = AwaitedSync(cl, primary.Name)
+	stage.Done = primary.InUse || stage.Step.Summary == ""
 	return stage
 }
 
@@ -119,9 +119,9 @@ func switchBackStage(cl client.Cluster) Stage {
 	stage := Stage{Title: "Switch back to " + cl.SiteName(primary.Name)}
 	switch {
 	case cl.Failover != "":
-		stage.Step = Step{Problem: "a failover is under way", Command: "lockstep history failovers watch " + cl.Failover}
+		stage.Step = Step{Summary: "a failover is under way", Task: TaskWatchFailover.For(cl.Failover)}
 	case cl.Run != nil && !cl.Run.Finished():
-		stage.Step = Step{Problem: clauseOf(Run(*cl.Run)), Command: "lockstep history runs watch " + cl.Run.ID}
+		stage.Step = Step{Summary: clauseOf(Run(*cl.Run)), Task: TaskWatchRun.For(cl.Run.ID)}
 	case primary.InUse:
 		stage.Done = true
 	case isFailbackDue(cl):
@@ -148,8 +148,8 @@ func drillStages(cl client.Cluster) []Stage {
 		case cl.Drill != nil && !cl.Drill.Finished():
 			return []Stage{{Title: stage.Title, Step: drillSteps(*cl.Drill)[0]}}
 		case o.Drillable:
-			undrilled := Step{Problem: "no drill of " + cl.SiteName(o.BackendID) + " has passed since the last switch"}
-			return []Stage{{Title: stage.Title, Step: undrilled.withDrillCommand(cl, o.BackendID)}}
+			undrilled := Step{Summary: "no drill of " + cl.SiteName(o.BackendID) + " has passed since the last switch", Task: drillTask(cl, o.BackendID)}
+			return []Stage{{Title: stage.Title, Step: undrilled}}
 		}
 	}
 
@@ -167,7 +167,7 @@ func armStages(cl client.Cluster, policies []client.AutoPolicy) []Stage {
 	}
 	stage := Stage{Title: "Arm policy " + p.Name, Done: !NeedsArming(p)}
 	if !stage.Done && cl.ActiveBackendID != p.Target {
-		stage.Step = Step{Problem: "until then, an operator must start each failover", Command: "lockstep auto arm " + p.Name}
+		stage.Step = Step{Summary: "until then, an operator must start each failover", Task: TaskArm.For(p.Name)}
 	}
 	return []Stage{stage}
 }

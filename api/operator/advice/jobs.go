@@ -8,9 +8,9 @@ func Jobs(stalled int) []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: "a store or a service is unavailable to " + explain.Count(stalled, "job"),
+		Code: "jobs_stalled", Level: Warn,
+		Summary: "a store or a service is unavailable to " + explain.Count(stalled, "job"),
 		Action:  "see which one, and why",
-		Command: "lockstep volume job list",
+		Task:    Task{Kind: taskListJobs},
 	}}
 }

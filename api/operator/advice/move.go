@@ -4,18 +4,18 @@ import "github.com/lockstep-storage/lockstep/api/client"
 
 // cinderMigrationStep returns the step for a cluster that is migrating from Cinder, or rolling back to Cinder.
 func cinderMigrationStep(cl client.Cluster) Step {
-	s := Step{Level: Busy, Command: "lockstep import finish FILE"}
+	s := Step{Code: "migration", Level: Busy, Task: Task{Kind: taskFinishImport}}
 	switch cl.Move {
 	case client.MoveImporting:
-		s.Problem = cl.Name + " waits for the import from Cinder"
+		s.Summary = cl.Name + " waits for the import from Cinder"
 		s.Action = "send its records with 'lockstep import FILE'; once it has stopped"
 	case client.MoveChecking:
-		s.Problem = cl.Name + " serves no user until its imported volumes have passed their check"
+		s.Summary = cl.Name + " serves no user until its imported volumes have passed their check"
 		s.Action = "see the result, and continue"
 	default:
-		s.Problem = cl.Name + " is paused, so that Cinder can take over"
+		s.Summary = cl.Name + " is paused, so that Cinder can take over"
 		s.Action = "stop the nodes, apply the export's SQL and start Cinder; or, to serve again instead"
-		s.Command = "lockstep export cancel"
+		s.Task = Task{Kind: taskCancelExport}
 	}
 	return s
 }

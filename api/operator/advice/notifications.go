@@ -20,8 +20,8 @@ func Notifications(n *client.Notifications, now time.Time) (steps []Step) {
 
 	if n.Lost > 0 && now.Sub(n.LostAt) < lostNotificationWindow {
 		steps = append(steps, Step{
-			Level: Bad,
-			Problem: fmt.Sprintf("the outbox was full, and %d notifications are lost, the last %s ago",
+			Code: "notifications_lost", Level: Bad,
+			Summary: fmt.Sprintf("the outbox was full, and %d notifications are lost, the last %s ago",
 				n.Lost, Duration(now.Sub(n.LostAt))),
 			Action: "check the bills of that time: see docs/runbooks.md#notifications-are-not-sent",
 		})
@@ -31,15 +31,15 @@ func Notifications(n *client.Notifications, now time.Time) (steps []Step) {
 	switch {
 	case n.Waiting > 0 && age > maxNotificationDelay:
 		steps = append(steps, Step{
-			Level: Warn,
-			Problem: fmt.Sprintf("%d notifications wait for up to %s, and the outbox is %d%% full",
+			Code: "notifications_late", Level: Warn,
+			Summary: fmt.Sprintf("%d notifications wait for up to %s, and the outbox is %d%% full",
 				n.Waiting, Duration(age), n.Percent),
 			Action: "repair RabbitMQ; the leader's log has the cause after 'notifications not sent'",
 		})
 	case n.Percent >= 50:
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: fmt.Sprintf("the outbox of notifications is %d%% full", n.Percent),
+			Code: "outbox_filling", Level: Warn,
+			Summary: fmt.Sprintf("the outbox of notifications is %d%% full", n.Percent),
 			Action:  "shorten notifications.audit_period, so that fewer deleted records wait for the audit",
 		})
 	}

@@ -24,8 +24,8 @@ func TestOutboxThatStallsFillsOrOverflowsNeedsAnOperator(t *testing.T) {
 	} {
 		var said string
 		for _, step := range advice.QuorumOf(client.Status{Notifications: tc.is}, nil).Next() {
-			if strings.Contains(step.Problem, "notifications") {
-				said += step.Problem + step.Action
+			if strings.Contains(step.Problem(), "notifications") {
+				said += step.Problem() + step.Action
 			}
 		}
 		if !strings.Contains(said, tc.want) || (said == "") != (tc.want == "") {

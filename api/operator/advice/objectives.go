@@ -39,28 +39,29 @@ func objectiveNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
 func objectivesOf(cl client.Cluster) *client.Promise { return cmp.Or(cl.Promise, &client.Promise{}) }
 
 func breachNeeds(cl client.Cluster, site client.Standing, breach client.Breach, siteCause cause) []need {
-	step := Step{Level: Warn, Problem: cl.Name + ": " + breach.Message}
+	step := Step{Code: Code("breach_" + breach.Kind), Level: Warn, Subject: cl.Name, Summary: breach.Message}
 	switch {
 	case breach.Kind == client.BreachFailed:
-		return []need{failedDrillNeed(cl, site, step.Problem, siteCause)}
+		return []need{failedDrillNeed(cl, site, step.Finding, siteCause)}
 	case !isServing(cl): // no site can replicate, and no drill can run
 		return nil
 	case breach.Kind != client.BreachOverdue:
 		step.Action = "find out why replication is behind"
-		step.Command = "lockstep cluster show " + cl.Name
+		step.Task = TaskShowCluster.In(cl.Name)
 		return []need{rankFault.effectOf(siteCause, step)}
 	case isBlockedByOpenDrill(cl, site.BackendID):
 		step.Action = "let the open drill end, because no other starts beside it"
 		return []need{rankUpkeep.effectOf(cmp.Or(siteCause, drillCause(cl.Drill.ID)), step)}
 	}
-	return []need{rankDrill.effectOf(siteCause, step.withDrillCommand(cl, site.BackendID))}
+	step.Task = drillTask(cl, site.BackendID)
+	return []need{rankDrill.effectOf(siteCause, step)}
 }
 
-func failedDrillNeed(cl client.Cluster, site client.Standing, problem string, siteCause cause) need {
+func failedDrillNeed(cl client.Cluster, site client.Standing, failed Finding, siteCause cause) need {
 	name := site.BackendID
-	steps := []Step{{Level: Warn, Problem: problem, Action: "see why", Command: "lockstep history drills show " + site.Failed}}
+	steps := []Step{{Finding: failed, Action: "see why", Task: TaskShowDrill.For(site.Failed)}}
 	if isStable(cl) && !isBlockedByOpenDrill(cl, name) {
-		steps = append(steps, followUp("then fix that, and drill again", "").withDrillCommand(cl, name))
+		steps = append(steps, followUp("then fix that, and drill again", drillTask(cl, name)))
 	}
 	if isFormerPrimary(cl, name) || siteCause == unreachableCause(name) {
 		return rankFault.effectOf(siteCause, steps...)
@@ -106,9 +107,9 @@ func drillSuggestions(cl client.Cluster, site Site) []need {
 	})
 	if hasPassed && objectives.Terms == (client.Terms{}) {
 		return rankChoice.each(Step{
-			Problem: cl.Name + " has no RPO target or drill schedule",
-			Command: "lockstep rpo set " + cl.Name + " --drill-every 24h --sample 50",
-			Task:    Task{Kind: TaskPromise, Cluster: cl.Name},
+			Code:    "no_objectives",
+			Summary: cl.Name + " has no RPO target or drill schedule",
+			Task:    TaskPromise.In(cl.Name).With("--drill-every 24h --sample 50"),
 		})
 	}
 	hasFailedOver := cl.LastFailover != "" && cl.Epoch > 1
@@ -116,26 +117,25 @@ func drillSuggestions(cl client.Cluster, site Site) []need {
 		return nil
 	}
 
-	step := Step{Problem: fmt.Sprintf("%s: no drill of %s has passed since the last switch", cl.Name, site.InProse())}
+	step := Step{Code: "not_drilled", Subject: cl.Name, Summary: "no drill of " + site.InProse() + " has passed since the last switch"}
 	switch {
 	case objectives.DrillEvery != "":
 		step.Action = "wait for the scheduled drill"
 	case site.Measured == nil:
 		step.Action = "wait until the site is replicating, then run a drill"
 	default:
-		step = step.withDrillCommand(cl, site.Name)
+		step.Task = drillTask(cl, site.Name)
 	}
 	return rankDrill.each(step)
 }
 
-// withDrillCommand adds the command for the smallest drill of a site that satisfies the drill schedule.
-func (s Step) withDrillCommand(cl client.Cluster, site string) Step {
-	s.Task = Task{Kind: TaskDrill, Cluster: cl.Name, Site: site}
-	s.Command = fmt.Sprintf("lockstep drill %s %s --wait", cl.Name, cl.SiteLabel(site))
+// drillTask returns the smallest drill of a site that satisfies the drill schedule.
+func drillTask(cl client.Cluster, site string) Task {
+	drill := TaskDrill.At(cl.Name, cl.SiteLabel(site))
 	if sample := Sample(cl); sample > 0 {
-		s.Command += fmt.Sprint(" --sample ", sample)
+		return drill.With(fmt.Sprint("--sample ", sample))
 	}
-	return s
+	return drill
 }
 
 // Sample returns the number of volumes in the smallest drill that satisfies the drill schedule, or 0 for all.

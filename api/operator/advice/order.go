@@ -116,7 +116,7 @@ func (q Quorum) addNodeNeeds(needs []need) []need {
 	i := slices.IndexFunc(needs, q.explainsMissingVoters)
 	onlyNeedsRestart := len(voterSteps) == 1 && voterSteps[0].Level == Warn
 	if i >= 0 && onlyNeedsRestart {
-		restart := followUp("then "+voterSteps[0].Action+", as soon as you can", voterSteps[0].Command)
+		restart := followUp("then "+voterSteps[0].Action+", as soon as you can", voterSteps[0].Task)
 		needs[i].steps = append(needs[i].steps, restart)
 		return slices.Concat(maintenance, needs)
 	}
@@ -164,25 +164,17 @@ func (q Quorum) maintenanceNeeds() (needs []need) {
 func mergeNeeds(needs []need) (steps []Step) {
 	slices.SortStableFunc(needs, byRank)
 	stepByCause := map[cause]int{}
-	problemsByStep := map[int][]string{}
 	for _, n := range needs {
-		// Find the step that states this need's problem.
 		index, isKnownCause := stepByCause[n.cause]
-		if !isKnownCause || !n.isEffect {
-			index = len(steps)
-			steps = append(steps, n.steps...)
-		}
-		if !isKnownCause {
-			stepByCause[n.cause] = index
+		if isKnownCause && n.isEffect {
+			steps[index].others = append(steps[index].others, n.steps[0].Finding)
+			continue
 		}
 
-		problem := n.steps[0].Problem
-		if problem != "" && !slices.Contains(problemsByStep[index], problem) {
-			problemsByStep[index] = append(problemsByStep[index], problem)
+		if !isKnownCause {
+			stepByCause[n.cause] = len(steps)
 		}
-	}
-	for index, problems := range problemsByStep {
-		steps[index].Problem = joinFirstFew(problems, "; ")
+		steps = append(steps, n.steps...)
 	}
 	return steps
 }

@@ -9,15 +9,11 @@ import (
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
-// remedies returns the command of each step with its task, or else its action.
+// remedies returns the command of each step, or else its action.
 func remedies(steps []advice.Step) string {
 	var all []string
 	for _, s := range steps {
-		text := cmp.Or(strings.TrimPrefix(s.Command, "lockstep "), s.Action)
-		if s.Task.Kind != "" {
-			text += " [" + string(s.Task.Kind) + "]"
-		}
-		all = append(all, text)
+		all = append(all, cmp.Or(strings.TrimPrefix(s.Command(), "lockstep "), s.Action))
 	}
 	return strings.Join(all, " | ")
 }
@@ -60,17 +56,17 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	home.ActiveBackendID, home.OutOfReach, home.Outlook = "default", 0, outlook(client.SiteWorking, client.SiteFollowing)
 	home.Outlook[1].Drillable, home.Replication = true, []client.Replication{{BackendID: "site-b"}}
 	for want, clusters := range map[string][]client.Cluster{
-		"failover --site default --instances --enable --wait [site-failover]":                           {lostAtHome("y"), lostAtHome("z")},
-		"failover y site-b --instances --enable --wait | " + leave + " | drill a site-b --wait [drill]": {home, lostAtHome("y"), lostAtHome("z")},
-		leave + " | instances recover a --wait [servers] | cluster enable a [enable]":                   {fresh, lostAtHome("z")},
+		"failover --site default --instances --enable --wait":                                   {lostAtHome("y"), lostAtHome("z")},
+		"failover y site-b --instances --enable --wait | " + leave + " | drill a site-b --wait": {home, lostAtHome("y"), lostAtHome("z")},
+		leave + " | instances recover a --wait | cluster enable a":                              {fresh, lostAtHome("z")},
 		returns: {away, failedOver("b", client.SiteAway, "")},
-		"stop the instances that write at the primary site | " + leave:                                            {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
-		"lost-writes list a default [lost-writes] | reprotect a default --wait [reprotect] | failback a --guided": {closed},
-		"bring site-b back, because no other site can take over now | ":                                           {twiceLost},
-		"wait for the copy":                                       {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
-		"failback a --instances --dry-run [failback]":             {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
-		"config validate CONFIG | failback a --guided [failback]": {fenceless},
-		"failback --site site-b --guided [failback]":              {ready, failedOver("b", client.SiteFollowing, "")},
+		"stop the instances that write at the primary site | " + leave:                  {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
+		"lost-writes list a default | reprotect a default --wait | failback a --guided": {closed},
+		"bring site-b back, because no other site can take over now | ":                 {twiceLost},
+		"wait for the copy":                            {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
+		"failback a --instances --dry-run":             {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
+		"config validate CONFIG | failback a --guided": {fenceless},
+		"failback --site site-b --guided":              {ready, failedOver("b", client.SiteFollowing, "")},
 	} {
 		if got := remedies(advice.Quorum{}.Next(clusters...)); got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
@@ -93,7 +89,7 @@ func TestANodeAtALostSiteSharesItsStep(t *testing.T) {
 
 func TestACertificateComesBeforeTheFailbackOnlyInItsLastDays(t *testing.T) {
 	t.Parallel()
-	const leave, renew, back = "failover z site-b --instances --enable --wait", " | security tls renew DIR", " | failback a --guided [failback]"
+	const leave, renew, back = "failover z site-b --instances --enable --wait", " | security tls renew DIR", " | failback a --guided"
 	for days, want := range map[int]string{20: leave + back + renew, 1: leave + renew + back} {
 		node := voting("n1", 9)
 		node.Upkeep = &client.Upkeep{Certificates: []client.Certificate{{Use: "node", DaysLeft: days}}}
@@ -144,7 +140,7 @@ func TestQuarantinedCopiesAreNotAllThatAFormerPrimaryMayHave(t *testing.T) {
 	for state, want := range map[string]bool{client.OldSiteClosed: true, client.OldSiteResyncing: false, "": false} {
 		cl := failedOver("a", client.SiteFollowing, state)
 		cl.Sites = []client.StorageSite{{BackendID: "default", Aside: client.Aside{Copies: 1, Where: "volume-of-a-group"}}}
-		if got := advice.Steps(cl, nil)[0].Problem; strings.Contains(got, "its other volumes") != want {
+		if got := advice.Steps(cl, nil)[0].Problem(); strings.Contains(got, "its other volumes") != want {
 			t.Errorf("in state %q: got %s", state, got)
 		}
 	}

@@ -14,7 +14,7 @@ const namedPending = 3
 
 // Pending returns the steps that complete the failover of volumes whose replicas could not be promoted.
 func Pending(cl client.Cluster) []Step {
-	return pendingSteps(cl, func(p client.PendingVolumes) string { return ": " + namePending(p) })
+	return pendingSteps(cl, namePending)
 }
 
 // PendingBriefly is [Pending] for a screen that has already named the volumes, with their reasons.
@@ -28,34 +28,33 @@ func pendingSteps(cl client.Cluster, details func(client.PendingVolumes) string)
 	}
 	lastRun := cmp.Or(cl.Run, &client.Run{}).Asked
 	for _, p := range cl.Pending {
-		command := completionCommand(cl.Name, cl.SiteLabel(p.Site), p.Group)
+		complete := completionTask(cl.Name, cl.SiteLabel(p.Site), p.Group)
 		recoversInstances := cl.Nova && p.Group == ""
 		if recoversInstances {
-			command += " --instances" + LeaveFlags(lastRun)
+			complete = complete.With("--instances", LeaveFlags(lastRun))
 		}
 		steps = append(steps, Step{
-			Level: Bad,
-			Problem: fmt.Sprintf("%s could not promote %s of %s, whose failover is pending%s",
-				cl.SiteName(p.Site), VolumesAndDisks(p.Count, p.Disks, ""), cl.Name, details(p)),
-			Action:  "repair the storage at " + cl.SiteName(p.Site) + ", and complete the failover",
-			Command: command + " --wait",
+			Code: "failover_pending", Level: Bad,
+			Summary: fmt.Sprintf("%s could not promote %s of %s, whose failover is pending",
+				cl.SiteName(p.Site), VolumesAndDisks(p.Count, p.Disks, ""), cl.Name), Detail: details(p),
+			Action: "repair the storage at " + cl.SiteName(p.Site) + ", and complete the failover",
+			Task:   complete,
 		})
 
 		// The operator's word that hosts are off does not pass to a later run.
 		if recoversInstances && (lastRun.HostsOff || len(lastRun.LostHosts) > 0) {
-			steps = append(steps, followUp("or, if all compute hosts of the lost site are still powered off", command+" --hosts-off --wait"))
+			steps = append(steps, followUp("or, if all compute hosts of the lost site are still powered off", complete.With("--hosts-off")))
 		}
 	}
 	return steps
 }
 
-// completionCommand needs a group only if that is active at another site than its cluster.
-func completionCommand(cluster, site, group string) string {
-	command := "lockstep failover " + cluster + " " + site
-	if group != "" {
-		command += " --group " + group
+// completionTask needs a group only if that is active at another site than its cluster.
+func completionTask(cluster, site, group string) Task {
+	if group == "" {
+		return TaskComplete.At(cluster, site)
 	}
-	return command
+	return TaskComplete.At(cluster, site).With("--group " + group)
 }
 
 func namePending(p client.PendingVolumes) string {

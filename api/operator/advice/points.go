@@ -13,9 +13,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// acceptNewest is the command with which an instance does without recovery points.
-const acceptNewest = "openstack volume set --property " + fsm.RecoveryKey + "=newest VOLUME"
-
 // pointNeeds returns what the recovery points of a cluster need: rollbacks, gaps, limits and kept writes.
 func pointNeeds(cl client.Cluster) (needs []need) {
 	if cl.Coverage == nil || cl.Coverage.Points == nil || cl.Failover != "" {
@@ -37,9 +34,10 @@ func pointNeeds(cl client.Cluster) (needs []need) {
 
 	if status.Kept.Count > 0 {
 		needs = append(needs, rankUpkeep.each(Step{
-			Problem: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(status.Kept.Count, "rollback")),
+			Code:    "writes_kept",
+			Summary: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(status.Kept.Count, "rollback")),
 			Action:  "rescue or discard them",
-			Command: "lockstep points status " + cl.Name,
+			Task:    taskShowPoints.In(cl.Name),
 		})...)
 	}
 	return needs
@@ -48,7 +46,7 @@ func pointNeeds(cl client.Cluster) (needs []need) {
 // rollbackSteps names the first open rollbacks, those that are stuck before the others.
 func rollbackSteps(open []client.Rollback) (steps []Step) {
 	for _, r := range open {
-		step := Step{Level: Busy, Problem: RollbackProgress(r), Action: "wait, or see how far it is", Command: "lockstep points list " + r.Set}
+		step := Step{Level: Busy, Code: "rolling_back", Summary: RollbackProgress(r), headline: "an instance has yet to return to its recovery point", Action: "wait, or see how far it is", Task: taskListPoints.For(r.Set)}
 		if r.Problem == "" {
 			steps = append(steps, step)
 			continue
@@ -74,27 +72,29 @@ func hasOverduePoints(cl client.Cluster, site string) bool {
 
 // PointGapStep returns a gap in the recovery points of a cluster, with its remedy.
 func PointGapStep(cluster string, gap client.PointGap) Step {
-	example := "INSTANCE"
+	var example string
 	if len(gap.Sets) > 0 {
 		example = gap.Sets[0]
 	}
 	step := pointGapRemedy(fsm.PointGap(gap.Code), cluster, example)
-	step.Level = Warn
-	step.Problem = join(": ", explain.Count(gap.Count, "instance")+" of "+cluster+": "+gap.Message, gap.Detail)
+	step.Finding = Finding{
+		Code: Code("points_" + gap.Code), Level: Warn,
+		Subject: explain.Count(gap.Count, "instance") + " of " + cluster, Summary: gap.Message, Detail: gap.Detail,
+	}
 	return step
 }
 
 func pointGapRemedy(gap fsm.PointGap, cluster, instance string) Step {
 	switch gap {
 	case fsm.GapDriver:
-		return Step{Action: "use a driver that takes points, or accept the risk", Command: "lockstep points set " + cluster + " --recovery newest"}
+		return Step{Action: "use a driver that takes points, or accept the risk", Task: TaskPointSettings.In(cluster).With("--recovery newest")}
 	case fsm.GapSplit:
-		return Step{Action: "bring the disks into one cluster and site, or accept the risk with a volume in each", Command: acceptNewest}
+		return Step{Action: "bring the disks into one cluster and site, or accept the risk with a volume in each", Task: Task{Kind: taskAcceptNewest}}
 	case fsm.GapTooMany:
-		return Step{Action: "use fewer disks, or accept the risk", Command: acceptNewest}
+		return Step{Action: "use fewer disks, or accept the risk", Task: Task{Kind: taskAcceptNewest}}
 	case fsm.GapNoPoint, fsm.GapPartial:
 	}
-	return Step{Action: "repair replication or what the driver reports, and check", Command: "lockstep points list " + instance}
+	return Step{Action: "repair replication or what the driver reports, and check", Task: taskListPoints.For(instance)}
 }
 
 // PointLimitSteps returns a step for each limit that keeps a cluster from following its policy.
@@ -110,19 +110,20 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 
 	if s.LowSpace && s.Policy.History != client.PointHistoryOff {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "the storage of " + s.Cluster + " is nearly full, so no recovery point joins the history",
+			Code: "history_lacks_space", Level: Warn,
+			Summary: "the storage of " + s.Cluster + " is nearly full, so no recovery point joins the history",
 			Action:  "add capacity, or shorten the history",
-			Command: "lockstep points set " + s.Cluster + " --history DURATION",
+			Task:    TaskPointSettings.In(s.Cluster).With("--history DURATION"),
 		})
 	} else if gap := s.HistoryGap; gap != nil {
 		steps = append(steps, PointGapStep(s.Cluster, *gap))
 	}
 	if s.Policy.Hold != nil && *s.Policy.Hold {
 		steps = append(steps, Step{
-			Problem: "the history of " + s.Cluster + " is on hold, so its pinned recovery points take ever more space",
+			Code:    "history_on_hold",
+			Summary: "the history of " + s.Cluster + " is on hold, so its pinned recovery points take ever more space",
 			Action:  "end the hold once the incident is over",
-			Command: "lockstep points set " + s.Cluster + " --hold=false",
+			Task:    TaskPointSettings.In(s.Cluster).With("--hold=false"),
 		})
 	}
 	return steps
@@ -131,7 +132,7 @@ func PointLimitSteps(s client.PointStatus) (steps []Step) {
 // slowedPointsStep says why a cluster takes its points less often than its policy says, and what helps.
 func slowedPointsStep(s client.PointStatus) Step {
 	var why string
-	step := Step{Level: Warn}
+	step := Step{Code: "points_slowed", Level: Warn, headline: "recovery points are late"}
 	switch fsm.PointLimit(s.SlowedBy) {
 	case fsm.LimitTrimBacklog:
 		why = "its storage is behind in trimming removed snapshots"
@@ -142,16 +143,16 @@ func slowedPointsStep(s client.PointStatus) Step {
 	case fsm.LimitSlowStorage:
 		why = "its storage needs that long"
 		step.Action = "speed up the storage, or exempt the instances that need no points"
-		step.Command = acceptNewest
+		step.Task = Task{Kind: taskAcceptNewest}
 	case fsm.LimitRate:
 		why = "its snapshot rate allows no more"
 		step.Action = "raise the rate, if the storage can bear it"
-		step.Command = fmt.Sprint("lockstep points set ", s.Cluster, " --rate ", s.NeededRate)
+		step.Task = TaskPointSettings.In(s.Cluster).With(fmt.Sprint("--rate ", s.NeededRate))
 	}
 
-	step.Problem = fmt.Sprintf("%s gets a recovery point only every %s instead of %s, because %s", s.Cluster, s.Slowed, s.Interval, why)
+	step.Summary = fmt.Sprintf("%s gets a recovery point only every %s instead of %s, because %s", s.Cluster, s.Slowed, s.Interval, why)
 	if s.Misses != "" {
-		step.Problem += "; that cannot meet its RPO target of " + s.Misses
+		step.Summary += "; that cannot meet its RPO target of " + s.Misses
 	}
 	return step
 }
@@ -159,14 +160,14 @@ func slowedPointsStep(s client.PointStatus) Step {
 // longPointIntervalStep is about a policy whose own interval is too long for the RPO target.
 func longPointIntervalStep(s client.PointStatus, target time.Duration) Step {
 	step := Step{
-		Level:   Warn,
-		Problem: fmt.Sprintf("%s takes a recovery point every %s, which cannot meet its RPO target of %s", s.Cluster, s.Interval, s.Misses),
+		Code: "point_interval_too_long", Level: Warn,
+		Summary: fmt.Sprintf("%s takes a recovery point every %s, which cannot meet its RPO target of %s", s.Cluster, s.Interval, s.Misses),
 		Action:  "let the interval follow the target",
-		Command: "lockstep points set " + s.Cluster + " --interval " + client.PointIntervalAuto,
+		Task:    TaskPointSettings.In(s.Cluster).With("--interval " + client.PointIntervalAuto),
 	}
 	if target <= fsm.MinPointInterval {
 		step.Action = "raise the target, because no interval is shorter than " + explain.Span(fsm.MinPointInterval)
-		step.Command = "lockstep rpo set " + s.Cluster + " 1m"
+		step.Task = TaskPromise.In(s.Cluster).With("1m")
 	}
 	return step
 }

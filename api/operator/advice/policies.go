@@ -2,7 +2,6 @@ package advice
 
 import (
 	"cmp"
-	"fmt"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -20,8 +19,9 @@ func Policies(peers []client.Peer) (steps []Step) {
 		}
 		if why := p.Upkeep.Policies.Error; why != "" {
 			steps = append(steps, Step{
-				Level:   Warn,
-				Problem: fmt.Sprintf("%s keeps its previous policies: %s", p.ID, why),
+				Code: "policies_refused", Level: Warn,
+				Summary: p.ID + " keeps its previous policies",
+				Detail:  why,
 				Action:  "fix the file, or the agent will not start again",
 			})
 		}
@@ -40,8 +40,9 @@ func Policies(peers []client.Peer) (steps []Step) {
 		digests[i] = digest + " at " + strings.Join(nodes[digest], ", ")
 	}
 	return append(steps, Step{
-		Level:   Warn,
-		Problem: "the nodes have different policies: " + strings.Join(digests, "; "),
+		Code: "policies_differ", Level: Warn,
+		Summary: "the nodes have different policies",
+		Detail:  strings.Join(digests, "; "),
 		Action:  "give all nodes the same policy files, and the same auth.enforce_new_defaults",
 	})
 }

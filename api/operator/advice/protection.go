@@ -111,12 +111,28 @@ func Protect(c client.SharedCause) Step {
 	if !step.hasRemedy() && c.Servers > 1 {
 		affected += ", such as " + c.Example
 	}
-	step.Level = Verdict(c.Verdict).Level
-	step.Problem = join(": ", affected, c.Message)
+	step.Finding = Finding{Code: Code(c.Code), Level: Verdict(c.Verdict).Level, Subject: affected, Summary: c.Message}
 	return step
 }
 
-func remedyFor(c client.Cause) Step { return cmp.Or(serverRemedy(c), volumeRemedy(c)) }
+// VolumeRemedy returns the remedy for the cause of one volume, without the cause.
+func VolumeRemedy(v client.VolumeProtection) Step {
+	step := remedyFor(v.Cause)
+	step.Level = Verdict(v.Cause.Verdict).Level
+	step.Task = step.Task.filled("$volume", v.ID)
+	return step
+}
+
+func remedyFor(c client.Cause) Step {
+	if step := serverRemedy(c); step.hasRemedy() {
+		return step
+	}
+	return volumeRemedy(c)
+}
+
+func showCause(cluster, code string) Task {
+	return Task{Kind: TaskShowCause, Cluster: cluster, ID: code}
+}
 
 // KnownCause reports whether a code names a cause in this release, or in the answer of another.
 func KnownCause(p client.Protection, code string) bool {
@@ -135,100 +151,100 @@ func KnownCause(p client.Protection, code string) bool {
 }
 
 func volumeRemedy(c client.Cause) Step {
-	show := "lockstep cluster show " + c.Cluster
-	drill := "lockstep drill " + c.Cluster + " " + c.SiteLabel(c.Site) + " --wait"
-	fixDriverError := Step{Action: "fix what the driver reports, and check", Command: show}
-	status := Step{Action: "take the next step of", Command: "lockstep status"}
-	failOver := Step{Action: "bring the site back, or fail over by the steps of", Command: status.Command}
+	show := TaskShowCluster.In(c.Cluster)
+	drill := TaskDrill.At(c.Cluster, c.SiteLabel(c.Site))
+	fixDriverError := Step{Action: "fix what the driver reports, and check", Task: show}
+	status := Step{Action: "take the next step of", Task: Task{Kind: TaskShowStatus}}
+	failOver := Step{Action: "bring the site back, or fail over by the steps of", Task: status.Task}
 
 	return map[preflight.Cause]Step{
 		preflight.NoTarget: {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; " +
 			"or move each with `lockstep volume retype --migrate`"},
 		preflight.Unreplicated: {
-			Action:  "unless their type should opt out with " + client.SpecUnprotected + "='" + client.SpecYes + "', give each volume a replicated type",
-			Command: "lockstep volume retype VOLUME TYPE --migrate --wait",
+			Action: "unless their type should opt out with " + client.SpecUnprotected + "='" + client.SpecYes + "', give each volume a replicated type",
+			Task:   Task{Kind: TaskRetype},
 		},
 		preflight.LeftBehind: {
 			Action: "fail over to " + c.SiteName(c.Site) + " when it works, or restore backups with `lockstep volume backup rescue " +
 				c.Cluster + "`; if the site will not return",
-			Command: "lockstep volume forget VOLUME " + c.SiteLabel(c.Site),
+			Task: TaskForget.At(c.Cluster, c.SiteLabel(c.Site)),
 		},
-		preflight.BlockedByFailover: {Action: "delete each volume, or see what accepting it does", Command: "lockstep volume accept VOLUME"},
+		preflight.BlockedByFailover: {Action: "delete each volume, or see what accepting it does", Task: Task{Kind: TaskAccept}},
 		preflight.FailoverPending: {
-			Action:  "repair the storage at " + c.SiteName(c.Site) + ", and complete the failover; add --instances to recover the instances",
-			Command: completionCommand(c.Cluster, c.SiteLabel(c.Site), c.Group) + " --wait",
+			Action: "repair the storage at " + c.SiteName(c.Site) + ", and complete the failover; add --instances to recover the instances",
+			Task:   completionTask(c.Cluster, c.SiteLabel(c.Site), c.Group),
 		},
-		preflight.Switched:       {Action: "undo that", Command: "lockstep cluster settle " + c.Cluster + " --wait"},
-		preflight.NotReprotected: {Action: "reprotect " + c.SiteName(c.Site) + " by the steps of", Command: status.Command},
+		preflight.Switched:       {Action: "undo that", Task: TaskSettle.In(c.Cluster)},
+		preflight.NotReprotected: {Action: "reprotect " + c.SiteName(c.Site) + " by the steps of", Task: status.Task},
 		preflight.TargetLost:     {Action: "make " + c.SiteName(c.Site) + " reachable again"},
 		preflight.NoFailover:     status,
-		preflight.ReplicaFaulty:  {Action: "have the storage resync it, and test it again", Command: drill},
+		preflight.ReplicaFaulty:  {Action: "have the storage resync it, and test it again", Task: drill},
 		preflight.ReplicaDiffers: {
-			Action:  "do what the detail says, and verify it again; add --trust-volume only to overwrite a replica that may be the better copy",
-			Command: "lockstep cluster verification start " + c.Cluster + " VOLUME --wait",
+			Action: "do what the detail says, and verify it again; add --trust-volume only to overwrite a replica that may be the better copy",
+			Task:   TaskVerify.In(c.Cluster),
 		},
 		preflight.ReplicaError:   fixDriverError,
-		preflight.Misconfigured:  {Action: "fix the storage's configuration as the warning says, and check", Command: show},
+		preflight.Misconfigured:  {Action: "fix the storage's configuration as the warning says, and check", Task: show},
 		preflight.Syncing:        {Action: "wait for the copy, and check again"},
 		preflight.NeverCopied:    {Action: "bring the active site back if you can, because a forced failover may find no replica"},
 		preflight.GroupElsewhere: fixDriverError,
 		preflight.NotFollowing:   fixDriverError,
 		preflight.Lagging: {
-			Action:  "check the link to " + c.SiteName(c.Site) + " and the load of both sites, and watch the lag",
-			Command: show,
+			Action: "check the link to " + c.SiteName(c.Site) + " and the load of both sites, and watch the lag",
+			Task:   show,
 		},
-		preflight.PointLagging:     {Action: "see what delays the points", Command: "lockstep points status " + c.Cluster},
-		preflight.RollingBack:      {Action: "if this lasts, see why", Command: "lockstep points list VOLUME"},
+		preflight.PointLagging:     {Action: "see what delays the points", Task: taskShowPoints.In(c.Cluster)},
+		preflight.RollingBack:      {Action: "if this lasts, see why", Task: Task{Kind: taskListVolumePoints}},
 		preflight.SourceLost:       failOver,
 		preflight.SourceLostUnsure: failOver,
-		preflight.ReplicasMissing:  {Action: "find them", Command: drill},
+		preflight.ReplicasMissing:  {Action: "find them", Task: drill},
 		preflight.NoLeader:         status,
-		preflight.NotMeasured:      {Action: "if this lasts, check the members", Command: show},
+		preflight.NotMeasured:      {Action: "if this lasts, check the members", Task: show},
 		preflight.DriverSilent:     {Action: "check the replication with the storage's own tools"},
-		preflight.SomeReplicas:     {Action: "fix what the driver reports, or test each replica", Command: drill},
+		preflight.SomeReplicas:     {Action: "fix what the driver reports, or test each replica", Task: drill},
 		preflight.Unsynced:         {Action: "look again after the next sync"},
 	}[preflight.Cause(c.Code)]
 }
 
 func serverRemedy(c client.Cause) Step {
-	followDisks := Step{Action: "wait for the replicas", Command: "lockstep instances protect " + c.Cluster + " --wait"}
+	followDisks := Step{Action: "wait for the replicas", Task: taskFollowDisks.In(c.Cluster)}
 	return map[string]Step{
 		client.CauseDisksUnselected: {
-			Action:  "replicate the disks of those that matter, and first see the cost",
-			Command: "lockstep instances protect --all --dry-run",
+			Action: "replicate the disks of those that matter, and first see the cost",
+			Task:   Task{Kind: taskPlanDisks},
 		},
 		client.CauseDisksFlattening: followDisks,
 		client.CauseDisksCopying:    followDisks,
 		client.CauseDisksLeftBehind: {
-			Action:  "fail over to " + c.SiteName(c.Site) + " when it works; if the site will not return, delete each instance, or see how to start it on other disks",
-			Command: "lockstep instances list " + c.Cluster,
+			Action: "fail over to " + c.SiteName(c.Site) + " when it works; if the site will not return, delete each instance, or see how to start it on other disks",
+			Task:   TaskShowInstances.In(c.Cluster),
 		},
 
-		client.CausePointsDriver:       pointGapRemedy(fsm.GapDriver, c.Cluster, "INSTANCE"),
-		client.CausePointsSplit:        pointGapRemedy(fsm.GapSplit, c.Cluster, "INSTANCE"),
-		client.CausePointsTooManyDisks: pointGapRemedy(fsm.GapTooMany, c.Cluster, "INSTANCE"),
-		client.CausePointsNoPoint:      pointGapRemedy(fsm.GapNoPoint, c.Cluster, "INSTANCE"),
-		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Command: "lockstep points status " + c.Cluster},
-		client.CausePointsWaiting:      {Action: "wait for the recovery point", Command: "lockstep points list INSTANCE"},
-		client.CausePointsPartial:      pointGapRemedy(fsm.GapPartial, c.Cluster, "INSTANCE"),
+		client.CausePointsDriver:       pointGapRemedy(fsm.GapDriver, c.Cluster, ""),
+		client.CausePointsSplit:        pointGapRemedy(fsm.GapSplit, c.Cluster, ""),
+		client.CausePointsTooManyDisks: pointGapRemedy(fsm.GapTooMany, c.Cluster, ""),
+		client.CausePointsNoPoint:      pointGapRemedy(fsm.GapNoPoint, c.Cluster, ""),
+		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Task: taskShowPoints.In(c.Cluster)},
+		client.CausePointsWaiting:      {Action: "wait for the recovery point", Task: Task{Kind: taskListPoints}},
+		client.CausePointsPartial:      pointGapRemedy(fsm.GapPartial, c.Cluster, ""),
 
 		client.CauseImageNotCopied: {
 			Action: "wait for Glance to copy the image; if this lasts, see the leader's log and the log of glance-api",
 		},
 		client.CauseImageUnchecked: {Action: "check Glance, and name its store at each site in openstack.image_stores"},
 
-		client.CauseEmptyProject: {Action: "give the id of the project, not its name", Command: "openstack project list"},
+		client.CauseEmptyProject: {Action: "give the id of the project, not its name", Task: Task{Kind: taskListProjects}},
 		client.CauseNoNova:       {Action: "set openstack.nova in its configuration, or ask another node"},
 		client.CauseNovaSilent: {
-			Action:  "check Nova, or give a large cloud more time",
-			Command: "lockstep protection --nova-wait " + explain.Span(client.ServerListTime),
+			Action: "check Nova, or give a large cloud more time",
+			Task:   Task{Kind: TaskShowAllProtection, Options: "--nova-wait " + explain.Span(client.ServerListTime)},
 		},
-		client.CauseNotChecked: {Action: "check it now", Command: "lockstep protection --all --search INSTANCE"},
+		client.CauseNotChecked: {Action: "check it now", Task: Task{Kind: taskCheckInstance}},
 		client.CauseNotInNova:  {Action: "make sure that each reconnects by itself after a failover, or delete its attachment"},
 		client.CauseNoVolumes:  {Action: "recreate those that matter, with all their disks on replicated volumes"},
 		client.CauseOldConnection: {
-			Action:  "recover the instances",
-			Command: "lockstep instances recover " + c.Cluster + " --wait",
+			Action: "recover the instances",
+			Task:   TaskServers.In(c.Cluster).With("--wait"),
 		},
 		client.CauseComputeHostDown: computeHostRemedy(),
 		client.CauseNoForecast:      {Action: "bring the group and its cluster to the same site"},

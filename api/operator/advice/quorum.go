@@ -190,8 +190,8 @@ func (q Quorum) Slow() []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: slow + ", which can delay changes and elections",
+		Code: "slow_disk", Level: Warn,
+		Summary: slow + ", which can delay changes and elections",
 		Action:  "take other load off the disk under data_dir, and leave the agent running",
 	}}
 }
@@ -231,16 +231,16 @@ func (q Quorum) voterSteps() (steps []Step) {
 // bootstrapSteps returns the steps for a node without data that waits for others.
 func (q Quorum) bootstrapSteps() []Step {
 	steps := []Step{{
-		Level:   Warn,
-		Action:  "if the deployment has run before, ask a node that has kept its data",
-		Command: "lockstep status --addr HOST:PORT",
+		Level:  Warn,
+		Action: "if the deployment has run before, ask a node that has kept its data",
+		Task:   Task{Kind: taskAskOtherNode},
 	}}
 	if !q.awaitsExpectedNodes() { // a deployment exists, or is about to
 		return steps
 	}
-	steps[0].Problem = "only nodes with bootstrap_expect count as expected, and those from 'lockstep init --add' lack that key"
+	steps[0].Summary = "only nodes with bootstrap_expect count as expected, and those from 'lockstep init --add' lack that key"
 	const restore = "or, if all data directories are lost, restore the newest backup of any node"
-	return append(steps, followUp(restore, "lockstep state restore --help"))
+	return append(steps, followUp(restore, Task{Kind: taskRestoreState}))
 }
 
 // awaitsExpectedNodes reports whether the answering node has found fewer nodes than bootstrap_expect.
@@ -254,10 +254,10 @@ func (q Quorum) thirdVoterSteps() []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: "there are only 2 voters, and the loss of either stops all changes",
+		Code: "two_voters", Level: Warn,
+		Summary: "there are only 2 voters, and the loss of either stops all changes",
 		Action:  "add a third node",
-		Command: "lockstep init DIR --add NAME=HOST",
+		Task:    Task{Kind: taskAddNode},
 	}}
 }
 
@@ -268,11 +268,11 @@ func (q Quorum) isRemoteLeader(p client.Peer) bool {
 }
 
 func quorumRecoveryStep(node string, unreachable []string) Step {
-	s := Step{Level: Warn, Command: "lockstep state recover CONFIG"}
+	s := Step{Level: Warn, Task: Task{Kind: taskRecoverState}}
 	among := ""
 	if len(unreachable) > 0 {
 		among = " of the nodes that answer"
-		s.Problem = fmt.Sprintf("a recovery loses the changes that only %s has, so start the others first if you can",
+		s.Summary = fmt.Sprintf("a recovery loses the changes that only %s has, so start the others first if you can",
 			strings.Join(unreachable, " or "))
 	}
 	s.Action = fmt.Sprintf("if too many data directories are lost for good, stop the agent of %s, "+

@@ -21,7 +21,7 @@ func silent(id, contact string) client.Peer {
 func lines(steps []advice.Step) string {
 	var all []string
 	for _, s := range steps {
-		all = append(all, s.Problem, s.String())
+		all = append(all, s.Problem(), s.String())
 	}
 	return strings.Join(slices.DeleteFunc(all, func(line string) bool { return line == "" }), "\n")
 }
@@ -110,7 +110,7 @@ func TestTheCountPromisesNoMoreThanTheNodeDoes(t *testing.T) {
 func TestAnEmptiedNodeRefersToAnother(t *testing.T) {
 	t.Parallel()
 	q := advice.QuorumOf(client.Status{Node: "a", NotStarted: "waiting to be added"}, nil)
-	if steps := q.Steps(); len(steps) != 1 || steps[0].Command != "lockstep status --addr HOST:PORT" || q.Count().Text != "no voter is known yet" {
+	if steps := q.Steps(); len(steps) != 1 || steps[0].Command() != "lockstep status --addr HOST:PORT" || q.Count().Text != "no voter is known yet" {
 		t.Errorf("%q, with the steps %v", q.Count().Text, steps)
 	}
 }

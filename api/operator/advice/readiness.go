@@ -1,7 +1,6 @@
 package advice
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -98,18 +97,21 @@ func readinessSteps(cl client.Cluster) []Step {
 
 		if o.Readiness.Code == preflight.CodeNoSurvivingQuorum { // one step serves all clusters and targets
 			steps = append(steps, Step{
-				Level:   Warn,
-				Problem: o.Readiness.Message,
-				Action:  "start each missing voter, or add a witness at a third site, and check",
-				Command: "lockstep node quorum show",
+				Code: "no_surviving_quorum", Level: Warn,
+				Summary:  o.Readiness.Message,
+				headline: "the quorum would not survive the loss of a site",
+				Action:   "start each missing voter, or add a witness at a third site, and check",
+				Task:     Task{Kind: TaskShowNodes},
 			})
 			continue
 		}
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: fmt.Sprintf("%s: %s is not ready: %s", cl.Name, cl.SitePhrase(o.BackendID), o.Readiness.Message),
+			Code: "target_not_ready", Level: Warn,
+			Subject: cl.Name,
+			Summary: cl.SitePhrase(o.BackendID) + " is not ready",
+			Detail:  o.Readiness.Message,
 			Action:  "fix that, and check",
-			Command: fmt.Sprintf("lockstep failover %s %s --dry-run", cl.Name, cl.SiteLabel(o.BackendID)),
+			Task:    TaskPlan.At(cl.Name, cl.SiteLabel(o.BackendID)),
 		})
 	}
 	return steps

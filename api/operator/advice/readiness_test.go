@@ -21,7 +21,7 @@ func TestAConditionOfANewerReleaseIsShown(t *testing.T) {
 		t.Errorf("the target is shown as %q and %+v", word, target.Ready)
 	}
 	steps := advice.Quorum{}.Next(cl)
-	if len(steps) == 0 || !strings.Contains(steps[0].Problem, "the licence has expired") {
+	if len(steps) == 0 || !strings.Contains(steps[0].Problem(), "the licence has expired") {
 		t.Errorf("the next steps are %#v", steps)
 	}
 }

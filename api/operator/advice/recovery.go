@@ -68,11 +68,15 @@ func isFormerPrimary(cl client.Cluster, site string) bool {
 // replicationNeed returns what a site needs next in order to replicate, if anything.
 func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 	former, wasPrimary := findFormerPrimary(cl, site.Name)
-	step := Step{Level: Warn, Problem: cl.Name + ": " + former.Message}
+	step := Step{
+		Code: Code("former_primary_" + former.State), Level: Warn, Subject: cl.Name, Summary: former.Message,
+		headline: site.Phrase() + " is not replicating",
+	}
 	switch {
 	case former.State == client.OldSiteOpen:
 		step.Level = Bad
-		step.Problem = "ALARM: " + step.Problem
+		step.Subject = "ALARM: " + cl.Name
+		step.headline = site.Phrase() + " still accepts writes"
 		step.Action = "stop the instances that write at " + site.InProse()
 		return rankSplitBrain.effectOf(writableCause(site.Name), step), true
 
@@ -81,7 +85,7 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 
 	case site.State == client.SiteAway:
 		if former.State != client.OldSiteUnreachable {
-			step.Problem = fmt.Sprintf("%s does not answer, so %s cannot fail over to it", site.InProse(), cl.Name)
+			step.Finding = Finding{Code: "target_unreachable", Level: Warn, Summary: site.InProse() + " does not answer, so " + cl.Name + " cannot fail over to it"}
 		}
 		step.Action = fmt.Sprintf("make %s reachable again", site.InProse())
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
@@ -95,8 +99,9 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 		return rankUnreachable.effectOf(unreachableCause(site.Name), step), true
 
 	case former.State == client.OldSiteClosed:
-		problem := join("; ", "is demoted and not replicating; it may have writes that no other site has", DamageWarning(cl, site.Name))
-		return rankReprotect.effectOf(reprotectCause(cl.Name, site.Name), reprotectSteps(cl, site.Name, problem)...), true
+		step.Summary = join("; ", site.Phrase()+" is demoted and not replicating; it may have writes that no other site has", DamageWarning(cl, site.Name))
+		step.headline = site.Phrase() + " is demoted and not replicating"
+		return rankReprotect.effectOf(reprotectCause(cl.Name, site.Name), reprotectSteps(cl, site.Name, step.Finding)...), true
 
 	case wasPrimary: // it is resyncing
 		step.Level = Busy
@@ -107,7 +112,7 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 		return need{}, false // waiting does not help, and ReplicationFaults has the remedy
 
 	case site.State == client.SiteBehind && isStable(cl):
-		step.Problem = join(": ", fmt.Sprintf("%s: %s is not replicating yet", cl.Name, site.Phrase()), site.Error)
+		step.Finding = Finding{Code: "target_behind", Level: Warn, Subject: cl.Name, Summary: site.Phrase() + " is not replicating yet", Detail: site.Error}
 		step.Action = "wait for the copy; if it makes no progress, fix what the driver reports"
 		return rankSyncing.effectOf(syncingCause(site.Name), step), true
 	}
@@ -115,22 +120,19 @@ func replicationNeed(cl client.Cluster, site Site) (need, bool) {
 }
 
 // reprotectSteps returns the steps for a site with unreplicated writes: rescue them, then discard them.
-func reprotectSteps(cl client.Cluster, site, problem string) []Step {
-	rescue := Step{Level: Warn, Problem: fmt.Sprintf("%s: %s %s", cl.Name, cl.SitePhrase(site), problem)}
+func reprotectSteps(cl client.Cluster, site string, found Finding) []Step {
+	rescue := Step{Finding: found}
 	if !MayDiscard(cl) {
 		return []Step{rescue}
 	}
 	rescue.Action = "see what is rescued, and rescue what else you need"
-	rescue.Command = fmt.Sprintf("lockstep lost-writes list %s %s", cl.Name, cl.SiteLabel(site))
-	rescue.Task = Task{Kind: TaskLostWrites, Cluster: cl.Name, Site: site}
+	rescue.Task = TaskLostWrites.At(cl.Name, cl.SiteLabel(site))
 
-	discard := followUp("then discard what only "+cl.SiteName(site)+" has", fmt.Sprintf("lockstep reprotect %s %s --wait",
-		cl.Name, cl.SiteLabel(site)))
-	discard.Task = Task{Kind: TaskReprotect, Cluster: cl.Name, Site: site}
+	discard := followUp("then discard what only "+cl.SiteName(site)+" has", TaskReprotect.At(cl.Name, cl.SiteLabel(site)))
 	if site != fsm.DefaultBackendID || site == cl.ActiveBackendID {
 		return []Step{rescue, discard}
 	}
-	return []Step{rescue, discard, followUp("or be guided through both, and through the failback", GuidedFailbackCommand(cl.Name))}
+	return []Step{rescue, discard, followUp("or be guided through both, and through the failback", TaskGuide.In(cl.Name))}
 }
 
 // quarantineNeeds returns a need for each site with quarantined copies.
@@ -141,16 +143,16 @@ func quarantineNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
 		}
 
 		name := site.BackendID
-		problem := fmt.Sprintf("has quarantined data that no other site has (copies: %d, %s)",
-			site.Aside.Copies, site.Aside.Where)
+		found := Finding{Code: "quarantined_copies", Level: Warn, Subject: cl.Name, headline: cl.SitePhrase(name) + " has quarantined copies"}
+		found.Summary = fmt.Sprintf("%s has quarantined data that no other site has (copies: %d, %s)", cl.SitePhrase(name), site.Aside.Copies, site.Aside.Where)
 		if former, ok := findFormerPrimary(cl, name); ok && former.State != client.OldSiteResyncing {
-			problem += ", and its other volumes may have unreplicated writes too"
+			found.Summary += ", and its other volumes may have unreplicated writes too"
 		}
 
-		steps := reprotectSteps(cl, name, problem)
+		steps := reprotectSteps(cl, name, found)
 		switch {
 		case site.Aside.Discarding:
-			wait := Step{Level: Busy, Problem: cl.Name + ": " + site.Aside.Message, Action: "wait until they are gone"}
+			wait := Step{Level: Busy, Code: "discarding", Subject: cl.Name, Summary: site.Aside.Message, Action: "wait until they are gone"}
 			needs = append(needs, rankSyncing.each(wait)...)
 		case isFormerPrimary(cl, name) || causes[name] == unreachableCause(name):
 			needs = append(needs, rankFault.effectOf(causes[name], steps...))
@@ -181,9 +183,9 @@ func (s Site) isReadyForSwitchover() bool {
 func failbackStep(cl client.Cluster) Step {
 	primary := primarySite(cl)
 	step := Step{
-		Problem: fmt.Sprintf("%s is active at %s", cl.Name, cl.SiteName(cl.ActiveBackendID)),
-		Command: "lockstep failback " + cl.Name,
-		Task:    Task{Kind: TaskFailback, Cluster: cl.Name, Site: primary.Name},
+		Code:    "failback_due",
+		Summary: fmt.Sprintf("%s is active at %s", cl.Name, cl.SiteName(cl.ActiveBackendID)),
+		Task:    TaskFailback.In(cl.Name),
 	}
 	if cl.OutOfReach > 0 { // otherwise it does no harm to stay
 		step.Level = Warn
@@ -191,17 +193,14 @@ func failbackStep(cl client.Cluster) Step {
 
 	if !primary.isReadyForSwitchover() {
 		unknown := "no member can tell whether " + primary.InProse() + " is replicating"
-		step.Problem += ": " + cmp.Or(primary.outlook(cl).Planned.WhyNot, unknown)
+		step.Detail = cmp.Or(primary.outlook(cl).Planned.WhyNot, unknown)
 		step.Action = "see whether it can fail back"
-		if cl.Nova {
-			step.Command += " --instances"
-		}
-		step.Command += " --dry-run"
+		step.Task = step.Task.With(runFlags(client.RunOptions{Servers: cl.Nova}), "--dry-run")
 		return step
 	}
 
-	step.Problem += ", and " + primary.InProse() + " is replicating again"
-	step.Command = GuidedFailbackCommand(cl.Name)
+	step.Summary += ", and " + primary.InProse() + " is replicating again"
+	step.Task = step.Task.With("--guided")
 	step.Action = "fail back, without loss"
 	if cl.Nova {
 		step.Action = "fail back when its instances may restart"
@@ -212,13 +211,13 @@ func failbackStep(cl client.Cluster) Step {
 func leftBehindStep(cl client.Cluster) Step {
 	volumes := VolumesAndDisks(leftBehind(cl), leftBehindDisks(cl), "")
 	step := Step{
-		Level:   Warn,
-		Problem: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),
-		Command: "lockstep history failovers show " + cl.LastFailover,
+		Code: "left_behind", Level: Warn,
+		Summary: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),
+		Task:    TaskShowFailover.For(cl.LastFailover),
 		Note:    "to see what the last failover left behind",
 	}
 	if cl.LastFailover == "" || cl.Failover != "" {
-		step.Command = "lockstep history failovers list --cluster " + cl.Name
+		step.Task = TaskListFailovers.In(cl.Name)
 		step.Note = "to find the failover whose record says why"
 	}
 	return step
@@ -226,9 +225,9 @@ func leftBehindStep(cl client.Cluster) Step {
 
 func backupRescueStep(cl client.Cluster) Step {
 	return Step{
-		Level:   Warn,
-		Problem: fmt.Sprintf("%s of %s stayed behind, and can be restored from backups", explain.Count(cl.Rescuable, "volume"), cl.Name),
+		Code: "rescuable", Level: Warn,
+		Summary: fmt.Sprintf("%s of %s stayed behind, and can be restored from backups", explain.Count(cl.Rescuable, "volume"), cl.Name),
 		Action:  "unless you can wait for the failback, create replacements",
-		Command: "lockstep volume backup rescue " + cl.Name + " --wait",
+		Task:    TaskBackupRescue.In(cl.Name),
 	}
 }

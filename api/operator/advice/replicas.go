@@ -42,8 +42,11 @@ func SetupSteps(cluster, activeSite string, faults []client.SetupFault, naming e
 		}
 	}
 	if isShared {
-		problem := fmt.Sprintf("%s: Nova's pool has %d problems, such as: %s", cluster, len(ofNovaPool), ofNovaPool[0].Message)
-		steps = append(steps, Step{Level: Warn, Problem: problem, Action: joinRemedies(ofNovaPool, naming)})
+		summary := fmt.Sprintf("Nova's pool has %d problems", len(ofNovaPool))
+		steps = append(steps, Step{
+			Code: "setup_nova_pool", Level: Warn, Subject: cluster, Summary: summary + ", such as", Detail: ofNovaPool[0].Message, headline: summary,
+			Action: joinRemedies(ofNovaPool, naming),
+		})
 	}
 	return steps
 }
@@ -51,10 +54,13 @@ func SetupSteps(cluster, activeSite string, faults []client.SetupFault, naming e
 // setupStep returns the driver's remedy for a fault, and adds the command that its code calls for.
 func setupStep(cluster, activeSite string, f client.SetupFault, naming explain.Naming) Step {
 	problem := explain.SetupProblem(preflight.SetupFault(f), activeSite, naming)
-	step := Step{Level: Warn, Problem: cluster + ": " + problem, Action: f.Remedy}
+	step := Step{
+		Code: Code("setup_" + f.Code), Level: Warn, Subject: cluster, Summary: problem, headline: "the storage at " + naming.SiteName(f.BackendID) + " has a setup fault",
+		Action: f.Remedy,
+	}
 	if f.Code == preflight.SetupEmptySite {
 		step.Action = join("; ", f.Remedy, "only if its storage was replaced, type")
-		step.Command = "lockstep cluster site forget " + cluster + " " + naming.SiteLabel(f.BackendID)
+		step.Task = taskForgetSite.At(cluster, naming.SiteLabel(f.BackendID))
 		step.Note = "and restart the agents"
 	}
 	return step
@@ -93,17 +99,20 @@ func brokenReplicaSteps(cl client.Cluster, site string, counts client.ReplicaCou
 	if counts.Broken == 0 || isFormerPrimary(cl, site) { // a reprotect replaces the replicas anyway
 		return nil
 	}
-	problem := fmt.Sprintf("%s: %s has %s", cl.Name, cl.SitePhrase(site), explain.Count(counts.Broken, "broken replica"))
+	headline := cl.SitePhrase(site) + " has " + explain.Count(counts.Broken, "broken replica")
+	problem := headline
 	if counts.FirstBrokenDisk != "" {
 		problem += fmt.Sprintf(" (disk %s)", join(": ", counts.FirstBrokenDisk, counts.Error))
 	} else if counts.FirstBroken != "" {
 		problem += fmt.Sprintf(" (volume %s)", join(": ", counts.FirstBroken, counts.Error))
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: problem,
-		Action:  "list the volumes, and fix what the driver reports",
-		Command: fmt.Sprintf("lockstep protection %s --cause %s", cl.Name, preflight.ReplicaError),
+		Code: "broken_replicas", Level: Warn,
+		Subject:  cl.Name,
+		Summary:  problem,
+		headline: headline,
+		Action:   "list the volumes, and fix what the driver reports",
+		Task:     showCause(cl.Name, string(preflight.ReplicaError)),
 	}}
 }
 

@@ -42,8 +42,8 @@ func Instance(s client.ServerProtection) Sentence {
 func InstanceSteps(r client.InstanceReport) (steps []Step) {
 	for _, cause := range r.Causes {
 		step := Protect(client.SharedCause{Cause: cause})
-		step.Problem = join(": ", cause.Message, cause.Detail)
-		step.Command = strings.ReplaceAll(step.Command, "INSTANCE", r.ID)
+		step.Detail = cause.Detail
+		step.Task = step.Task.filled("$instance", r.ID)
 		steps = append(steps, step)
 	}
 	return steps

@@ -11,18 +11,18 @@ import (
 func Retention(status client.RetentionStatus) (steps []Step) {
 	if status.DelayedChanges > 0 {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "the retention lock is delaying " + explain.Count(status.DelayedChanges, "change") + " that can destroy data",
+			Code: "changes_delayed", Level: Warn,
+			Summary: "the retention lock is delaying " + explain.Count(status.DelayedChanges, "change") + " that can destroy data",
 			Action:  "review the list, and cancel what you do not expect",
-			Command: "lockstep volume retention changes",
+			Task:    Task{Kind: taskListChanges},
 		})
 	}
 	if status.SizeInFullPools > 0 {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: fmt.Sprintf("retained deleted volumes take %d GiB in pools that are nearly full", status.SizeInFullPools),
+			Code: "retained_in_full_pool", Level: Warn,
+			Summary: fmt.Sprintf("retained deleted volumes take %d GiB in pools that are nearly full", status.SizeInFullPools),
 			Action:  "add capacity, or choose volumes to purge",
-			Command: "lockstep volume deleted list",
+			Task:    Task{Kind: taskListDeleted},
 		})
 	}
 	return steps

@@ -125,20 +125,19 @@ func RunSteps(r client.Run) []Step {
 		return waitingRunSteps(r, step)
 	case r.State == client.RunRunning:
 		return []Step{{
-			Level:   Busy,
-			Problem: "a run of " + r.Cluster + " is " + currentActivity(r),
-			Command: "lockstep history runs watch " + r.ID,
+			Code: "run_running", Level: Busy,
+			Summary: "a run of " + r.Cluster + " is " + currentActivity(r),
+			Task:    TaskWatchRun.For(r.ID),
 		}}
 	case r.State == client.RunStopped:
 		return stoppedRunSteps(r)
 	case n > 0 && r.State != client.RunSuperseded:
 		return []Step{{
-			Level: Warn,
-			Problem: fmt.Sprintf("the last run of %s ended with %s that may not work",
+			Code: "instances_not_recovered", Level: Warn,
+			Summary: fmt.Sprintf("the last run of %s ended with %s that may not work",
 				r.Cluster, explain.Count(n, "instance")),
-			Command: recoverInstancesCommand(r) + " --wait",
-			Note:    "to check and repair the instances",
-			Task:    Task{Kind: TaskServers, Cluster: r.Cluster},
+			Task: recoverInstances(r).With("--wait"),
+			Note: "to check and repair the instances",
 		}}
 	}
 	return nil
@@ -157,10 +156,11 @@ func waitingStep(r client.Run) (client.RunStep, bool) {
 // waitingRunSteps lists the options for a run that retries a step by itself.
 func waitingRunSteps(r client.Run, waiting client.RunStep) []Step {
 	steps := []Step{{
-		Level:   Bad,
-		Problem: "a run of " + r.Cluster + " is retrying step " + waiting.Name + ": " + waiting.WaitsFor,
+		Code: "run_retrying", Level: Bad,
+		Summary: "a run of " + r.Cluster + " is retrying step " + waiting.Name,
+		Detail:  waiting.WaitsFor,
 		Action:  "fix the cause, and the run continues by itself",
-		Command: "lockstep history runs watch " + r.ID,
+		Task:    TaskWatchRun.For(r.ID),
 	}}
 	if waiting.Stage == client.StageMove && !r.Asked.HostsOff {
 		steps = append(steps, lostHostStep(r))
@@ -168,7 +168,7 @@ func waitingRunSteps(r client.Run, waiting client.RunStep) []Step {
 	if waiting.Retries > 0 && waiting.Stage != client.StageFailover {
 		steps = append(steps, skipStep(r, waiting))
 	}
-	return append(steps, followUp("or give up the run", "lockstep history runs cancel "+r.ID+" --wait"))
+	return append(steps, followUp("or give up the run", TaskCancelRun.For(r.ID)))
 }
 
 func skipStep(r client.Run, failed client.RunStep) Step {
@@ -176,7 +176,7 @@ func skipStep(r client.Run, failed client.RunStep) Step {
 	if failed.Stage == client.StageFence {
 		action = "or power off its hosts yourself, and continue without step " + failed.Name
 	}
-	return followUp(action, "lockstep history runs skip "+r.ID+" --wait")
+	return followUp(action, TaskSkipStep.For(r.ID))
 }
 
 // stoppedRunSteps lists the options for a stopped run, the safest first: retry, replace, skip, cancel.
@@ -191,17 +191,18 @@ func stoppedRunSteps(r client.Run) []Step {
 
 	// A run that is restarting its instances has given up the failover already.
 	if !Switched(r) && failed.Stage != client.StageStart {
-		steps = append(steps, followUp("or give up the failover", "lockstep history runs cancel "+r.ID+" --wait"))
+		steps = append(steps, followUp("or give up the failover", TaskCancelRun.For(r.ID)))
 	}
 	return steps
 }
 
 func retrySteps(r client.Run, failed client.RunStep) []Step {
 	retry := Step{
-		Level:   Bad,
-		Problem: join(": ", "a run of "+r.Cluster+" has stopped"+stoppedAt(r), r.Error),
+		Code: "run_stopped", Level: Bad,
+		Summary: "a run of " + r.Cluster + " has stopped" + stoppedAt(r),
+		Detail:  r.Error,
 		Action:  "fix the cause, then try again",
-		Command: "lockstep history runs retry " + r.ID + " --wait",
+		Task:    TaskRetryRun.For(r.ID),
 	}
 	if r.Policy == "" || failed.Stage != client.StageFence {
 		return []Step{retry}
@@ -209,12 +210,11 @@ func retrySteps(r client.Run, failed client.RunStep) []Step {
 
 	// The site may have returned since the auto-failover policy decided to fence it.
 	check := Step{
-		Level:   Bad,
-		Problem: retry.Problem,
+		Finding: retry.Finding,
 		Action:  "see whether the site is still unreachable",
-		Command: "lockstep auto show " + r.Policy,
+		Task:    TaskShowPolicy.For(r.Policy),
 	}
-	return []Step{check, followUp("then, if it is, "+retry.Action, retry.Command)}
+	return []Step{check, followUp("then, if it is, "+retry.Action, retry.Task)}
 }
 
 // replacementSteps advises a new run with other lost hosts, because a retry cannot change a run's options.
@@ -222,20 +222,20 @@ func replacementSteps(r client.Run, failed client.RunStep) (steps []Step) {
 	if !isReplaceable(r) {
 		return nil
 	}
-	command := recoverInstancesCommand(r)
+
 	hasBlockedInstances := r.Counts[client.ServerBlocked] > 0
 	if !r.Asked.HostsOff && (hasBlockedInstances || failed.Stage == client.StageList) {
 		steps = append(steps, lostHostStep(r))
 	}
 	if hasBlockedInstances && len(LostHosts(r.Asked)) > 0 {
-		steps = append(steps, followUp("or, if no host with a blocked instance is lost after all", command+" --wait"))
+		steps = append(steps, followUp("or, if no host with a blocked instance is lost after all", recoverInstances(r).With("--wait")))
 	}
 	return steps
 }
 
 func lostHostStep(r client.Run) Step {
 	const action = "or, if a compute host is lost and you know that it is powered off"
-	return followUp(action, recoverInstancesCommand(r)+" --lost-host HOST --wait")
+	return followUp(action, recoverInstances(r).With("--lost-host HOST --wait"))
 }
 
 // isReplaceable reports whether an instance recovery may supersede a stopped run: the volumes have failed
@@ -255,14 +255,14 @@ func Following(cl client.Cluster) []Step {
 	}
 	return slices.Insert(steps, 1, followUp(
 		"or, if you know that all compute hosts of "+cl.SiteName(cl.PreviousSite)+" are powered off",
-		"lockstep failover --site "+cl.SiteLabel(cl.PreviousSite)+" --instances --hosts-off"+LeaveFlags(r.Asked)+" --enable --wait",
+		TaskSiteFailover.At("", cl.SiteLabel(cl.PreviousSite)).With("--instances --hosts-off", LeaveFlags(r.Asked), "--enable --wait"),
 	))
 }
 
 func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 	steps := RunSteps(r)
 	if len(steps) > 0 {
-		steps[0].Problem = join("; ", steps[0].Problem, mainCause(r))
+		steps[0].others = append(steps[0].others, mainCause(r))
 	}
 	if len(steps) > 0 || cl.StaleAttachments+cl.StaleDisks == 0 || cl.Failover != "" || cl.Held {
 		return steps
@@ -275,11 +275,10 @@ func runOrAttachmentSteps(cl client.Cluster, r client.Run) []Step {
 		stale = append(stale, explain.Count(cl.StaleDisks, "instance disk")+" in use")
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that", cl.Name, strings.Join(stale, " and ")),
-		Command: "lockstep instances recover " + cl.Name + " --wait",
+		Code: "stale_attachments", Level: Warn,
+		Summary: fmt.Sprintf("%s has %s at a former primary, and no reboot changes that", cl.Name, strings.Join(stale, " and ")),
 		Note:    "to connect Nova instances to " + cl.SiteName(cl.ActiveBackendID),
-		Task:    Task{Kind: TaskServers, Cluster: cl.Name},
+		Task:    TaskServers.In(cl.Name).With("--wait"),
 	}}
 }
 
@@ -292,20 +291,16 @@ func ServersWait(cl client.Cluster) bool {
 	return r.State == client.RunStopped && isReplaceable(r)
 }
 
-// recoverInstancesCommand returns the command for a new run that leaves the same instances alone. It names no
+// recoverInstances returns a new run that leaves the same instances alone. It names no
 // lost host, because that host may be running again.
-func recoverInstancesCommand(r client.Run) string {
-	return "lockstep instances recover " + r.Cluster + LeaveFlags(r.Asked)
-}
+func recoverInstances(r client.Run) Task { return TaskServers.In(r.Cluster).With(LeaveFlags(r.Asked)) }
 
-// LeaveFlags returns a run's --leave flags, each with a leading space. Tenants choose the names, so they are
-// quoted for a shell.
-func LeaveFlags(o client.RunOptions) string {
-	var flags strings.Builder
+// LeaveFlags returns a run's --leave flags. Tenants choose the names, so they are quoted for a shell.
+func LeaveFlags(o client.RunOptions) (flags string) {
 	for _, name := range o.Leave {
-		flags.WriteString(" --leave '" + strings.ReplaceAll(name, "'", `'\''`) + "'")
+		flags = join(" ", flags, "--leave '"+strings.ReplaceAll(name, "'", `'\''`)+"'")
 	}
-	return flags.String()
+	return flags
 }
 
 // Skipping warns of what happens if a run continues without its first failed step.

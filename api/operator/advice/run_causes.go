@@ -113,12 +113,12 @@ func RunCause(c client.RunCause) Sentence {
 	return say(level, "%s %s (%s)", explain.Count(c.Count, "instance"), c.State, names).with(c.Problem)
 }
 
-// mainCause describes the first cause of a run that keeps several instances down, or is empty.
-func mainCause(r client.Run) string {
+// mainCause describes the first cause of a run that keeps several instances down, or is zero.
+func mainCause(r client.Run) Finding {
 	i := slices.IndexFunc(r.Causes, func(c client.RunCause) bool { return c.Count > 1 && urgencyOf(c) > 0 })
 	if i < 0 {
-		return ""
+		return Finding{}
 	}
 	said := RunCause(r.Causes[i])
-	return said.Text + ": " + said.More
+	return Finding{Summary: said.Text, Detail: said.More}
 }

@@ -51,7 +51,7 @@ func TestProblemsThatDifferOnlyInAnInstancesOwnIDsHaveOneCause(t *testing.T) {
 func TestTheStatusOfAClusterHasTheMainCauseOfItsRun(t *testing.T) {
 	t.Parallel()
 	steps := advice.Following(client.Cluster{Name: "prod", Run: new(sickRun())})
-	if len(steps) == 0 || !strings.Contains(steps[0].Problem, "47 instances failed") {
+	if len(steps) == 0 || !strings.Contains(steps[0].Problem(), "47 instances failed") {
 		t.Errorf("got %+v", steps)
 	}
 }

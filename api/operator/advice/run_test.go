@@ -33,7 +33,7 @@ func TestWhatARunAndItsServersNeedNext(t *testing.T) {
 		}
 		var got strings.Builder
 		for _, s := range advice.Steps(client.Cluster{Name: "c", Members: members(client.StateCurrent), Run: &r, StaleAttachments: try.stale}, nil) {
-			got.WriteString(strings.NewReplacer("lockstep ", "", " --wait", "").Replace(s.Command) + ";")
+			got.WriteString(strings.NewReplacer("lockstep ", "", " --wait", "").Replace(s.Command()) + ";")
 		}
 		if got.String() != try.want {
 			t.Errorf("%+v: got %q", try, &got)
@@ -44,7 +44,7 @@ func TestWhatARunAndItsServersNeedNext(t *testing.T) {
 func TestWithNovaTheAdvisedFailoverMovesServers(t *testing.T) {
 	t.Parallel()
 	cl := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Nova: true, Members: members(client.StateError)}
-	if got := advice.Steps(cl, nil)[0].Command; got != "lockstep failover c site-b --instances --enable --wait" {
+	if got := advice.Steps(cl, nil)[0].Command(); got != "lockstep failover c site-b --instances --enable --wait" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -66,7 +66,7 @@ func TestARunWithAWronglyNamedHostIsReplacedWithoutIt(t *testing.T) {
 		ID: "r", Cluster: "c", State: client.RunStopped, Asked: client.RunOptions{LostHosts: []string{"alive"}},
 		Steps: []client.RunStep{{Stage: client.StageMove, State: client.StepFailed}}, Counts: map[string]int{client.ServerBlocked: 1},
 	})
-	if len(steps) != 4 || steps[2].Command != "lockstep instances recover c --wait" {
+	if len(steps) != 4 || steps[2].Command() != "lockstep instances recover c --wait" {
 		t.Errorf("got %+v, want a new run without the host among the steps", steps)
 	}
 }
@@ -77,7 +77,7 @@ func TestASiteWithHostsIsAdvisedAsAWhole(t *testing.T) {
 	left := down
 	left.ActiveBackendID, left.StaleAttachments, left.PreviousSite = "site-b", 1, "default"
 	for _, steps := range [][]advice.Step{advice.Steps(down, nil), advice.Following(left)} {
-		if len(steps) < 2 || steps[1].Command != "lockstep failover --site default --instances --hosts-off --enable --wait" {
+		if len(steps) < 2 || steps[1].Command() != "lockstep failover --site default --instances --hosts-off --enable --wait" {
 			t.Errorf("got %+v", steps)
 		}
 	}
@@ -90,7 +90,7 @@ func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
 	}}
 	var got strings.Builder
 	for i, s := range advice.RunSteps(r) {
-		if got.WriteString(s.Command + ";"); s.Continuation != (i > 0) {
+		if got.WriteString(s.Command() + ";"); s.Continuation != (i > 0) {
 			t.Errorf("the steps are not one paragraph: %+v", s)
 		}
 	}
@@ -99,14 +99,5 @@ func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
 	}
 	if warning := advice.Skipping(r); !strings.Contains(warning, "All clusters of policy p") {
 		t.Errorf("a skip warns only of this: %s", warning)
-	}
-}
-
-func TestAWarningIsSplitAtItsRemedyWhateverItsColons(t *testing.T) {
-	t.Parallel()
-	warning := client.ServerNote{Message: "db: 1 would stay: type: help", Remedy: "type: help"}
-	got := advice.ServerPlanSteps(client.ServerPlan{Warnings: []client.ServerNote{warning}})[0]
-	if got.Problem != "db: 1 would stay" || got.Action != warning.Remedy {
-		t.Errorf("got %+v", got)
 	}
 }

@@ -161,16 +161,16 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	// Mistakes in the request.
 	for _, host := range p.UnknownHosts {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: fmt.Sprintf("--lost-host %q is not a compute host", host),
-			Command: "openstack compute service list",
+			Code: "unknown_host", Level: Bad,
+			Summary: fmt.Sprintf("--lost-host %q is not a compute host", host),
+			Task:    Task{Kind: taskListHosts},
 			Note:    "to see the names",
 		})
 	}
 	for _, name := range p.UnknownLeave {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: fmt.Sprintf("--leave %q matches no instance, or several", name),
+			Code: "unknown_instance", Level: Bad,
+			Summary: fmt.Sprintf("--leave %q matches no instance, or several", name),
 			Action:  "give the id of the instance",
 		})
 	}
@@ -178,38 +178,33 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	// Blockers.
 	if len(p.DownHosts) > 0 {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: "Nova counts " + strings.Join(p.DownHosts, ", ") + " as down, but the guests there may still run",
+			Code: "host_may_run", Level: Bad,
+			Summary: "Nova counts " + strings.Join(p.DownHosts, ", ") + " as down, but the guests there may still run",
 			Action: "bring it back up in Nova, or make sure that the power is off and add --lost-host " +
 				strings.Join(p.DownHosts, ","),
 		})
 	}
 	if p.Target != "" && p.Mode == client.Planned && countByReadiness(p)[client.ServerBlocked] > 0 {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: "a blocked instance prevents a planned failover",
+			Code: "instance_blocked", Level: Bad,
+			Summary: "a blocked instance prevents a planned failover",
 			Action:  "remove its blockers, or add --leave INSTANCE, which may then lose writes",
 		})
 	}
 
 	// Problems that do not stop the run.
 	for _, w := range p.Warnings {
-		steps = append(steps, warningStep(w))
+		steps = append(steps, Step{Code: Code(w.Code), Level: Warn, Summary: w.Message}) // it ends with its remedy
 	}
 	if n := len(p.Others); n > 0 {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
-			Command: "lockstep volume attachment list --stale -o json",
+			Code: "other_consumers", Level: Warn,
+			Summary: "Nova does not know " + explain.Count(n, "other consumer") + " of these volumes",
+			Task:    Task{Kind: TaskListConnections},
 			Note:    "to get the new connections after a failover",
 		})
 	}
 	return steps
-}
-
-// warningStep splits a warning into its problem and its remedy.
-func warningStep(w client.ServerNote) Step {
-	return Step{Level: Warn, Problem: strings.TrimSuffix(w.Message, ": "+w.Remedy), Action: w.Remedy}
 }
 
 // ServerStakes returns the risks of a run, for the confirmation prompt.

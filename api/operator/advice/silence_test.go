@@ -19,7 +19,7 @@ func TestTheStatusClaimsNothingThatWasNotChecked(t *testing.T) {
 	if got := glance.Verdict; got.Level != advice.Warn || !strings.Contains(got.Text, "has not answered for 20s") {
 		t.Errorf("the verdict is %+v", got)
 	}
-	if got := glance.Facts[1]; strings.Contains(got.Text, "none to protect") || got.Command != advice.WholeProtection {
+	if got := glance.Facts[1]; strings.Contains(got.Text, "none to protect") || got.Task.Kind != advice.TaskShowAllProtection {
 		t.Errorf("before any check of Nova, the instances are %+v", got)
 	}
 }

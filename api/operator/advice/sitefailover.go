@@ -110,9 +110,9 @@ func combineBySite(needs []need, clusters []client.Cluster) []need {
 func combineFailovers(needs []need, site string, clusters []client.Cluster) []need {
 	target := CommonTarget(clusters)
 	others := slices.DeleteFunc(slices.Clone(needs), func(n need) bool {
-		f := n.steps[0].Failover
-		return f != nil && f.Mode == client.Forced && slices.ContainsFunc(clusters, func(cl client.Cluster) bool {
-			return cl.Name == f.Cluster && n.cause == outageCause(cl) && f.BackendID == cl.SiteID(target)
+		f := n.steps[0].Task
+		return f.Kind == TaskFailover && slices.ContainsFunc(clusters, func(cl client.Cluster) bool {
+			return cl.Name == f.Cluster && n.cause == outageCause(cl) && cl.SiteID(f.Site) == cl.SiteID(target)
 		})
 	})
 	if len(needs)-len(others) != len(clusters) {
@@ -129,29 +129,31 @@ func siteFailoverSteps(site, target string, clusters []client.Cluster) []Step {
 	for _, cl := range clusters {
 		names = append(names, cl.Name)
 	}
-	command := siteFailoverCommand(site, target, clusters...)
+	failover := siteFailoverTask(site, target, clusters...)
+	needed := WorkingCloud(clusters...)
 
 	steps := []Step{{
-		Level:   Bad,
-		Problem: fmt.Sprintf("%s are down: %s is lost", joinFirstFew(names, ", "), client.Naming{}.SitePhrase(site)),
-		Action:  fmt.Sprintf("bring %s back, or fail over", client.Naming{}.SiteName(site)),
-		Command: command + workingCloudFlags(clusters...),
-		Task:    Task{Kind: TaskSiteFailover, Site: site},
+		Code: "site_lost", Level: Bad,
+		Summary:   joinFirstFew(names, ", ") + " are down",
+		Detail:    client.Naming{}.SitePhrase(site) + " is lost",
+		Action:    fmt.Sprintf("bring %s back, or fail over", client.Naming{}.SiteName(site)),
+		Task:      failover.With(runFlags(needed), "--wait"),
+		needsNova: needed.Servers,
 	}}
 	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.SiteHosts }) {
-		steps = append(steps, hostsOffStep(command, site))
+		steps = append(steps, hostsOffStep(failover))
 	}
 	return steps
 }
 
-// siteFailoverCommand names the target only if some cluster has a choice.
-func siteFailoverCommand(site, target string, clusters ...client.Cluster) string {
+// siteFailoverTask names the target only if some cluster has a choice.
+func siteFailoverTask(site, target string, clusters ...client.Cluster) Task {
 	naming := CommonNaming(clusters)
-	command := "lockstep failover --site " + naming.SiteLabel(site)
+	failover := TaskSiteFailover.At("", naming.SiteLabel(site))
 	if slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return len(SiteNames(cl)) > 2 }) {
-		command += " --to " + naming.SiteLabel(target)
+		return failover.With("--to " + naming.SiteLabel(target))
 	}
-	return command
+	return failover
 }
 
 // combineFailbacks changes nothing unless all clusters of the site use Nova, and can fail back now.
@@ -171,8 +173,7 @@ func combineFailbacks(needs []need, site string, clusters []client.Cluster) []ne
 			continue
 		}
 		if n.rank == rankFailback {
-			n.steps[0].Command = "lockstep failback --site " + site + " --guided"
-			n.steps[0].Task = Task{Kind: TaskFailback, Site: site}
+			n.steps[0].Task = TaskSiteFailback.At("", site)
 		}
 		needs[i] = n.rank.effectOf(siteFailbackCause(site), n.steps...)
 	}

@@ -154,4 +154,7 @@ func IsHealthy(cl client.Cluster) bool { return ActiveSiteWorks(cl) && !cl.Held 
 
 // HeldFailover returns the failover to propose for a held cluster. It may lead to the active site, and
 // moves only a group if that alone holds the cluster.
-func HeldFailover(cl client.Cluster) client.FailoverRequest { return *heldClusterStep(cl).Failover }
+func HeldFailover(cl client.Cluster) client.FailoverRequest {
+	site := siteForHeldCluster(cl, cmp.Or(cl.HeldGroup.Site, cl.ActiveBackendID))
+	return client.FailoverRequest{Cluster: cl.Name, Group: cl.HeldGroup.ID, BackendID: site, Mode: client.Forced}
+}

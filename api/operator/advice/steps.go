@@ -68,7 +68,7 @@ func outageNeeds(cl client.Cluster) []need {
 	if len(needs) > 0 && isDueToSiteLoss {
 		outage := &needs[0]
 		outage.cause = unreachableCause(cl.ActiveBackendID)
-		if outage.steps[0].Command == "" { // the clusters that can fail over come first
+		if outage.steps[0].Task.Kind == "" { // the clusters that can fail over come first
 			outage.rank = rankNoRemedy
 			outage.isEffect = true
 		}
@@ -84,10 +84,11 @@ func outageNeeds(cl client.Cluster) []need {
 func missingHookNeeds(cl client.Cluster) (needs []need) {
 	for _, problem := range cl.MissingSteps {
 		step := Step{
-			Level:   Warn,
-			Problem: problem,
-			Action:  "for the cause, type there",
-			Command: "lockstep config validate CONFIG",
+			Code: "hook_missing", Level: Warn,
+			Summary:  problem,
+			headline: "a hook cannot start",
+			Action:   "for the cause, type there",
+			Task:     Task{Kind: taskValidate},
 		}
 		needs = append(needs, rankFault.each(step)...)
 	}
@@ -99,10 +100,10 @@ func stuckMemberSteps(cl client.Cluster) (steps []Step) {
 	for _, m := range cl.Members {
 		if m.State == client.StateStuck {
 			steps = append(steps, Step{
-				Level:   Bad,
-				Problem: fmt.Sprintf("a process of the driver of %s cannot be ended", m.Host),
+				Code: "member_stuck", Level: Bad,
+				Summary: fmt.Sprintf("a process of the driver of %s cannot be ended", m.Host),
 				Action:  fmt.Sprintf("restart the machine of %s; if it does not come back, power it off and type", m.Node),
-				Command: "lockstep node remove " + m.Node,
+				Task:    TaskRemoveNode.For(m.Node),
 			})
 		}
 	}
@@ -111,22 +112,20 @@ func stuckMemberSteps(cl client.Cluster) (steps []Step) {
 
 // outageSteps returns the step that lets a cluster serve again.
 func outageSteps(cl client.Cluster) []Step {
+	mismatch := Finding{Code: "storage_ahead", Level: Bad, Summary: cl.Error, headline: "the storage of " + cl.Name + " does not match the log"}
 	switch {
 	case cl.Unrecorded():
-		return []Step{{
-			Level:   Bad,
-			Problem: cl.Error,
-		}, {Level: Bad, Problem: Unrecorded, Command: "lockstep state restore --help"}}
+		return []Step{{Finding: mismatch}, {Code: "volumes_unrecorded", Level: Bad, Summary: Unrecorded, Task: Task{Kind: taskRestoreState}}}
 	case cl.SiteUnknown:
-		return []Step{{Level: Bad, Problem: cl.Error, Command: "lockstep cluster adopt " + cl.Name + " --site SITE"}}
+		return []Step{{Finding: mismatch, Task: TaskAdopt.In(cl.Name).With("--site SITE")}}
 	case cl.Shown != "": // the storage is ahead of the log, and every failover is refused until it is adopted
-		return []Step{{Level: Bad, Problem: cl.Error, Command: "lockstep cluster adopt " + cl.Name}}
+		return []Step{{Finding: mismatch, Task: TaskAdopt.In(cl.Name)}}
 	case cl.Failover != "":
 		return nil
 	case cl.Held:
 		return []Step{heldClusterStep(cl)}
 	case awaitsTakeOver(cl):
-		return []Step{{Level: Bad, Problem: whyDown(cl), Action: "wait for that, and check again", Command: "lockstep status"}}
+		return []Step{{Finding: whyDown(cl), Action: "wait for that, and check again", Task: Task{Kind: TaskShowStatus}}}
 	case cl.Down() || isActiveSiteLost(cl):
 		return withHostsOffAlternative(cl, failoverStep(cl))
 	}
@@ -136,22 +135,21 @@ func outageSteps(cl client.Cluster) []Step {
 // heldClusterStep returns the step for a held cluster. Its command names no site, because only the
 // operator knows which data to keep.
 func heldClusterStep(cl client.Cluster) Step {
-	site := cl.ActiveBackendID
+	site := cl.SiteLabel(HeldFailover(cl).BackendID)
 	ofGroup := ""
-	flags := workingCloudFlags(cl)
+	needed := WorkingCloud(cl)
+	flags := runFlags(needed)
 	if g := cl.HeldGroup; g.ID != "" {
-		site = g.Site
 		ofGroup = " of a group"
-		flags = " --group " + g.ID + " --wait"
+		flags = "--group " + g.ID
 	}
-	site = siteForHeldCluster(cl, site)
 	return Step{
-		Level: Bad,
-		Problem: fmt.Sprintf("%s is held: a failed failover%s may have promoted another site, so no member serves",
-			cl.Name, ofGroup),
-		Command:  fmt.Sprintf("lockstep failover %s SITE%s", cl.Name, flags),
-		Note:     "with the site whose data you want to keep, such as " + cl.SiteLabel(site),
-		Failover: &client.FailoverRequest{Cluster: cl.Name, Group: cl.HeldGroup.ID, BackendID: site, Mode: client.Forced},
+		Code: "cluster_held", Level: Bad, Summary: cl.Name + " is held",
+		Detail: "a failed failover" + ofGroup + " may have promoted another site, so no member serves",
+		Task:   TaskResolve.At(cl.Name, site).With(flags, "--wait"),
+		Note:   "with the site whose data you want to keep, such as " + site,
+
+		needsNova: needed.Servers && ofGroup == "",
 	}
 }
 
@@ -169,7 +167,7 @@ func siteForHeldCluster(cl client.Cluster, source string) string {
 
 // failoverStep returns the step for a cluster that cannot work at its site.
 func failoverStep(cl client.Cluster) Step {
-	s := Step{Level: Bad, Problem: whyDown(cl)}
+	s := Step{Finding: whyDown(cl)}
 	remedy := "fix what the members report"
 	if startingMember(cl) != "" {
 		remedy = "wait for the driver"
@@ -192,12 +190,13 @@ func failoverStep(cl client.Cluster) Step {
 	}
 
 	// A target can take over. Advise a switchover if one is possible, because it loses no data.
-	s.Command = fmt.Sprintf("lockstep failover %s %s", cl.Name, to.Label()) + workingCloudFlags(cl)
-	s.Failover = &client.FailoverRequest{Cluster: cl.Name, BackendID: to.Name, Mode: to.Mode}
+	needed := WorkingCloud(cl)
+	s.Task = TaskFailover.At(cl.Name, to.Label()).With(runFlags(needed), "--wait")
+	s.needsNova = needed.Servers && to.Mode != client.Planned
 	switch {
 	case to.Mode == client.Planned:
 		s.Action = remedy + ", or switch over without loss"
-		s.Command = fmt.Sprintf("lockstep switchover %s %s", cl.Name, to.Label())
+		s.Task = TaskSwitchover.At(cl.Name, to.Label())
 	case isActiveSiteLost(cl):
 		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.SiteName(cl.ActiveBackendID))
 	default:
@@ -208,19 +207,17 @@ func failoverStep(cl client.Cluster) Step {
 
 // withHostsOffAlternative adds to a forced failover the command for a site whose compute hosts are lost too.
 func withHostsOffAlternative(cl client.Cluster, s Step) []Step {
-	if !cl.SiteHosts || s.Failover == nil || s.Failover.Mode == client.Planned {
+	if !cl.SiteHosts || s.Task.Kind != TaskFailover {
 		return []Step{s}
 	}
-	command := siteFailoverCommand(cl.ActiveBackendID, s.Failover.BackendID, cl)
-	return []Step{s, hostsOffStep(command, activeLabel(cl))}
+	return []Step{s, hostsOffStep(siteFailoverTask(cl.ActiveBackendID, s.Task.Site, cl))}
 }
 
-func hostsOffStep(command, site string) Step {
+func hostsOffStep(failover Task) Step {
 	return Step{
 		Level:        Bad,
 		Action:       "or, if the whole site is lost and you know that its compute hosts are powered off",
-		Command:      command + " --instances --hosts-off --enable --wait",
-		Task:         Task{Kind: TaskSiteFailover, Site: site},
+		Task:         failover.With("--instances --hosts-off --enable --wait"),
 		Continuation: true,
 	}
 }
@@ -247,11 +244,10 @@ func Target(cl client.Cluster) (Site, bool) {
 func strandedGroupSteps(cl client.Cluster) (steps []Step) {
 	for _, g := range cl.Stranded() {
 		steps = append(steps, Step{
-			Level:   Bad,
-			Problem: fmt.Sprintf("group %s of %s is active at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, cl.SiteName(g.Site)),
+			Code: "group_stranded", Level: Bad,
+			Summary: fmt.Sprintf("group %s of %s is active at %s, which does not answer", cmp.Or(g.Name, g.ID), cl.Name, cl.SiteName(g.Site)),
 			Action:  "if it is lost, type",
-			Command: "lockstep failover --site " + cl.SiteLabel(g.Site) + " --wait",
-			Task:    Task{Kind: TaskSiteFailover, Site: cl.SiteLabel(g.Site)},
+			Task:    TaskSiteFailover.At("", cl.SiteLabel(g.Site)).With("--wait"),
 		})
 	}
 	return steps
@@ -262,19 +258,18 @@ func strandedGroupSteps(cl client.Cluster) (steps []Step) {
 func restrictionNeeds(cl client.Cluster) (needs []need) {
 	if cl.Frozen {
 		needs = rankChoice.each(Step{
-			Level:   Warn,
-			Command: "lockstep cluster thaw " + cl.Name,
-			Note:    "to end the freeze when the work is over",
-			clause:  cl.Name + " is frozen",
+			Code: "frozen", Level: Warn,
+			Task:     TaskThaw.In(cl.Name),
+			Note:     "to end the freeze when the work is over",
+			headline: cl.Name + " is frozen",
 		})
 	}
 
 	enable := Step{
-		Level:   Warn,
-		Command: "lockstep cluster enable " + cl.Name,
-		Note:    "to let it take new volumes at " + cl.SiteName(cl.ActiveBackendID),
-		Task:    Task{Kind: TaskEnable, Cluster: cl.Name},
-		clause:  "new volumes are not allowed yet",
+		Code: "disabled", Level: Warn,
+		Note:     "to let it take new volumes at " + cl.SiteName(cl.ActiveBackendID),
+		Task:     TaskEnable.In(cl.Name),
+		headline: "new volumes are not allowed yet",
 	}
 
 	runWillEnable := cl.Run != nil && cl.Run.State == client.RunRunning && cl.Run.Asked.Enable
@@ -283,7 +278,7 @@ func restrictionNeeds(cl client.Cluster) (needs []need) {
 	case !cl.Disabled || runWillEnable || thawWillEnable:
 		return needs
 	case DisabledOnPurpose(cl):
-		enable.Problem = join(": ", cl.Name+" is disabled", cl.DisabledReason)
+		enable.Finding = Finding{Code: enable.Code, Level: Warn, Summary: cl.Name + " is disabled", Detail: cl.DisabledReason}
 	case !cl.Frozen:
 		return rankEnable.each(enable)
 	}
@@ -295,7 +290,7 @@ func downMemberSteps(cl client.Cluster, peers []client.Peer) (steps []Step) {
 	for _, m := range cl.Members {
 		vote := votes.Of(m.Node)
 		isMissingVoter := vote != "" && vote != preflight.CanVote
-		s := Step{Level: Warn}
+		s := Step{Code: "member_down", Level: Warn}
 
 		switch {
 		case m.Outside(peers):
@@ -306,7 +301,7 @@ func downMemberSteps(cl client.Cluster, peers []client.Peer) (steps []Step) {
 		case isMissingVoter: // the steps of the quorum cover it
 			continue
 		case slices.ContainsFunc(peers, func(p client.Peer) bool { return p.ID == m.Node && p.Alive }):
-			s.Problem = m.Host + " is down, although its node answers"
+			s.Summary = m.Host + " is down, although its node answers"
 			s.Action = "if it stays down, read the log of " + m.Node
 		default:
 			s.Action = startAgentsAction([]string{m.Node}, 1)

@@ -109,8 +109,9 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		tc.is.Name, tc.is.ActiveBackendID = "c", "default"
 		tc.is.Targets = []string{"site-b", "site-c"}[:max(1, len(tc.is.Outlook)-1)]
 		steps, failover := advice.Steps(tc.is, nil), ""
-		if len(steps) > 0 && steps[0].Failover != nil {
-			failover = steps[0].Failover.BackendID + " " + steps[0].Failover.Mode
+		modes := map[advice.TaskKind]string{advice.TaskFailover: client.Forced, advice.TaskResolve: client.Forced, advice.TaskSwitchover: client.Planned}
+		if len(steps) > 0 && modes[steps[0].Task.Kind] != "" {
+			failover = steps[0].Task.Site + " " + modes[steps[0].Task.Kind]
 		}
 		if got := lines(steps); got != tc.want || failover != tc.failover {
 			t.Errorf("%s:\n got %q, failover %q\nwant %q, failover %q", name, got, failover, tc.want, tc.failover)

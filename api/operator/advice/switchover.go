@@ -25,17 +25,15 @@ func SwitchoverOffer(sitePhrase, arguments string) []string {
 	}
 }
 
-// workingCloudFlags spells [WorkingCloud] for a failover command that waits, with a leading space.
-func workingCloudFlags(clusters ...client.Cluster) string {
-	needed := WorkingCloud(clusters...)
-	flags := ""
-	if needed.Servers {
-		flags += " --instances"
+// runFlags spells what a failover does after the switch.
+func runFlags(o client.RunOptions) (flags string) {
+	if o.Servers {
+		flags = "--instances"
 	}
-	if needed.Enable {
-		flags += " --enable"
+	if o.Enable {
+		flags = join(" ", flags, "--enable")
 	}
-	return flags + " --wait"
+	return flags
 }
 
 // AttachedStakes returns what an operator must know before allowing a planned failover with attached clients.

@@ -8,9 +8,9 @@ func Unconfirmed(volumes int) []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Bad,
-		Problem: "a restore or recovery of the state has closed " + explain.Count(volumes, "volume") + " with an unconfirmed owner or use",
+		Code: "volumes_unconfirmed", Level: Bad,
+		Summary: "a restore or recovery of the state has closed " + explain.Count(volumes, "volume") + " with an unconfirmed owner or use",
 		Action:  "see what the storage and Nova have not confirmed",
-		Command: "lockstep state confirm",
+		Task:    Task{Kind: TaskConfirm},
 	}}
 }

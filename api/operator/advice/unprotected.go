@@ -28,13 +28,14 @@ func Unprotected(clusters ...client.Cluster) []Step {
 	}
 
 	step := Step{
-		Level:   Warn,
-		Problem: joinFirstFew(names, ", ") + ": " + countWithVerb(volumes, instances) + " not protected",
+		Code: "unprotected", Level: Warn,
+		Subject: joinFirstFew(names, ", "),
+		Summary: countWithVerb(volumes, instances) + " not protected",
 		Action:  "see why, and what protects them",
-		Command: WholeProtection,
+		Task:    Task{Kind: TaskShowAllProtection},
 	}
 	if len(names) == 1 {
-		step.Command += " " + names[0]
+		step.Task = TaskShowProtection.In(names[0])
 	}
 	return []Step{step}
 }

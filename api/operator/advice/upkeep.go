@@ -32,8 +32,9 @@ func lostEntries(peers []client.Peer) (steps []Step) {
 	for _, p := range peers {
 		if p.Upkeep != nil && p.Upkeep.LostEntries != "" {
 			steps = append(steps, Step{
-				Level:   Bad,
-				Problem: "acknowledged changes are lost: " + p.ID + " had committed entries that the leader lacks",
+				Code: "entries_lost", Level: Bad,
+				Summary: "acknowledged changes are lost",
+				Detail:  p.ID + " had committed entries that the leader lacks",
 				Action:  "recover them from " + p.Upkeep.LostEntries + " on that node: see docs/runbooks.md#committed-entries-are-lost",
 			})
 		}
@@ -43,17 +44,17 @@ func lostEntries(peers []client.Peer) (steps []Step) {
 
 // Certificates returns a step for each kind of certificate that expires soon at some nodes.
 func Certificates(peers []client.Peer) (steps []Step) {
-	const renew = "lockstep security tls renew DIR"
+	renew := Task{Kind: taskRenewTLS}
 	const folder = "where DIR is the folder that 'lockstep init' wrote"
 	kinds := []struct {
 		use, name string
 		remedy    Step
 	}{
 		{"ca", "the CA certificate", Step{
-			Action:  "renew it in the folder of 'lockstep init', then install its tls/ca.pem at all nodes and users",
-			Command: renew,
+			Action: "renew it in the folder of 'lockstep init', then install its tls/ca.pem at all nodes and users",
+			Task:   renew,
 		}},
-		{"node", "the certificate", Step{Command: renew, Note: folder}},
+		{"node", "the certificate", Step{Task: renew, Note: folder}},
 		{"api", "the API's certificate", Step{Action: "replace the file that api.cert names, which needs no restart"}},
 	}
 
@@ -64,8 +65,9 @@ func Certificates(peers []client.Peer) (steps []Step) {
 		}
 
 		s := kind.remedy
+		s.Code = "certificate_expires"
 		s.Level = Warn
-		s.Problem = fmt.Sprintf("%s %s, at %s", kind.name, describeExpiry(first), strings.Join(nodes, ", "))
+		s.Summary = fmt.Sprintf("%s %s, at %s", kind.name, describeExpiry(first), strings.Join(nodes, ", "))
 		if first.DaysLeft < certificateAlarm {
 			s.Level = Bad
 		}
@@ -128,15 +130,15 @@ func Backups(peers []client.Peer) (steps []Step) {
 		default:
 			anyEnabled = true
 			if why := p.Upkeep.Backups.Error; why != "" {
-				steps = append(steps, Step{Level: Warn, Problem: p.ID + " saves no state backups: " + why})
+				steps = append(steps, Step{Level: Warn, Code: "state_backup_fails", Summary: p.ID + " saves no state backups", Detail: why})
 			}
 		}
 	}
 
 	if anyDisabled && !anyEnabled && !anyUnknown {
 		steps = append(steps, Step{
-			Level:   Warn,
-			Problem: "no running node saves state backups",
+			Code: "no_state_backups", Level: Warn,
+			Summary: "no running node saves state backups",
 			Action: "add 'state_backups: {directory: /var/lib/lockstep-backups}' to each node's configuration, " +
 				"and restart the agents one by one",
 		})

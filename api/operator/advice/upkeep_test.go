@@ -36,7 +36,7 @@ func TestUpkeepWarnsOfWhatIsMissingOrEnds(t *testing.T) {
 		}
 		var got []string
 		for _, s := range advice.Upkeep(peers) {
-			got = append(got, fmt.Sprintf("%s: %s; %s", s.Level, s.Problem, s))
+			got = append(got, fmt.Sprintf("%s: %s; %s", s.Level, s.Problem(), s))
 		}
 		if len(got) != min(len(test.want), 1) || !strings.HasPrefix(strings.Join(got, ""), test.want) {
 			t.Errorf("got %q, want %q", got, test.want)

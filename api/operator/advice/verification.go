@@ -125,10 +125,11 @@ func changedSnapshotSteps(cl client.Cluster) []Step {
 		return nil
 	}
 	return []Step{{
-		Level:   Warn,
-		Problem: fmt.Sprintf("%s: replication has damaged %s", cl.Name, explain.Count(cl.ChangedSnapshotCount, "snapshot")),
+		Code: "snapshots_damaged", Level: Warn,
+		Subject: cl.Name,
+		Summary: "replication has damaged " + explain.Count(cl.ChangedSnapshotCount, "snapshot"),
 		Action:  "see which, and what to do",
-		Command: "lockstep cluster verification show " + cl.Name,
+		Task:    taskShowVerification.In(cl.Name),
 	}}
 }
 

@@ -83,7 +83,7 @@ func changesFacts(cl client.Cluster) []Fact {
 	}
 	fact := Fact{Name: FactVerification, Sentence: Changes(*cl.Coverage.Changes), concern: lateChanges(cl.Coverage.Changes)}
 	if fact.concern != "" {
-		fact.Command = "lockstep cluster verification show " + cl.Name
+		fact.Task = taskShowVerification.In(cl.Name)
 	}
 	return []Fact{fact}
 }

@@ -103,7 +103,7 @@ func Directories(ctx context.Context, file string, cfg config.Config) (all []Fin
 // Backups checks the backups of the state. peers is nil if the agent has not answered.
 func Backups(cfg config.Config, peers []client.Peer) (all []Finding) {
 	for _, s := range advice.Backups(peers) {
-		all = append(all, Finding{"backups", Warning, strings.TrimSuffix(s.Problem+": "+s.String(), ": ")})
+		all = append(all, Finding{"backups", Warning, strings.TrimSuffix(s.Problem()+": "+s.String(), ": ")})
 	}
 	own := slices.IndexFunc(peers, func(p client.Peer) bool {
 		return p.ID == cfg.Node && p.Upkeep != nil && p.Upkeep.Backups.Directory != ""

@@ -179,7 +179,7 @@ func printPolicy(w *term.Screen, p client.AutoPolicy) {
 	}
 	if p.Fence != "" || p.Failover != nil {
 		steps := advice.AutoSteps(p)
-		steps[0].Problem = "" // already printed above
+		steps[0].Finding = advice.Finding{} // already printed above
 		health.PrintSteps(w, steps)
 	} else if advice.Auto(p).Level == advice.Bad {
 		w.Printf("\nIf you know that the site is lost: %s\n", p.Command)

@@ -199,7 +199,9 @@ func (m *move) runFlags() (flags string) {
 	if m.Options.OldDisksRemoved {
 		flags += " --old-disks-removed"
 	}
-	flags += advice.LeaveFlags(m.Options)
+	if leave := advice.LeaveFlags(m.Options); leave != "" {
+		flags += " " + leave
+	}
 
 	if m.Options.Enable {
 		flags += " --enable"

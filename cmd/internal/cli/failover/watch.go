@@ -222,7 +222,7 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	switch steps := q.Steps(); {
 	case reason.Level == advice.Busy:
 		return []string{reason.Text}
-	case len(steps) > 0 && steps[0].Command == "": // a recovery needs more than one line
+	case len(steps) > 0 && steps[0].Command() == "": // a recovery needs more than one line
 		return []string{reason.Text, "next: " + steps[0].String()}
 	}
 	return []string{reason.Text, "next: lockstep status"}

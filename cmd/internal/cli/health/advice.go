@@ -33,16 +33,16 @@ func printVoters(w *term.Screen, s advice.Sentence, q advice.Quorum) {
 func PrintSteps(w *term.Screen, steps []advice.Step) {
 	const narrow = 80 // columns
 	for _, s := range steps {
-		if s.Problem != "" {
-			w.Say(s.Problem)
+		if s.Problem() != "" {
+			w.Say(s.Problem())
 		}
 		switch next := "next: " + s.String(); {
 		case s.String() == "":
-		case s.Command == "":
+		case s.Command() == "":
 			w.Say(next)
 		case s.Action != "" && len(next) > narrow && w.IsTerminal():
 			w.Say("next: " + s.Action + ":")
-			w.Line("  " + s.Command)
+			w.Line("  " + s.Command())
 		default:
 			w.Line(next)
 		}

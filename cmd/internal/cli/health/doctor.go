@@ -174,7 +174,7 @@ func diagnosis(node string, h *health, agentErr error) []doctor.Finding {
 		}
 	}
 	if slow := advice.QuorumOf(h.Status, h.Peers).Slow(); slow != nil {
-		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem + ": " + slow[0].Action})
+		all = append(all, doctor.Finding{Check: "disk", Result: doctor.Warning, Message: slow[0].Problem() + ": " + slow[0].Action})
 	}
 
 	all = slices.Concat(
@@ -245,7 +245,7 @@ func catalogFindings(cfg config.Config, h *health) (all []doctor.Finding) {
 // warnings turns each piece of advice into a warning of the given check.
 func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
 	for _, s := range steps {
-		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem + ": " + s.String()})
+		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem() + ": " + s.String()})
 	}
 	return all
 }
@@ -254,7 +254,7 @@ func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
 // warning, because the node works without it.
 func siteFindings(cl client.Cluster) (all []doctor.Finding) {
 	for _, s := range advice.Strays(cl) {
-		all = append(all, doctor.Finding{Check: "site", Result: doctor.Broken, Message: s.Problem + "; type: " + s.Command})
+		all = append(all, doctor.Finding{Check: "site", Result: doctor.Broken, Message: s.Problem() + "; type: " + s.Command()})
 	}
 	for _, s := range advice.Sites(cl) {
 		f := doctor.Finding{Check: "site", Result: doctor.Sound, Message: term.WithReason(fmt.Sprintf("%s of %s is %s", s.InProse(), cl.Name, s.State), s.Error)}

@@ -62,7 +62,7 @@ func printDeployment(w *term.Screen, h health, q advice.Quorum) {
 	if h.without == nil { // otherwise printVoters says more
 		w.Hang(factRow("quorum", q.Count()))
 	}
-	if isMemberError := notReady(h) != h.NotReady; h.NotReady != "" && !isMemberError {
+	if h.NotReady != "" && failingMember(h) == "" {
 		w.Hang(factRow("answered by", advice.Sentence{Level: advice.Warn, Text: h.Node + ", which is not ready", More: h.NotReady}))
 	}
 }
@@ -71,9 +71,9 @@ func printFacts(w *term.Screen, cl client.Cluster, glance advice.Glance) {
 	w.Printf("\n%s at %s\n", cl.Name, cl.SiteName(cl.ActiveBackendID))
 	for i, fact := range glance.Facts {
 		w.Hang(factRow("  "+fact.Name, fact.Sentence))
-		comesAgain := slices.ContainsFunc(glance.Facts[i+1:], func(later advice.Fact) bool { return later.Command == fact.Command })
-		if fact.Command != "" && !comesAgain {
-			w.Line(strings.Repeat(" ", nameWidth+markWidth) + "run: " + fact.Command)
+		comesAgain := slices.ContainsFunc(glance.Facts[i+1:], func(later advice.Fact) bool { return later.Task == fact.Task })
+		if fact.Task.Kind != "" && !comesAgain {
+			w.Line(strings.Repeat(" ", nameWidth+markWidth) + "run: " + fact.Task.Command())
 		}
 	}
 }

@@ -98,11 +98,11 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 	for _, c := range p.Causes {
 		step := advice.Protect(c)
 		w.Printf("\n%s (%s)\n", c.Code, advice.Verdict(c.Verdict).Text)
-		w.Say(step.Problem)
+		w.Say(step.Problem())
 		if c.Detail != "" {
 			w.Say(c.Detail)
 		}
-		step.Problem = "" // already printed
+		step.Finding = advice.Finding{} // already printed
 		PrintSteps(w, []advice.Step{step})
 	}
 

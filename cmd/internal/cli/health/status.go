@@ -208,15 +208,22 @@ func printSummary(w *term.Screen, h health, q advice.Quorum) {
 
 // notReady says why the node is not ready. It omits a member's error, which is printed below with the cluster.
 func notReady(h health) string {
-	text := h.NotReady
+	if host := failingMember(h); host != "" {
+		return host + " cannot work: see below"
+	}
+	return h.NotReady
+}
+
+// failingMember returns a member of the answering node that has an error, or "".
+func failingMember(h health) string {
 	for _, cl := range h.Membership {
 		for _, m := range cl.Members {
-			if m.Error != "" {
-				text = strings.ReplaceAll(text, m.Host+": "+m.Error, m.Host+" cannot work: see below")
+			if m.Node == h.Node && m.Error != "" && h.without == nil {
+				return m.Host
 			}
 		}
 	}
-	return text
+	return ""
 }
 
 // printVerbose is [printGlance] with all details.

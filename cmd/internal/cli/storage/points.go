@@ -81,7 +81,7 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 		for _, gap := range site.Gaps {
 			step := advice.PointGapStep(s.Cluster, gap)
 			w.Blank()
-			w.Say(step.Problem)
+			w.Say(step.Problem())
 			printSome(w, gap.Sets, gap.Count)
 			w.Line("next: " + step.String())
 		}
@@ -140,7 +140,7 @@ func printPointPolicy(w *term.Screen, s client.PointStatus) {
 		w.Say("This cluster takes no points: " + s.NoPoints)
 	}
 	for _, step := range advice.PointLimitSteps(s) {
-		w.Say("warning: " + step.Problem + "; " + step.String())
+		w.Say("warning: " + step.Problem() + "; " + step.String())
 	}
 }
 

@@ -248,9 +248,9 @@ func lostSiteSteps(cl client.Cluster) []advice.Step {
 		return nil
 	}
 	return []advice.Step{{
-		Problem: fmt.Sprintf("%s is lost, so the volumes of %s do not work, whatever their status", cl.SitePhrase(cl.ActiveBackendID), cl.Name),
+		Summary: fmt.Sprintf("%s is lost, so the volumes of %s do not work, whatever their status", cl.SitePhrase(cl.ActiveBackendID), cl.Name),
 		Action:  "see how to recover",
-		Command: "lockstep status",
+		Task:    advice.Task{Kind: advice.TaskShowStatus},
 	}}
 }
 
