@@ -21,6 +21,8 @@ type Coverage struct {
 
 	StaleAttachments int `json:"stale_attachments" see:"all"` // they lead to a former primary
 
+	Conditions []ConditionCount `json:"conditions,omitempty" see:"all"`
+
 	Drills []DrillCoverage `json:"drills,omitempty" see:"all"` // for each [Standing].Passed
 
 	Changes *ComparedChanges `json:"changes,omitempty" see:"all"` // as in [Verification]

@@ -32,6 +32,8 @@ type Protection struct {
 	Verification []Verification  `json:"verification,omitempty" see:"all"` // of each cluster that has replicas
 	Inventory    *Inventory      `json:"inventory,omitempty" see:"all"`    // nil without Nova, and until the node has read all instances
 
+	Conditions []ConditionCount `json:"conditions,omitempty" see:"all"` // also of protected volumes
+
 	VolumeProtections
 
 	Servers     []ServerProtection `json:"servers" see:"all"`      // the worst first, then by id
@@ -127,6 +129,8 @@ type VolumeProtection struct {
 	Verdict string `json:"verdict" see:"all" schema:"protection_verdict"`
 	Target  string `json:"target,omitempty" see:"owner"` // a site that protects it
 	Cause   Cause  `json:"cause,omitzero" see:"all"`
+
+	Conditions []Condition `json:"conditions,omitempty" see:"all"` // the gravest first
 
 	// The replica has every write from before RecoveryPoint, which was Lag before the last measurement.
 	// Both are zero if that is unknown.

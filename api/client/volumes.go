@@ -84,6 +84,8 @@ type VolumeProblem struct {
 	Reason    string            `json:"reason" see:"owner"`           // empty if nothing is wrong; only operators see what the driver said
 	Snapshots []SnapshotProblem `json:"snapshots" see:"all"`          // the first 1,000 that are in error; none while the volume is out of reach
 	Doubts    []string          `json:"doubts,omitempty" see:"owner"` // what is wrong with its copies, whatever its status
+
+	Conditions []Condition `json:"conditions,omitempty" see:"all"` // the gravest first
 }
 
 // SnapshotProblem says why a snapshot is in error.

@@ -372,6 +372,12 @@ components:
       description: "Has all compute hosts, by name."
       record:
         hosts: {"items":{"is":"compute_host"},"type":"array"}
+    condition_count:
+      description: "Counts the volumes of a cluster that have a condition which does not end alone."
+      record:
+        cluster: {"is":"text"}
+        code: {"is":"text"}
+        volumes: {"is":"number"}
     contact:
       description: "The last measurement before a failover in which the old site still worked."
       record:
@@ -383,6 +389,7 @@ components:
       record:
         age?: {"description":"The time since the count. It is empty in a small deployment, where each request counts.","is":"duration"}
         changes?: {"description":"As in `verification`.","is":"compared_changes"}
+        conditions?: {"items":{"is":"condition_count"},"type":"array"}
         drills?: {"description":"For each `standing.passed`.","items":{"is":"drill_coverage"},"type":"array"}
         points?: {"description":"Absent if no disks of the cluster belong together, and no writes are kept.","is":"point_status"}
         servers: {"description":"Only those with a volume or a selected disk of the cluster.","is":"protection_count"}
@@ -528,6 +535,7 @@ components:
         cause?: {"is":"protection_cause"}
         changes_compared_at?: {"description":"A time until which all changes that had reached its replicas were compared.","is":"instant"}
         cluster: {"is":"text"}
+        conditions?: {"description":"The gravest first.","items":{"is":"volume_condition"},"type":"array"}
         created_at?: {"is":"instant"}
         drilled_at?: {"description":"Of the last drill that it has passed since the last switch.","is":"instant"}
         drills: {"description":"Of the drills whose reports are whole, and of open faults; newest first.","items":{"is":"drill_finding"},"type":"array"}
@@ -1385,6 +1393,7 @@ components:
       description: "Says which volumes and servers are not protected, and why."
       record:
         causes: {"description":"The worst first.","items":{"is":"shared_cause"},"type":"array"}
+        conditions?: {"description":"Also of protected volumes.","items":{"is":"condition_count"},"type":"array"}
         inventory?: {"description":"Absent without Nova, and until the node has read all instances.","is":"inventory"}
         next_servers: {"description":"Marker for /v1/protection; empty on the last page.","is":"text"}
         next_volumes: {"description":"Marker for /v1/protection/volumes; empty on the last page.","is":"text"}
@@ -2092,6 +2101,18 @@ components:
         project_id: {"description":"Its present owner.","is":"text"}
         recipient: {"description":"The project that has the volume once it is accepted.","is":"text"}
         site: {"is":"text"}
+    volume_condition:
+      description: "A reason why a volume cannot be used as usual."
+      record:
+        cause: {"description":"Why this volume has it.","is":"text"}
+        cluster?: {"description":"The facts of the remedy. Only a caller who may see the clusters gets them.","is":"text"}
+        code: {"description":"Such as blocked; later releases may add codes.","is":"text"}
+        ends_alone: {"description":"Nobody needs to act.","is":"boolean"}
+        forbids: {"description":"The uses that are refused, such as attach.","items":{"is":"text"},"type":"array"}
+        group?: {"description":"As in `protection_cause`.","is":"text"}
+        primary_site_name?: {"description":"Empty until an operator has named the site.","is":"text"}
+        remedy: {"description":"What the caller can do.","is":"text"}
+        site?: {"description":"That has the volume's data, or could not promote them.","is":"text"}
     volume_endpoint:
       description: "Says who answers at a volume endpoint of the catalog."
       record:
@@ -2101,6 +2122,7 @@ components:
     volume_problem:
       description: "Says why a volume, or a snapshot of it, is in error."
       record:
+        conditions?: {"description":"The gravest first.","items":{"is":"volume_condition"},"type":"array"}
         doubts?: {"description":"What is wrong with its copies, whatever its status.","items":{"is":"text"},"type":"array"}
         id: {"is":"uuid"}
         reason: {"description":"Empty if nothing is wrong; only operators see what the driver said.","is":"text"}
@@ -2115,6 +2137,7 @@ components:
         cause?: {"is":"protection_cause"}
         changes_compared_at?: {"description":"A time until which all changes that had reached its replicas were compared.","is":"instant"}
         cluster: {"is":"text"}
+        conditions?: {"description":"The gravest first.","items":{"is":"volume_condition"},"type":"array"}
         created_at?: {"is":"instant"}
         drilled_at?: {"description":"Of the last drill that it has passed since the last switch.","is":"instant"}
         id: {"is":"text"}
@@ -2150,6 +2173,7 @@ components:
         cause?: {"is":"protection_cause"}
         changes_compared_at?: {"description":"A time until which all changes that had reached its replicas were compared.","is":"instant"}
         cluster: {"is":"text"}
+        conditions?: {"description":"The gravest first.","items":{"is":"volume_condition"},"type":"array"}
         created_at?: {"is":"instant"}
         drilled_at?: {"description":"Of the last drill that it has passed since the last switch.","is":"instant"}
         drills: {"description":"Of the drills whose reports are whole, and of open faults; newest first.","items":{"is":"drill_finding"},"type":"array"}

@@ -191,6 +191,9 @@ func (p Problem) hasDefiniteCause() bool { return p.cause != "" && !p.Inconclusi
 // SetupFaults returns the faults of all sites of the cluster.
 func (c *Cover) SetupFaults() []SetupFault { return c.faults }
 
+// IsSwitched reports whether a member has seen a volume promoted or demoted at the storage.
+func (c *Cover) IsSwitched(volume string) bool { return c.strays[volume] }
+
 // Best returns the exposure of a volume at the target that protects it best.
 func (c *Cover) Best(v *fsm.Volume) Exposure { return c.At(v, "") }
 

@@ -26,6 +26,8 @@ type Census struct {
 	Sees   func(project string) bool // whether the caller may list a project's volumes
 	Led    bool                      // whether the node hears from a leader
 
+	ForOwner bool // the caller may not see the clusters
+
 	Unpaged        bool                                   // the lists have no limit
 	ServerCauses   func(*instances.Server) []client.Cause // adds what the state cannot tell; may be nil
 	WithoutDrivers bool                                   // no driver has told the state whether it takes recovery points
@@ -43,6 +45,7 @@ func (c *Census) Take(ctx context.Context, cloud Cloud) client.Protection {
 	c.addVerifications(&p)
 
 	for v, e := range c.volumes(0) {
+		p.Conditions = c.countConditions(p.Conditions, v)
 		verdict := verdictOf(e.Cause)
 		if count(&p.VolumeCounts, verdict); atRisk(verdict) {
 			t.addVolume(c.State, v.ClusterName(), e)
@@ -99,19 +102,15 @@ func (c *Census) storageWarnings() []string {
 	return warnings
 }
 
-// lists reports whether the query selects a volume or a server, apart from its causes.
-func (c *Census) lists(verdict, id, name string) bool {
-	return (c.Query.All || atRisk(verdict)) && matches(strings.ToLower(c.Query.Search), id, name)
-}
-
 // shortestID is the fewest characters that a search takes for the start of an ID. Words such as db and cafe
 // would begin some ID in a large cloud.
 const shortestID = 6
 
-// matches reports whether a search, in lower case, is a part of a name or the start of an ID.
-func matches(search, id, name string) bool {
+// matches reports whether a search, in lower case, is the start of an ID or a part of a name.
+func matches(search, id string, names ...string) bool {
 	beginsID := len(search) >= min(shortestID, len(id)) && strings.HasPrefix(id, search)
-	return search == "" || beginsID || strings.Contains(strings.ToLower(name), search)
+	isInName := func(name string) bool { return strings.Contains(strings.ToLower(name), search) }
+	return beginsID || slices.ContainsFunc(names, isInName)
 }
 
 func (c *Census) counts(project string) bool {

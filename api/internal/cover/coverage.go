@@ -32,6 +32,7 @@ func (c *Census) Coverage(lastPlan func(cl *fsm.Cluster, target string) instance
 
 	for v, e := range c.volumes(0) {
 		coverage := all[v.ClusterName()]
+		coverage.Conditions = c.countConditions(coverage.Conditions, v)
 		count(&coverage.Volumes, verdictOf(e.Cause))
 		if e.Cause == preflight.Unsynced {
 			coverage.Unsynced++

@@ -29,7 +29,7 @@ func (c *Census) Instances(ctx context.Context, cloud Cloud, offset uint64) clie
 			continue
 		}
 		count(&list.Counts, s.Verdict)
-		if c.selectsServer(&s) {
+		if c.selectsServer(&f, s, disks[id]) {
 			rows = append(rows, &row{id: id, name: strings.ToLower(s.Name), rank: rank(s.Verdict), server: s})
 		}
 	}

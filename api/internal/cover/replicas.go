@@ -17,7 +17,7 @@ func (c *Census) Disk(v *fsm.Volume) (client.DiskReport, bool) {
 		return client.DiskReport{}, false
 	}
 	report := client.DiskReport{VolumeProtection: c.row(v, judge.Best(v)), Site: v.Site, Replicas: []client.Replica{}}
-	report.Name = explain.VolumeName(v)
+
 	report.Project = v.OwningProject()
 	if v.Disk != nil {
 		report.Instance = v.Disk.Owner.ID

@@ -65,7 +65,7 @@ func (c *Census) judgeServers(ctx context.Context, cloud Cloud, t tally) client.
 			continue
 		}
 		t.addServer(&s)
-		if c.listsServer(&s) {
+		if c.selectsServer(&f, s, disks[id]) && markerOf(&s) > c.Query.Marker {
 			p.Servers = append(p.Servers, s)
 		}
 	}
@@ -109,14 +109,25 @@ func inventoryView(nova instances.Compute) *client.Inventory {
 // markerOf returns a text that sorts as the list of servers does.
 func markerOf(s *client.ServerProtection) string { return strconv.Itoa(rank(s.Verdict)) + "." + s.ID }
 
-func (c *Census) listsServer(s *client.ServerProtection) bool {
-	return c.selectsServer(s) && markerOf(s) > c.Query.Marker
-}
-
 // selectsServer reports whether the query has a server on any of its pages.
-func (c *Census) selectsServer(s *client.ServerProtection) bool {
+func (c *Census) selectsServer(f *forecast, s client.ServerProtection, disks []disk) bool {
 	asked := func(cause client.Cause) bool { return cause.Code == c.Query.Cause }
-	return c.lists(s.Verdict, s.ID, s.Name) && (c.Query.Cause == "" || slices.ContainsFunc(s.Causes, asked))
+	hasCause := c.Query.Cause == "" || slices.ContainsFunc(s.Causes, asked)
+	if !hasCause || (!c.Query.All && !atRisk(s.Verdict)) {
+		return false
+	}
+	if c.Query.Search == "" {
+		return true
+	}
+
+	// An operator may know only its host, or one of its disks.
+	names := []string{s.Name, c.summary(f, s, disks).Host}
+	for _, d := range disks {
+		if v, _ := c.State.Volume(d.volume); c.Sees(v.OwningProject()) {
+			names = append(names, explain.VolumeName(&v))
+		}
+	}
+	return matches(strings.ToLower(c.Query.Search), s.ID, names...)
 }
 
 // disks returns the servers to judge, with their volumes and recorded disks. A server without any belongs to no cluster.

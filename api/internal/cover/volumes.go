@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -47,18 +48,30 @@ func (c *Census) listed(before uint64) iter.Seq2[*fsm.Volume, preflight.Exposure
 			if c.Query.Volume != "" && v.ID != c.Query.Volume {
 				return
 			}
-			hasCause := c.Query.Cause == "" || c.Query.Cause == string(e.Cause)
-			if hasCause && c.Sees(v.ProjectID) && c.lists(verdictOf(e.Cause), v.ID, v.Name) && !yield(v, e) {
+			if c.Sees(v.ProjectID) && c.selectsVolume(v, e) && !yield(v, e) {
 				return
 			}
 		}
 	}
 }
 
+// selectsVolume reports whether the query has a volume. One with the asked condition counts even if it is protected.
+func (c *Census) selectsVolume(v *fsm.Volume, e preflight.Exposure) bool {
+	// The storage and libvirt call a volume volume-ID.
+	search := strings.ToLower(c.Query.Search)
+	if !matches(search, v.ID, v.Name) && !matches(strings.TrimPrefix(search, "volume-"), v.ID) {
+		return false
+	}
+	if c.Query.Cause == "" || c.Query.Cause == string(e.Cause) {
+		return c.Query.All || atRisk(verdictOf(e.Cause))
+	}
+	return c.hasAskedCondition(v)
+}
+
 func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtection {
 	cl, _ := c.State.Cluster(v.ClusterName())
 	row := client.VolumeProtection{
-		ID: v.ID, Name: v.Name, Project: v.ProjectID, Cluster: cl.Name, Type: v.VolumeType, Size: v.Size, Status: string(v.Status),
+		ID: v.ID, Name: explain.VolumeName(v), Project: v.ProjectID, Cluster: cl.Name, Type: v.VolumeType, Size: v.Size, Status: string(v.Status),
 		Verdict: verdictOf(e.Cause), CreatedAt: v.CreatedAt.Time(), DrilledAt: preflight.DrilledAt(c.State, &cl, v.ID).Time(),
 	}
 
@@ -83,6 +96,7 @@ func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtectio
 	} else {
 		row.Cause = c.named(causeOf(c.State, row.Cluster, e))
 	}
+	row.Conditions = Conditions(c.State, v, c.isSwitched(v), !c.ForOwner)
 	row.PrimaryName = c.State.PrimaryName(cl.Name)
 	return row
 }

@@ -30,7 +30,7 @@ func protectionOf(ctx context.Context, c *client.Client, id string) (client.Volu
 func proposeAcceptance(ctx context.Context, c *client.Client, t advice.Task) (proposal, error) {
 	block, err := c.VolumeBlock(ctx, t.ID)
 	if refused, ok := errors.AsType[*client.Error](err); ok && (refused.Status == http.StatusNotFound || refused.Status == http.StatusConflict) {
-		return nothingToDo(root, "No blocked volume has the id %s.", web.Cut(t.ID))
+		return nothingToDo(pathOfVolume(t.ID), "No blocked volume has the id %s.", web.Cut(t.ID))
 	}
 	if err != nil {
 		return proposal{}, err

@@ -54,6 +54,8 @@ func detailsOf(cluster string, fact advice.Fact) string {
 	switch {
 	case fact.Name == advice.FactVolumes:
 		return linkTo("volumes", client.ProtectionQuery{Cluster: cluster, All: true})
+	case fact.Name == advice.FactConditions:
+		return linkTo("volumes", client.ProtectionQuery{Cluster: cluster, Cause: fact.Task.ID})
 	case fact.Task.Kind == advice.TaskShowAllProtection:
 		return linkTo("protection", client.ProtectionQuery{})
 	case fact.Name == advice.FactInstances, fact.Name == advice.FactVerification:

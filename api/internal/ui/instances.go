@@ -89,7 +89,7 @@ func instanceSheet(in client.InstanceReport) sheet {
 		Sections:       []section{r.diskList(), r.replicas(), r.recoveryPoints(), r.backups(), r.drills(in.TestInstances)},
 	}}
 	for _, remedy := range advice.InstanceSteps(in) {
-		remedy.Subject = "Cause"
+
 		s.Next = append(s.Next, step{Step: remedy})
 	}
 	return s

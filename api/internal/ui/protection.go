@@ -77,6 +77,9 @@ func (h *Handlers) showProtection(x *web.Exchange) error {
 		c.link(keep)
 
 		s := sheet{Title: "Protection", Here: root + "/protection", Say: advice.Protection(c.Protection), Body: c}
+		for _, counted := range advice.OtherConditions(c.Protection) {
+			s.Next = append(s.Next, step{Step: counted})
+		}
 		for i, r := range c.Remedies {
 			c.Remedies[i].Way = l.stepOf(r.Step)
 			s.Inner = append(s.Inner, buttonsOf([]step{c.Remedies[i].Way})...)

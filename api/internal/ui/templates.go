@@ -91,6 +91,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"stayedWhole":  advice.StayedWhole,
 		"instance":     advice.Instance,
 		"verdict":      advice.Verdict,
+		"conditions":   advice.Conditions,
 		"verification": advice.Verification,
 		"drillResult":  advice.DrillResult,
 	}

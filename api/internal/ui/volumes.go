@@ -100,13 +100,13 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 
 func volumeSheet(v client.VolumeReport) sheet {
 	r := report{disks: []client.DiskReport{v.DiskReport}, points: v.Points, unread: v.Unread}
-	s := sheet{Title: cmp.Or(v.Name, v.ID), Here: root + "/volumes", Say: advice.VolumeProtection(v.VolumeProtection), Body: volumePage{
+	s := sheet{Title: cmp.Or(v.Name, v.ID), Here: root + "/volumes", Say: advice.Volume(v.VolumeProtection), Body: volumePage{
 		VolumeReport: v,
 		LastDrill:    advice.LastDrillOf(v),
 		Sections:     []section{r.attachments(), r.replicas(), r.recoveryPoints(), r.backups(), r.drills(nil)},
 	}}
-	if remedy := advice.VolumeRemedy(v.VolumeProtection); remedy.String() != "" {
-		s.Next = []step{{Step: remedy}}
+	for _, remedy := range advice.VolumeSteps(v.VolumeProtection) {
+		s.Next = append(s.Next, step{Step: remedy})
 	}
 	return s
 }

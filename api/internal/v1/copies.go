@@ -52,10 +52,8 @@ func doubts(x *web.Exchange, v *fsm.Volume, naming client.Naming) (all []string)
 	if s, switched := x.Stray(v); switched {
 		all = append(all, "someone has switched it at the storage: it "+explain.Stray(s, naming))
 	}
-	for _, f := range x.State.SuspectsOf(v.ID) {
-		if v.Replicated || f.Site == v.Site {
-			all = append(all, explain.Suspect(f, v.Site, naming))
-		}
+	for _, f := range x.State.RelevantSuspects(v) {
+		all = append(all, explain.Suspect(f, v.Site, naming))
 	}
 	return all
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -31,6 +32,8 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	view := client.VolumeProblem{ID: v.ID, Status: string(v.Status), Snapshots: []client.SnapshotProblem{}}
 	view.Reason = tell(x, x.State.VolumeProblem(id), naming)
 	view.Doubts = doubts(x, &v, naming)
+	_, switched := x.Stray(&v)
+	view.Conditions = cover.Conditions(x.State, &v, fsm.Switched(switched), x.Allowed("lockstep:clusters:get") == nil)
 
 	for p := range x.State.SnapshotProblems(id) {
 		if len(view.Snapshots) == web.MaxLimit {

@@ -37,6 +37,7 @@ const (
 	FactPolicy    = "auto-failover"
 	FactFailover  = "last failover"
 
+	FactConditions   = "conditions"   // only for a cluster with volumes that have one
 	FactVerification = "verification" // only for a cluster with replicas that its driver can verify
 )
 
@@ -47,7 +48,7 @@ func GlanceAt(cl client.Cluster, state Sentence, policies []client.AutoPolicy) G
 	g := Glance{Verdict: state, Facts: []Fact{
 		volumesFact(cl), instancesFact(cl), lagFact(cl, targets), drillFact(cl, targets), policyFact(cl, policies), failoverFact(cl),
 	}}
-	g.Facts = append(g.Facts, changesFacts(cl)...)
+	g.Facts = slices.Concat(g.Facts, conditionsFacts(cl), changesFacts(cl))
 	if isLeaderless(cl) {
 		return g.Outdated()
 	}

@@ -24,8 +24,24 @@ func Verdict(verdict string) Sentence {
 	return Sentence{Text: verdict}
 }
 
-// VolumeProtection says how one volume is protected. More has the cause.
-func VolumeProtection(v client.VolumeProtection) Sentence {
+// Volume is the headline for one volume: its worst condition, or else how it is protected.
+func Volume(v client.VolumeProtection) Sentence {
+	protection := volumeProtection(v)
+	steps := ConditionSteps(v.ID, v.Conditions)
+	if len(steps) == 0 {
+		return protection
+	}
+
+	worst := slices.MinFunc(steps, func(a, b Step) int { return CompareUrgency(a.Level, b.Level) })
+	if CompareUrgency(protection.Level, worst.Level) < 0 && len(v.Conditions[0].Forbids) == 0 {
+		return protection
+	}
+	level := slices.MinFunc([]Level{protection.Level, worst.Level}, CompareUrgency)
+	return say(level, "Volume %s %s.", cmp.Or(v.Name, v.ID), explain.ConditionPhrase(fsm.Condition(worst.Code))).with(protection.Text)
+}
+
+// volumeProtection says how one volume is protected. More has the cause.
+func volumeProtection(v client.VolumeProtection) Sentence {
 	name := "Volume " + cmp.Or(v.Name, v.ID)
 	s := Verdict(v.Verdict)
 	switch v.Verdict {
@@ -115,15 +131,26 @@ func Protect(c client.SharedCause) Step {
 	return step
 }
 
-// VolumeRemedy returns the remedy for the cause of one volume, without the cause.
-func VolumeRemedy(v client.VolumeProtection) Step {
-	step := remedyFor(v.Cause)
-	step.Level = Verdict(v.Cause.Verdict).Level
-	step.Task = step.Task.filled("$volume", v.ID)
-	return step
+// VolumeSteps returns the conditions of a volume with their remedies, and then the remedy that protects it.
+func VolumeSteps(v client.VolumeProtection) []Step {
+	steps := ConditionSteps(v.ID, v.Conditions)
+	protect := remedyFor(v.Cause)
+	protect.Level = Verdict(v.Cause.Verdict).Level
+	protect.Task = protect.Task.filled("$volume", v.ID)
+
+	isAdvised := slices.ContainsFunc(steps, func(s Step) bool { return s.Task.Kind == protect.Task.Kind && s.Task.Kind != "" })
+	if isAdvised || isCondition(v.Cause.Code) || !protect.hasRemedy() {
+		return steps
+	}
+	return append(steps, protect)
 }
 
 func remedyFor(c client.Cause) Step {
+	if isCondition(c.Code) {
+		step := ConditionStep("", client.Condition{Naming: c.Naming, Code: c.Code, Cluster: c.Cluster, Site: c.Site, Group: c.Group})
+		step.Finding = Finding{}
+		return step
+	}
 	if step := serverRemedy(c); step.hasRemedy() {
 		return step
 	}
@@ -159,22 +186,11 @@ func volumeRemedy(c client.Cause) Step {
 
 	return map[preflight.Cause]Step{
 		preflight.NoTarget: {Action: "add a second site to the backend on each node, and then give the volumes a replicated type; " +
-			"or move each with `lockstep volume retype --migrate`"},
+			"or move each with 'lockstep volume retype --migrate'"},
 		preflight.Unreplicated: {
 			Action: "unless their type should opt out with " + client.SpecUnprotected + "='" + client.SpecYes + "', give each volume a replicated type",
 			Task:   Task{Kind: TaskRetype},
 		},
-		preflight.LeftBehind: {
-			Action: "fail over to " + c.SiteName(c.Site) + " when it works, or restore backups with `lockstep volume backup rescue " +
-				c.Cluster + "`; if the site will not return",
-			Task: TaskForget.At(c.Cluster, c.SiteLabel(c.Site)),
-		},
-		preflight.BlockedByFailover: {Action: "delete each volume, or see what accepting it does", Task: Task{Kind: TaskAccept}},
-		preflight.FailoverPending: {
-			Action: "repair the storage at " + c.SiteName(c.Site) + ", and complete the failover; add --instances to recover the instances",
-			Task:   completionTask(c.Cluster, c.SiteLabel(c.Site), c.Group),
-		},
-		preflight.Switched:       {Action: "undo that", Task: TaskSettle.In(c.Cluster)},
 		preflight.NotReprotected: {Action: "reprotect " + c.SiteName(c.Site) + " by the steps of", Task: status.Task},
 		preflight.TargetLost:     {Action: "make " + c.SiteName(c.Site) + " reachable again"},
 		preflight.NoFailover:     status,
@@ -193,8 +209,8 @@ func volumeRemedy(c client.Cause) Step {
 			Action: "check the link to " + c.SiteName(c.Site) + " and the load of both sites, and watch the lag",
 			Task:   show,
 		},
-		preflight.PointLagging:     {Action: "see what delays the points", Task: taskShowPoints.In(c.Cluster)},
-		preflight.RollingBack:      {Action: "if this lasts, see why", Task: Task{Kind: taskListVolumePoints}},
+		preflight.PointLagging: {Action: "see what delays the points", Task: taskShowPoints.In(c.Cluster)},
+
 		preflight.SourceLost:       failOver,
 		preflight.SourceLostUnsure: failOver,
 		preflight.ReplicasMissing:  {Action: "find them", Task: drill},

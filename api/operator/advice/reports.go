@@ -38,13 +38,23 @@ func Instance(s client.ServerProtection) Sentence {
 	return row
 }
 
-// InstanceSteps returns each cause of an instance with its remedy.
+// InstanceSteps returns each cause of an instance, and each condition of its disks, with its remedy.
 func InstanceSteps(r client.InstanceReport) (steps []Step) {
 	for _, cause := range r.Causes {
+		if isCondition(cause.Code) && len(r.Disks) > 0 {
+			continue // it follows below, with its volume
+		}
 		step := Protect(client.SharedCause{Cause: cause})
+		step.Subject = "Cause"
 		step.Detail = cause.Detail
 		step.Task = step.Task.filled("$instance", r.ID)
 		steps = append(steps, step)
+	}
+	for _, disk := range r.Disks {
+		for _, step := range ConditionSteps(disk.ID, disk.Conditions) {
+			step.Subject = cmp.Or(disk.Name, disk.ID)
+			steps = append(steps, step)
+		}
 	}
 	return steps
 }
@@ -83,6 +93,16 @@ func Unread(all []client.UnreadPart, part string) string {
 
 // Disk is the row of a volume or a disk.
 func Disk(v client.VolumeProtection) Sentence {
+	row := diskProtection(v)
+	conditions := Conditions(v.Conditions)
+	if conditions.Text == "" {
+		return row
+	}
+	conditions.Level = slices.MinFunc([]Level{conditions.Level, row.Level}, CompareUrgency)
+	return conditions.with(join(": ", row.Text, row.More))
+}
+
+func diskProtection(v client.VolumeProtection) Sentence {
 	if v.Target != "" {
 		return Verdict(v.Verdict).with(join(", ", "replicates to "+v.SiteName(v.Target), behind(v.Lag)))
 	}

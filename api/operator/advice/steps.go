@@ -184,7 +184,7 @@ func failoverStep(cl client.Cluster) Step {
 		}
 		if len(cl.Targets) == 0 && cl.Volumes > 0 {
 			s.Action += "; if the storage is lost for good, " +
-				"restore its backups with `lockstep volume backup rescue " + cl.Name + " --all --into CLUSTER`"
+				"restore its backups with 'lockstep volume backup rescue " + cl.Name + " --all --into CLUSTER'"
 		}
 		return s
 	}

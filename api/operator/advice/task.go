@@ -95,11 +95,13 @@ const (
 	taskValidate     TaskKind = "lockstep config validate CONFIG"
 
 	taskAcceptNewest TaskKind = "openstack volume set --property lockstep:recovery=newest $volume"
+	taskResetStatus  TaskKind = "openstack volume set --state available $volume"
 	taskListHosts    TaskKind = "openstack compute service list"
 	taskListProjects TaskKind = "openstack project list"
 
 	TaskListConnections  TaskKind = "lockstep volume attachment list --stale -o json"
 	taskCheckInstance    TaskKind = "lockstep protection --all --search $instance"
+	taskDelete           TaskKind = "lockstep volume delete $volume"
 	taskFollowDisks      TaskKind = "lockstep instances protect $cluster --wait"
 	taskForgetSite       TaskKind = "lockstep cluster site forget $cluster $site"
 	taskListChanges      TaskKind = "lockstep volume retention changes"
@@ -112,6 +114,7 @@ const (
 	taskPlanDisks        TaskKind = "lockstep instances protect --all --dry-run"
 	taskShowPoints       TaskKind = "lockstep points status $cluster"
 	taskShowVerification TaskKind = "lockstep cluster verification show $cluster"
+	taskUndelete         TaskKind = "lockstep volume undelete $volume"
 )
 
 // In returns the task for a cluster.
@@ -163,11 +166,13 @@ func (t Task) Where() string {
 	case taskAddNode, taskAskOtherNode, taskCancelExport, taskCreateToken, taskFinishImport, taskRecoverState, taskRenewTLS,
 		taskRestoreState, taskValidate:
 		return "This needs a shell on a host."
-	case taskAcceptNewest, taskListHosts, taskListProjects:
+	case taskAcceptNewest, taskResetStatus, taskListHosts, taskListProjects:
 		return "This needs a shell with OpenStack's client."
 	case TaskListConnections, taskCheckInstance, taskFollowDisks, taskForgetSite, taskListChanges, taskListDeleted, taskListGuards,
 		taskListJobs, taskListPoints, taskListStores, taskListVolumePoints, taskPlanDisks, taskShowPoints, taskShowVerification:
 		return "Only the command line shows this."
+	case taskDelete, taskUndelete:
+		return "Only the command line does this."
 	}
 	return ""
 }

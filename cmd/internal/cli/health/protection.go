@@ -46,8 +46,8 @@ the RPO target, with each cause and its remedy. Those that could not be checked 
 	}
 
 	cmd.Flags().StringVar(&q.Project, "project", "", "count and list only the project with this id")
-	cmd.Flags().StringVar(&q.Cause, "cause", "", "list only those with this cause, such as unreplicated")
-	cmd.Flags().StringVar(&q.Search, "search", "", "list only those with this text in their name, or whose id begins with it (6 characters or more)")
+	cmd.Flags().StringVar(&q.Cause, "cause", "", "list only those with this cause or condition, such as unreplicated")
+	cmd.Flags().StringVar(&q.Search, "search", "", "list only those with this text in their name, host or disks, or whose id begins with it (6 characters or more)")
 	cmd.Flags().BoolVar(&q.All, "all", false, "list the protected ones, too")
 	cmd.Flags().IntVar(&q.Limit, "limit", 20, "rows of each list, up to 1000; 0 lists all, as JSON and YAML do")
 	cmd.Flags().DurationVar(&wait, "nova-wait", 20*time.Second, "how long to wait for Nova before the last periodic check is shown")
@@ -106,6 +106,11 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 		PrintSteps(w, []advice.Step{step})
 	}
 
+	for _, step := range advice.OtherConditions(p) {
+		w.Printf("\n%s (condition)\n", step.Code)
+		PrintSteps(w, []advice.Step{step})
+	}
+
 	for _, warning := range p.Warnings {
 		w.Blank()
 		w.Say(warning)
@@ -136,6 +141,11 @@ func explainEmptyList(w *term.Screen, p client.Protection, q client.ProtectionQu
 
 func volumeProtectionRow(v client.VolumeProtection) []string {
 	cause := cmp.Or(v.Cause.Code, v.Verdict)
+	for _, c := range v.Conditions {
+		if c.Code != v.Cause.Code {
+			cause += ", " + c.Code
+		}
+	}
 	return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cause, v.Lag, backupAge(v), verifiedAge(v)}
 }
 

@@ -23,7 +23,7 @@ func volumeCommand(a *term.App) *cobra.Command {
 		volumeCreateCommand(a),
 		volumeListCommand(a),
 		a.MayBeStale(&cobra.Command{
-			Use: "show VOLUME", Short: "Show a volume, and why it is in error", Args: term.Arguments("VOLUME"),
+			Use: "show VOLUME", Short: "Show a volume, and why it cannot be used", Args: term.Arguments("VOLUME"),
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, args []string) error {
 				return volumeShow(ctx, a, c, args[0])
 			}),
@@ -224,8 +224,8 @@ func volumeList(ctx context.Context, a *term.App, c *client.Client, filter clien
 	})
 }
 
-// printClusterProblems says what the status of volumes does not show: their site is lost, or they were
-// switched at the storage.
+// printClusterProblems says what the status of volumes does not show: their site is lost, or they have
+// a condition.
 func printClusterProblems(ctx context.Context, w *term.Screen, c *client.Client, list []client.Volume) {
 	asked := map[string]bool{"": true}
 	for _, v := range list {
@@ -236,7 +236,7 @@ func printClusterProblems(ctx context.Context, w *term.Screen, c *client.Client,
 		asked[name] = true
 		switch cl, err := c.Cluster(ctx, name); {
 		case err == nil:
-			health.PrintSteps(w, append(lostSiteSteps(cl), advice.Strays(cl)...))
+			health.PrintSteps(w, slices.Concat(lostSiteSteps(cl), advice.Strays(cl), advice.HiddenConditions(cl)))
 		case !hidesClusters(err):
 			w.Say(fmt.Sprintf("Cannot tell whether volumes of %[1]s were switched at the storage: %[2]v. To look again: lockstep cluster show %[1]s", name, err))
 		}
@@ -319,7 +319,9 @@ func volumeShow(ctx context.Context, a *term.App, c *client.Client, name string)
 		Reason    string                   `json:"reason"`
 		Snapshots []client.SnapshotProblem `json:"snapshots_in_error"`
 		Doubts    []string                 `json:"doubts,omitempty"`
-	}{v, p.Reason, append([]client.SnapshotProblem{}, p.Snapshots...), p.Doubts}
+
+		Conditions []client.Condition `json:"conditions,omitempty"`
+	}{v, p.Reason, append([]client.SnapshotProblem{}, p.Snapshots...), p.Doubts, p.Conditions}
 	return a.Show(document, func(w *term.Screen) {
 		printVolume(w, v, p.Reason)
 		if v.Status != "available" {
@@ -331,5 +333,17 @@ func volumeShow(ctx context.Context, a *term.App, c *client.Client, name string)
 		for _, s := range p.Snapshots {
 			w.Say(fmt.Sprintf("snapshot %s is in status %s: %s", s.ID, s.Status, s.Reason))
 		}
+		w.Paragraph(func(w *term.Screen) { health.PrintSteps(w, conditionSteps(v.ID, p.Conditions)) })
 	})
+}
+
+// conditionSteps leaves out the advice to type the command that has printed it.
+func conditionSteps(volume string, all []client.Condition) []advice.Step {
+	steps := advice.ConditionSteps(volume, all)
+	for i, s := range steps {
+		if s.Task.Kind == advice.TaskShowVolume {
+			steps[i] = advice.Step{Finding: s.Finding}
+		}
+	}
+	return steps
 }

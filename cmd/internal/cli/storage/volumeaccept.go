@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
@@ -40,6 +41,9 @@ func acceptVolume(cmd *cobra.Command, a *term.App, ok term.Consent, name string)
 	var block client.VolumeBlock
 	err := a.Asking(func(ctx context.Context, c *client.Client, _ []string) (err error) {
 		block, err = findBlock(ctx, c, name)
+		if refused, ok := errors.AsType[*client.Error](err); ok && refused.Field == "volume_id" {
+			return notBlocked(ctx, a, c, refused.Value)
+		}
 		return err
 	})(cmd, nil)
 	if err != nil {
@@ -78,4 +82,11 @@ func findBlock(ctx context.Context, c *client.Client, name string) (client.Volum
 		return client.VolumeBlock{}, err
 	}
 	return c.VolumeBlock(ctx, v.ID)
+}
+
+// notBlocked returns the error for a volume that has no block, after it has printed the conditions that it does have.
+func notBlocked(ctx context.Context, a *term.App, c *client.Client, id string) error {
+	p, _ := c.VolumeProblem(ctx, id) // a disk of Nova has none
+	health.PrintSteps(a.Err, advice.ConditionSteps(id, p.Conditions))
+	return term.Exit(term.ExitRefused, fmt.Errorf("volume %[1]s is not blocked; to see its status, type: lockstep volume show %[1]s", id))
 }
