@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"net/http"
+	"strings"
 )
 
 // Naming translates between the IDs of a cluster's sites and their names. Only the primary site can
@@ -50,10 +51,11 @@ func (n Naming) SiteName(id string) string {
 
 // SitePhrase is [Naming.SiteName] with its noun, as in "site fra1" or "the primary site".
 func (n Naming) SitePhrase(id string) string {
-	if name := n.SiteName(id); name != unnamedPrimary {
-		return "site " + name
+	name := n.SiteName(id)
+	if name == unnamedPrimary || strings.HasPrefix(name, "site-") {
+		return name
 	}
-	return unnamedPrimary
+	return "site " + name
 }
 
 // PrimarySite names the primary site of a cluster.

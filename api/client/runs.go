@@ -176,7 +176,7 @@ type RunOptions struct {
 	Enable    bool     `json:"enable,omitempty" see:"all"`                                          // the cluster is enabled at the target
 	LostHosts []string `json:"lost_hosts,omitempty" see:"all" request:"maxItems=1000,minLength=1"`  // compute hosts that are surely powered off; their servers are evacuated
 	Leave     []string `json:"leave,omitempty" see:"reference" request:"maxItems=1000,minLength=1"` // IDs or names of servers that are not touched
-	HostsOff  bool     `json:"hosts_off,omitempty" see:"all"`                                       // all compute hosts of the site that is left are surely powered off
+	HostsOff  bool     `json:"hosts_off,omitempty" see:"all"`                                       // all compute hosts of the former primary are surely powered off
 	With      []string `json:"with,omitempty" see:"all" request:"maxItems=1000,minLength=1"`        // the other clusters that leave the site now, each by a request of its own
 
 	// OldDisksRemoved confirms that no site still has disks that Nova left there in earlier runs.

@@ -17,7 +17,7 @@ type Question struct {
 	LostHosts []string
 	Leave     []string // ids, or names that only one of the servers has
 
-	HostsOff bool     // all compute hosts of the site that is left are lost
+	HostsOff bool     // all compute hosts of the former primary are lost
 	With     []string // the other clusters that leave the site; their servers need capacity too
 	SiteLost bool     // in place of With: all clusters whose site has the same hosts
 

@@ -23,7 +23,7 @@ func VolumesAndDisks[N int | uint64](total, disks N, adjective string) string {
 // its instance in place of the ID, as in web_disk.swap.
 func VolumeName(v *fsm.Volume) string {
 	if v.Disk == nil {
-		return v.Name
+		return strings.TrimSpace(v.Name) // an empty one is stored as a space
 	}
 	owner := &v.Disk.Owner
 	if _, kind, _ := strings.Cut(v.Name, "_"); v.Retained() { // its name on the storage begins with another ID

@@ -1,6 +1,10 @@
 package explain
 
-import "github.com/lockstep-storage/lockstep/fsm"
+import (
+	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
+)
 
 // Naming says how a sentence refers to a site of one cluster, given the site's ID. The Naming of package
 // api/client implements it too, for callers that have a view of the API instead of the state.
@@ -50,8 +54,9 @@ func (p primaryName) SiteName(id string) string {
 }
 
 func (p primaryName) SitePhrase(id string) string {
-	if id == fsm.DefaultBackendID && p == "" {
-		return unnamedPrimary
+	name := p.SiteName(id)
+	if name == unnamedPrimary || strings.HasPrefix(name, "site-") {
+		return name
 	}
-	return "site " + p.SiteLabel(id)
+	return "site " + name
 }

@@ -57,7 +57,7 @@ func Loss(l preflight.Loss, n Naming) string {
 		parts[0] = "the writes of the last " + ShownLag(l.Writes)
 	}
 	if l.Newest > 0 && ShownLag(l.Newest) != ShownLag(l.Writes) {
-		parts[0] += " (" + ShownLag(l.Newest) + " with --recovery newest)"
+		parts[0] += " (disks return to a recovery point; " + ShownLag(l.Newest) + " with --recovery newest)"
 	}
 	if l.Writes >= 0 && l.SourceLost {
 		parts[0] += " before contact was lost, and any since"

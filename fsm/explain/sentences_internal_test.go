@@ -75,17 +75,19 @@ func TestEveryReasonHasOneSentence(t *testing.T) {
 func given(t *testing.T) map[fsm.Reason]int {
 	t.Helper()
 	// before is the number of parameters before a refusal's arguments.
-	before := map[string]int{"refuse": 2, "refuseField": 4, "groupRefusal": 2, "overQuota": 3, "refused": 1}
+	before := map[string]int{"refuse": 2, "refuseField": 4, "groupRefusal": 2, "overQuota": 3, "refused": 1, "because": 1}
 	decls := source(t)
 	known, counts := reasons(t, decls), map[fsm.Reason]int{}
 	for _, d := range decls {
-		function, ok := d.(*ast.FuncDecl)
-		if !ok {
+		var body ast.Node = d // a table of rules
+		if function, ok := d.(*ast.FuncDecl); ok {
+			body = function.Body
+		} else if d.(*ast.GenDecl).Tok != token.VAR {
 			continue
 		}
 		var named []fsm.Reason // without arguments of their own: a variable holds the reason
 		chosen := -1           // the number of arguments that come with the variable
-		ast.Inspect(function.Body, func(n ast.Node) bool {
+		ast.Inspect(body, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.CallExpr:
 				skip, isRefusal := before[nameOf(n.Fun)]

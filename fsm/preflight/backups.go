@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -53,7 +54,7 @@ func (s subject) checkBackups() Finding {
 	// If the site is lost, a volume that stays behind can only be recovered from a backup.
 	for v := range s.stayingVolumes() {
 		if v.RescuedFrom != "" && v.CatalogBackupID() == "" { // no failover brings back the original of a catalog entry
-			found.Rescued = append(found.Rescued, cmp.Or(v.Name, v.ID))
+			found.Rescued = append(found.Rescued, cmp.Or(strings.TrimSpace(v.Name), v.ID))
 		}
 		if f := finder.afterLoss(&v, s.From); f.Backup.ID != "" {
 			found.Fallbacks = append(found.Fallbacks, f)

@@ -225,7 +225,7 @@ func (c *Census) judgeServer(f *forecast, id string, disks []disk) client.Server
 		s.Causes = append(s.Causes, client.Cause{
 			Code:    client.CauseComputeHostDown,
 			Verdict: client.Unprotected,
-			Message: "the compute host is down, which alone starts no failover",
+			Message: "the compute host is down or forced down, which alone starts no failover",
 			Detail:  "host " + known.Host,
 		})
 	}

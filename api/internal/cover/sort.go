@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // Orders returns the values of [client.ProtectionQuery].Sort, without the reversed ones.
@@ -60,7 +61,7 @@ func pageOf[T any](rows []T, offset uint64, size int) []T {
 func (c *Census) addSorted(page *client.VolumeProtections, marker uint64) {
 	var keys []*sortKey
 	for v, e := range c.listed(0) {
-		key := &sortKey{id: v.ID, name: strings.ToLower(v.Name), rank: rank(verdictOf(e.Cause)), lag: e.Lag, size: v.Size}
+		key := &sortKey{id: v.ID, name: strings.ToLower(explain.VolumeName(v)), rank: rank(verdictOf(e.Cause)), lag: e.Lag, size: v.Size}
 		if e.RecoveryPoint.IsZero() {
 			key.lag = math.MaxInt64
 		}

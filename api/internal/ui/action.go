@@ -52,8 +52,12 @@ func actions() []action {
 	}
 }
 
-// routes returns the routes of the form, for users who have its policy and some others.
+// routes returns the routes of the form, for users who have its policy and some others. The form of a volume
+// needs no others, because its owner may open it.
 func (a action) routes(h *Handlers, others []string) []web.Route {
+	if strings.HasPrefix(a.path, "/volumes/") {
+		others = nil
+	}
 	access := web.Needs(slices.Concat(others, []string{a.policy})...)
 	open := func(x *web.Exchange) error {
 		return h.askAction(x, a, &filled{Key: uuid.NewString()}, http.StatusOK)

@@ -246,7 +246,7 @@ func TestErrorsUseTheLabelsOfTheForm(t *testing.T) {
 		"max_loss=soon":                 `“Lose at most (RPO)”: max_loss "soon" must be a duration`,
 		"max_loss=drill_every":          `“Lose at most (RPO)”: max_loss "drill_every" must be a duration`,
 		"drill_every=1s":                "Invalid input for “Drill every”",
-		"sample=3":                      "Invalid input for “Volumes to copy”",
+		"sample=3":                      "use --drill-every.",
 		"drill_every=24h&sample=999999": "“Volumes to copy”",
 	} {
 		wantText(t, b.open(promiseForm, b.fill(promiseForm, typed)), want)

@@ -43,7 +43,7 @@ func failoverRow(f client.Failover) historyRow {
 	link := root + "/failovers/" + url.PathEscape(f.ID)
 	return historyRow{
 		Say: advice.Failover(f), Link: link, Export: link + "/postmortem.md", Loss: advice.FailoverLoss(f),
-		Route:       fmt.Sprintf("%s → %s, %s", f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode),
+		Route:       fmt.Sprintf("%s → %s, %s", f.SiteName(f.From), f.SiteName(f.Target), f.Mode),
 		RequestedBy: f.RequestedBy, Reason: f.Reason, RequestedAt: f.RequestedAt,
 	}
 }

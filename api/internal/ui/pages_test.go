@@ -242,7 +242,7 @@ func TestFailoverFromThePage(t *testing.T) {
 	const form = "/ui/clusters/" + apitest.ClusterAA + "/failover"
 	asked := b.fill(form, "target=site-b&mode=forced&reason=fire")
 
-	wantText(t, b.open(form+"?target=site-c&mode=forced", nil), "default → site-c", "<b>quorum</b>", "<b>attachments</b>", `name="enable" checked`)
+	wantText(t, b.open(form+"?target=site-c&mode=forced", nil), "the primary site → site-c", "<b>quorum</b>", "<b>attachments</b>", `name="enable" checked`)
 
 	before := n.Count()
 	for _, confirm := range []string{"", "mycluster"} {

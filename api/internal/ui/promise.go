@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
@@ -38,6 +39,10 @@ func sendPromise(ctx context.Context, c *client.Client, e *entry) (path string, 
 		}
 	} else if e.Text("max_loss")+e.Text("drill_every")+e.Text("sample") == "" {
 		return "", objection(http.StatusBadRequest, "Nothing was filled in, so nothing has changed.")
+	}
+
+	if target, err := time.ParseDuration(e.Text("max_loss")); err == nil && target == 0 {
+		return "", objection(http.StatusBadRequest, "No replication can meet an RPO target of 0. To remove the target, empty its field.")
 	}
 
 	merged := entry{Values: e.applyEdits(now)}

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -100,7 +101,7 @@ func departures(site string, rows []departed, staying int) advice.Sentence {
 		return advice.Sentence{Level: advice.Good, Text: fmt.Sprintf("No cluster is active at %s.", site)}
 	}
 	left, worst := len(rows)-staying, rows[0].Say
-	s := advice.Sentence{Level: worst.Level, Text: fmt.Sprintf("%d of %s %s left %s.", left, explain.Count(len(rows), "cluster"), verb(left, "has", "have"), site)}
+	s := advice.Sentence{Level: worst.Level, Text: fmt.Sprintf("%d of %s %s left %s.", left, explain.Count(len(rows), "cluster"), verb(cmp.Or(left, len(rows)), "has", "have"), site)}
 	if worst.Level != advice.Good {
 		s.More = worst.Text
 	}

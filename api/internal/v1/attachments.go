@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // listAttachments answers GET /v1/attachments. With stale=true, it lists only attachments
@@ -54,7 +55,7 @@ func attachments(state *fsm.State, before uint64, only string, limit int) (rows 
 		}
 		v, _ := state.Volume(a.VolumeID)
 		rows = append(rows, client.Attachment{
-			ID: a.ID, VolumeID: a.VolumeID, VolumeName: v.Name, ProjectID: a.ProjectID, Server: a.Instance, Host: a.HostName,
+			ID: a.ID, VolumeID: a.VolumeID, VolumeName: explain.VolumeName(&v), ProjectID: a.ProjectID, Server: a.Instance, Host: a.HostName,
 			Mountpoint: a.Mountpoint, Site: a.Site, VolumeSite: site, Stale: stale, Naming: web.NamingOf(state, v.ClusterName()),
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func (h *Handlers) backupStoreRoutes() []web.Route {
@@ -130,7 +131,7 @@ func listBackupPlacements(x *web.Exchange) (any, error) {
 		store, _ := b.StoreAmong(stores)
 		v, _ := x.State.Volume(b.VolumeID)
 		page = append(page, client.BackupPlacement{
-			ID: b.ID, Store: cmp.Or(store.Name, b.Store), Site: store.Site, VolumeName: v.Name, Naming: web.NamingOf(x.State, v.ClusterName()),
+			ID: b.ID, Store: cmp.Or(store.Name, b.Store), Site: store.Site, VolumeName: explain.VolumeName(&v), Naming: web.NamingOf(x.State, v.ClusterName()),
 		})
 		if len(page) == placementsPerPage {
 			next = strconv.FormatUint(b.Index, 10)

@@ -54,7 +54,7 @@ func (t viewContext) groupsElsewhere(cl *fsm.Cluster) []client.GroupSite {
 	all := []client.GroupSite{}
 	for at := range t.Moves(cl.Name, "") {
 		if g, _ := t.Group(at.ID); at.From != cl.ActiveBackendID {
-			all = append(all, client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From})
+			all = append(all, client.GroupSite{ID: g.ID, Name: strings.TrimSpace(g.Name), Site: at.From})
 		}
 	}
 	return all
@@ -105,7 +105,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) client.Cluster {
 	v.HeldTarget = t.heldTarget(cl)
 	if g, ok := t.Group(cl.HeldGroup); ok {
 		for at := range t.Moves(cl.Name, g.ID) {
-			v.HeldGroup = client.GroupSite{ID: g.ID, Name: g.Name, Site: at.From}
+			v.HeldGroup = client.GroupSite{ID: g.ID, Name: strings.TrimSpace(g.Name), Site: at.From}
 		}
 	}
 

@@ -74,9 +74,9 @@ func TestADrillWithDoubtsIsNotGreen(t *testing.T) {
 	}{
 		"but 2 instances would stay behind":          {found: fsm.ReportDrill{StayingServers: fsm.Stragglers{Count: 2}}},
 		"but the readiness of 1 instance is unknown": {found: fsm.ReportDrill{UnknownServers: fsm.Stragglers{Count: 1}}},
-		"but no fence, with 1 more warning":          {found: fsm.ReportDrill{Warnings: []string{"no fence: mend it", "no Nova"}}},
-		"but no Nova":                                {end: fsm.EndStep{Message: "no Nova"}},
-		"but it has no dry run":                      {end: fsm.EndStep{Failed: true}},
+		"but no fence: mend it, with 1 more warning": {found: fsm.ReportDrill{Warnings: []string{"no fence: mend it", "no Nova"}}},
+		"but no Nova":           {end: fsm.EndStep{Message: "no Nova"}},
+		"but it has no dry run": {end: fsm.EndStep{Failed: true}},
 	} {
 		n := apitest.NewNode(t)
 		n.Drillable(t)

@@ -139,7 +139,7 @@ func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
 		view.Kind, view.Name, view.ProjectID, v.UserID = "snapshot", sn.Name, sn.ProjectID, sn.UserID
 		v.KeyID = sn.KeyID
 	} else if isVolume {
-		view.Kind, view.ID, view.Name, view.ProjectID = "volume", v.ID, v.Name, v.ProjectID
+		view.Kind, view.ID, view.Name, view.ProjectID = "volume", v.ID, explain.VolumeName(&v), v.ProjectID
 		if v.KeyID != "" && c.StorageID != cmp.Or(v.NameID, v.ID) { // from before a migration, which may have encrypted it
 			v.KeyID, v.VolumeType = "", ""
 		}

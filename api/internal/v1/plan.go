@@ -51,7 +51,7 @@ func describeUnreplicated(state *fsm.State, p *client.Plan, count int) string {
 	var names []string
 	for left := range state.LeftBehind(p.Cluster, p.Target) {
 		v, _ := state.Volume(left.ID)
-		names = append(names, cmp.Or(v.Name, left.ID))
+		names = append(names, cmp.Or(explain.VolumeName(&v), left.ID))
 		if len(names) == maxNamed {
 			break
 		}

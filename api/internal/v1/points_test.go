@@ -104,7 +104,7 @@ func (c *pointCloud) steps(t *testing.T) string {
 	at := slices.IndexFunc(clusters, func(cl client.Cluster) bool { return cl.Name == apitest.ClusterAA })
 	var text strings.Builder
 	for _, step := range advice.Steps(clusters[at], nil) {
-		fmt.Fprintln(&text, step.Problem, step)
+		fmt.Fprintln(&text, step.Problem(), step)
 	}
 	return text.String()
 }

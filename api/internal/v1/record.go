@@ -46,13 +46,13 @@ func (t viewContext) failover(f *fsm.Failover) client.Failover {
 		})
 	}
 	for _, m := range f.Members {
-		v.Members = append(v.Members, t.follower(&m, naming))
+		v.Members = append(v.Members, t.follower(f, &m, naming))
 	}
 
 	return v
 }
 
-func (t viewContext) follower(m *fsm.Member, naming client.Naming) client.FailoverMember {
+func (t viewContext) follower(f *fsm.Failover, m *fsm.Member, naming client.Naming) client.FailoverMember {
 	svc, _ := t.Service(m.Host)
 	v := client.FailoverMember{
 		Host: m.Host, State: string(m.State), Error: explain.NamedRefusal(m.Error, naming), At: m.At.Time(), Up: t.isUp(m.Host),
@@ -60,6 +60,13 @@ func (t viewContext) follower(m *fsm.Member, naming client.Naming) client.Failov
 	}
 	for _, r := range m.Reports {
 		v.Reports = append(v.Reports, client.MemberReport{State: string(r.State), At: r.At.Time(), Error: explain.NamedRefusal(r.Error, naming)})
+	}
+
+	// A member that had switched by the end has done its part. Its later errors belong to later outages.
+	if n := len(v.Reports); f.Phase.Terminal() && n > 0 && v.Reports[n-1].State == client.MemberSwitched {
+		v.State = client.MemberSwitched
+		v.At = v.Reports[n-1].At
+		v.Error = ""
 	}
 	return v
 }

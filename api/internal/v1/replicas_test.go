@@ -48,7 +48,7 @@ func TestEveryViewShowsBrokenReplicasAndSetupFaults(t *testing.T) {
 		}
 	})
 	c := goClient(t, s)
-	wantPhrases(t, advice.Quorum{}.Next(must(c.Cluster(t.Context(), apitest.ClusterAA))), "add a peer", "--cause replica_error")
+	wantPhrases(t, advice.Quorum{}.Next(must(c.Cluster(t.Context(), apitest.ClusterAA))), "add a peer", "lockstep protection mycluster@aa")
 	wantPhrases(t, must(c.Protection(t.Context(), client.ProtectionQuery{All: true}, time.Minute)), "add a peer", "split brain", "Lag:1s", "group db demands")
 	wantPhrases(t, must(c.PlanFailover(t.Context(), client.FailoverRequest{Cluster: apitest.ClusterAA, BackendID: "site-b"})), "add a peer", "volume vault", "group db demands")
 	wantPhrases(t, string(apitest.NewClient(t, s).Do(http.MethodGet, "/metrics", nil).Body),
@@ -69,7 +69,7 @@ func TestEveryViewShowsJournalsAndFullPools(t *testing.T) {
 	})
 	cl := must(goClient(t, s).Cluster(t.Context(), apitest.ClusterAA))
 	wantPhrases(t, advice.Quorum{}.Next(cl), "make room")
-	wantPhrases(t, advice.ReplicationFaults(cl)[0].Problem, "site site-b is full", "quota reached")
+	wantPhrases(t, advice.ReplicationFaults(cl)[0].Problem(), ": site-b is full", "quota reached")
 	wantPhrases(t, advice.Journals(cl.Journals[0]), "take 1.5 GiB", "1.0 TiB free", "full in about 3 hours")
 	wantPhrases(t, string(apitest.NewClient(t, s).Do(http.MethodGet, "/metrics", nil).Body),
 		`lockstep_site_full{backend_id="site-b",cluster="`+apitest.ClusterAA+`"} 1`,

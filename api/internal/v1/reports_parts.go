@@ -89,7 +89,7 @@ func (r *reporter) backups(v *fsm.Volume) (newest []client.BackupSummary, count 
 		}
 		store, _ := b.StoreAmong(stores)
 		newest = append(newest, client.BackupSummary{
-			ID: b.ID, Name: b.Name, Status: string(b.Status), DataAt: b.DataAt.Time(), Store: cmp.Or(store.Name, b.Store), Schedule: b.Schedule,
+			ID: b.ID, Name: strings.TrimSpace(b.Name), Status: string(b.Status), DataAt: b.DataAt.Time(), Store: cmp.Or(store.Name, b.Store), Schedule: b.Schedule,
 			Restorable: state.Restorable(&b), OffSite: b.Outlives(state.VolumeLocation(v), stores),
 			Problem: tell(r.x, state.BackupFault(b.ID), sharedNaming(state)),
 		})

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // rescueMany answers POST /v1/clusters/{name}/sites/{site}/rescues.
@@ -68,7 +69,7 @@ type rescueBatch struct {
 func (h *Handlers) rescueOnce(x *web.Exchange, b rescueBatch, reference string) (client.RescueOutcome, error) {
 	id := x.NewID("copy " + siteInPath(x) + " " + reference)
 	if v, isRepeat := x.State.Volume(id); isRepeat {
-		return client.RescueOutcome{VolumeID: id, Name: v.Name}, nil
+		return client.RescueOutcome{VolumeID: id, Name: explain.VolumeName(&v)}, nil
 	}
 	r, err := prepareRescue(x, id, client.RescueRequest{Reference: reference}, b.copies)
 	if err != nil {
@@ -111,7 +112,7 @@ func listRescues(x *web.Exchange) (any, error) {
 		counts[state]++
 		if counts[state] <= client.MaxRescues {
 			byState[state] = append(byState[state], client.RescuedVolume{
-				ID: v.ID, Name: v.Name, ProjectID: v.ProjectID, Size: v.Size, State: state, Replicated: v.Replicated, CreatedAt: v.CreatedAt.Time(),
+				ID: v.ID, Name: explain.VolumeName(&v), ProjectID: v.ProjectID, Size: v.Size, State: state, Replicated: v.Replicated, CreatedAt: v.CreatedAt.Time(),
 			})
 		}
 	}

@@ -170,7 +170,7 @@ func volumeWithName(x *web.Exchange, id string) string {
 // visibleVolumeName is empty if the volume is gone, or if the caller may not see it.
 func visibleVolumeName(x *web.Exchange, id string) string {
 	if v, _ := x.State.Volume(id); x.Sees(v.ProjectID) {
-		return v.Name
+		return explain.VolumeName(&v)
 	}
 	return ""
 }

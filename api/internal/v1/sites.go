@@ -27,7 +27,7 @@ func asideOf(s fsm.Site, naming client.Naming) client.Aside {
 	}
 	return client.Aside{
 		Copies: is.Copies, Mark: is.Mark, Where: is.Note, Discarding: s.Discard,
-		Message: fmt.Sprintf("%s has quarantined data that no other site has (copies: %d, %s): %s",
+		Message: fmt.Sprintf("%s has quarantined damaged replicas or unreplicated writes (copies: %d, %s): %s",
 			naming.SitePhrase(s.BackendID), is.Copies, is.Note, next),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // maxNamedUnconfirmed bounds [client.UnconfirmedVolumes].Volumes.
@@ -29,7 +30,7 @@ func (h *Handlers) listUnconfirmed(x *web.Exchange) error {
 func unconfirmedView(state *fsm.State, doubt fsm.Doubt) client.UnconfirmedVolume {
 	v, _ := state.Volume(doubt.VolumeID)
 	shown := client.UnconfirmedVolume{
-		ID: v.ID, Name: v.Name, ProjectID: v.ProjectID, OwnerInDoubt: doubt.Owner, UseInDoubt: doubt.Use,
+		ID: v.ID, Name: explain.VolumeName(&v), ProjectID: v.ProjectID, OwnerInDoubt: doubt.Owner, UseInDoubt: doubt.Use,
 		NovaInstance: doubt.Server, NovaMayBeOlder: doubt.Recent,
 	}
 	if doubt.IsContradicted() && doubt.UsedBy != v.ProjectID {

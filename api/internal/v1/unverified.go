@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // maxNamedUnverified is how many volumes with unverified changes the view of a failover names.
@@ -48,7 +49,7 @@ func unverifiedVolumes(state *fsm.State, f *fsm.Failover, sees func(project stri
 		if _, stayed := state.LostAt(id); !exists || stayed || isHidden {
 			continue
 		}
-		row := client.UnverifiedVolume{ID: id, Name: v.Name, ProjectID: v.OwningProject(), ComparedAt: changes.ComparedAt.Time()}
+		row := client.UnverifiedVolume{ID: id, Name: explain.VolumeName(&v), ProjectID: v.OwningProject(), ComparedAt: changes.ComparedAt.Time()}
 		if v.Disk != nil {
 			row.Instance = cmp.Or(v.Disk.Owner.Name, v.Disk.Owner.ID)
 		}

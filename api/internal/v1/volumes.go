@@ -3,6 +3,7 @@ package v1
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -40,7 +41,7 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 			break
 		}
 		view.Snapshots = append(view.Snapshots, client.SnapshotProblem{
-			ID: p.Snapshot.ID, Name: p.Snapshot.Name, Status: string(p.Snapshot.Status), Reason: tell(x, p.Why, naming),
+			ID: p.Snapshot.ID, Name: strings.TrimSpace(p.Snapshot.Name), Status: string(p.Snapshot.Status), Reason: tell(x, p.Why, naming),
 		})
 	}
 	return x.JSON(http.StatusOK, view)

@@ -22,8 +22,9 @@ func downComputeHosts(hosts []string) Finding {
 
 func computeHostRemedy() Step {
 	return Step{
-		Action: "restart each host, or power it off and evacuate its instances; then check",
-		Task:   Task{Kind: taskListHosts, Options: "--service nova-compute"},
+		Action: "restart each host, or mark it as up if it runs and is only forced down, " +
+			"or power it off and evacuate its instances; then check",
+		Task: Task{Kind: taskListHosts, Options: "--service nova-compute"},
 	}
 }
 

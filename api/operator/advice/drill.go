@@ -121,7 +121,10 @@ func Caveat(d *client.Drill) (text string) {
 		text = join(", and ", text, caveat)
 	}
 	if len(d.Warnings) > 0 {
-		text = join(", and ", text, "its report has "+explain.Count(len(d.Warnings), "warning"))
+		text = join(", and ", text, d.Warnings[0])
+	}
+	if more := len(d.Warnings) - 1; more > 0 {
+		text += ", with " + explain.Count(more, "more warning")
 	}
 	return text
 }
@@ -169,7 +172,7 @@ func Leftovers(r client.Run) Sentence {
 
 func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
-// drillSteps is [RunSteps] for a drill.
+// drillSteps is [RunSteps] for a drill. One that works has no level, so that it hides no problem in a headline.
 func drillSteps(r client.Run) []Step {
 	name := "a drill of " + r.Cluster
 
@@ -188,13 +191,13 @@ func drillSteps(r client.Run) []Step {
 		}
 	case !r.Drill.KeptUntil.IsZero():
 		return []Step{{
-			Code: "drill_keeps_copies", Level: Busy,
+			Code:    "drill_keeps_copies",
 			Summary: name + " keeps its copies until " + formatMinute(r.Drill.KeptUntil),
 			Task:    TaskCancelDrill.For(r.ID),
 			Note:    "to remove them earlier",
 		}}
 	}
-	return []Step{{Level: Busy, Code: "drill_running", Summary: name + " is " + currentActivity(r), Task: TaskWatchDrill.For(r.ID)}}
+	return []Step{{Code: "drill_running", Summary: name + " is " + currentActivity(r), Task: TaskWatchDrill.For(r.ID)}}
 }
 
 // DrillStakes returns the side effects of a drill, for the confirmation prompt.

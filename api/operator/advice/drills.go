@@ -65,6 +65,7 @@ func drilledSite(cl client.Cluster, standing client.Standing) Sentence {
 	if hasBreach(standing, client.BreachOverdue) {
 		s.Level = Warn
 		s.Text = "overdue"
+		s.More += "; the next is overdue"
 	}
 	return s
 }
@@ -96,6 +97,9 @@ func Drills(sites []DrilledSite) Sentence {
 	case Bad:
 		return say(Bad, "A drill of %s at %s has failed.", first.Cluster, first.SiteName(first.Site))
 	case Warn:
+		if first.Drill != "" {
+			return say(Warn, "The last drill of %s at %s has passed, with reservations.", first.Cluster, first.SiteName(first.Site)).with(Capitalize(first.More) + ".")
+		}
 		return say(Warn, "Drills do not show that %s can fail over to %s.", first.Cluster, first.SiteName(first.Site))
 	case Good, Busy, Unknown:
 	}

@@ -122,7 +122,8 @@ func Trouble(f client.Failover) string {
 
 // Standing describes a member's progress in a failover in one word. More has the details.
 func Standing(f client.Failover, m client.FailoverMember) Sentence {
-	down := m.Up != nil && !*m.Up
+	isHistory := f.Finished() && m.State == client.MemberSwitched
+	down := m.Up != nil && !*m.Up && !isHistory
 	switch {
 	case down && m.State == client.MemberSwitched:
 		return say(Warn, "down").with("it was told of " + f.SiteName(f.Target) + " before")

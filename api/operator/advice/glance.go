@@ -161,6 +161,10 @@ func failoverFact(cl client.Cluster) Fact {
 		fact.Text = f.Phase
 		return fact
 	}
+	if f.From == f.Target {
+		fact.Text = "switched no site"
+		return fact
+	}
 	fact.Text = lostWrites(*f)
 	if f.Mode == client.Forced && f.Lag != "" {
 		fact.More += "; any writes after the last contact are lost too"

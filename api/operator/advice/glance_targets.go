@@ -93,6 +93,9 @@ func drillFact(cl client.Cluster, targets []Site) Fact {
 	case standing.Failed != "":
 		fact.Sentence = say(Bad, "failed at %s", site.InProse()).with(coverageOfNewest(cl, standing.Failed))
 		fact.concern = "a drill of " + site.InProse() + " has failed"
+		if site.State == client.SiteAway { // the loss of the site matters more
+			fact.Level = Warn
+		}
 		return fact
 	case standing.Passed != "":
 		fact.addPassedDrill(cl, standing)

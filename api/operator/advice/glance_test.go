@@ -31,7 +31,7 @@ func protectedCluster() client.Cluster {
 func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 	t.Parallel()
 	const allProtected = "good: c is active at the primary site, and all 4 volumes are protected."
-	forced := client.FailoverSummary{Phase: client.PhaseDone, Mode: client.Forced, Lag: "600ms"}
+	forced := client.FailoverSummary{From: "default", Target: "b", Phase: client.PhaseDone, Mode: client.Forced, Lag: "600ms"}
 	for name, try := range map[string]struct {
 		change  func(*client.Cluster)
 		verdict string
@@ -55,7 +55,7 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"a silent driver": {
 			func(c *client.Cluster) { c.Coverage.Volumes = client.ProtectionCount{Unknown: 4} },
-			": c is active at the primary site, but it is unknown whether 4 volumes are protected.", "volumes : 0 of 4 protected; 4 unknown",
+			": c is active at the primary site, but it is unknown whether 4 volumes are protected.", "volumes : 4 not checked; 4 unknown",
 		},
 		"no count": {
 			func(c *client.Cluster) { c.Coverage = nil },
@@ -67,7 +67,7 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"Nova was not asked": {
 			func(c *client.Cluster) { c.Coverage.Servers = client.ProtectionCount{Unknown: 2} },
-			allProtected, "instances : 0 of 2 protected; 2 not confirmed by this node's periodic check yet; `lockstep protection` asks Nova now",
+			allProtected, "instances : 2 not checked; 2 not confirmed by this node's periodic check yet",
 		},
 		"unselected instances": {
 			func(c *client.Cluster) { c.Coverage.UnselectedServers = 3 },

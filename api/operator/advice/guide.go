@@ -31,7 +31,7 @@ func FailbackGuide(cl client.Cluster, status client.Status, rescues client.Rescu
 	for _, step := range FencedHosts(status.Guards) {
 		stages = append(stages, Stage{Title: "Return the compute hosts to service", Step: step})
 	}
-	stages = slices.Concat(stages, []Stage{switchBackStage(cl)}, drillStages(cl), armStages(cl, status.Auto))
+	stages = slices.Concat(stages, []Stage{switchBackStage(cl)}, drillStages(cl), armStages(cl, status.Auto), keptStages(cl))
 
 	if i := slices.IndexFunc(stages, func(s Stage) bool { return !s.Done }); i >= 0 {
 		stages[i].Current = true
@@ -170,6 +170,14 @@ func armStages(cl client.Cluster, policies []client.AutoPolicy) []Stage {
 		stage.Step = Step{Summary: "until then, an operator must start each failover", Task: TaskArm.For(p.Name)}
 	}
 	return []Stage{stage}
+}
+
+// keptStages is empty unless rollbacks have kept writes. A failback takes those along, so they can wait.
+func keptStages(cl client.Cluster) (stages []Stage) {
+	for _, step := range KeptWrites(cl) {
+		stages = append(stages, Stage{Title: "Rescue or discard the kept writes", Step: step})
+	}
+	return stages
 }
 
 // NeedsArming reports whether a policy is disarmed or paused.

@@ -30,17 +30,20 @@ func pointNeeds(cl client.Cluster) (needs []need) {
 			needs = append(needs, rankFault.each(PointGapStep(cl.Name, gap))...)
 		}
 	}
-	needs = append(needs, rankUpkeep.each(PointLimitSteps(*status)...)...)
+	return append(needs, rankUpkeep.each(slices.Concat(PointLimitSteps(*status), KeptWrites(cl))...)...)
+}
 
-	if status.Kept.Count > 0 {
-		needs = append(needs, rankUpkeep.each(Step{
-			Code:    "writes_kept",
-			Summary: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(status.Kept.Count, "rollback")),
-			Action:  "rescue or discard them",
-			Task:    taskShowPoints.In(cl.Name),
-		})...)
+// KeptWrites returns the step for the writes that rollbacks have kept, if there are any.
+func KeptWrites(cl client.Cluster) []Step {
+	if cl.Coverage == nil || cl.Coverage.Points == nil || cl.Coverage.Points.Kept.Count == 0 {
+		return nil
 	}
-	return needs
+	return []Step{{
+		Code:    "writes_kept",
+		Summary: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(cl.Coverage.Points.Kept.Count, "rollback")),
+		Action:  "rescue or discard them",
+		Task:    taskShowPoints.In(cl.Name),
+	}}
 }
 
 // rollbackSteps names the first open rollbacks, those that are stuck before the others.

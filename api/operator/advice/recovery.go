@@ -144,7 +144,7 @@ func quarantineNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
 
 		name := site.BackendID
 		found := Finding{Code: "quarantined_copies", Level: Warn, Subject: cl.Name, headline: cl.SitePhrase(name) + " has quarantined copies"}
-		found.Summary = fmt.Sprintf("%s has quarantined data that no other site has (copies: %d, %s)", cl.SitePhrase(name), site.Aside.Copies, site.Aside.Where)
+		found.Summary = fmt.Sprintf("%s has quarantined damaged replicas or unreplicated writes (copies: %d, %s)", cl.SitePhrase(name), site.Aside.Copies, site.Aside.Where)
 		if former, ok := findFormerPrimary(cl, name); ok && former.State != client.OldSiteResyncing {
 			found.Summary += ", and its other volumes may have unreplicated writes too"
 		}

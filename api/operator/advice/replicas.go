@@ -112,7 +112,7 @@ func brokenReplicaSteps(cl client.Cluster, site string, counts client.ReplicaCou
 		Summary:  problem,
 		headline: headline,
 		Action:   "list the volumes, and fix what the driver reports",
-		Task:     showCause(cl.Name, string(preflight.ReplicaError)),
+		Task:     TaskShowProtection.In(cl.Name),
 	}}
 }
 

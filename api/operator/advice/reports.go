@@ -187,7 +187,7 @@ func DrillFinding(f client.DrillFinding) Sentence {
 	case f.Problem != "":
 		return say(Bad, "failed").with(f.Problem)
 	case f.DrillFailed:
-		return say(Warn, "drill failed").with("this part has passed, but another has not")
+		return Sentence{Text: "passed", More: "another part of that drill has failed"}
 	case f.Unchecked:
 		return Sentence{Text: client.TwinStarted, More: "no console pattern has shown that its guest boots"}
 	case f.Outdated:

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -207,13 +208,13 @@ func ServerPlanSteps(p client.ServerPlan) (steps []Step) {
 	return steps
 }
 
-// ServerStakes returns the risks of a run, for the confirmation prompt.
-func ServerStakes(o client.RunOptions) (lines []string) {
+// ServerStakes returns the risks of a run, for the confirmation prompt. source names the site that the instances leave.
+func ServerStakes(o client.RunOptions, source string) (lines []string) {
 	if o.Servers {
 		lines = append(lines, "Each running instance is stopped, and boots again when it is recovered.")
 	}
 	if o.HostsOff {
-		lines = append(lines, "All compute hosts of the site that is left must be powered off, or their instances run twice.")
+		lines = append(lines, "All compute hosts of "+cmp.Or(source, "the former primary")+" must be powered off, or their instances run twice.")
 	}
 	if len(o.LostHosts) > 0 {
 		lines = append(lines, "These hosts must be powered off, or their instances run twice: "+strings.Join(o.LostHosts, ", ")+".")

@@ -221,7 +221,7 @@ func positionIn(list []string, name string) int {
 
 // Stakes returns what an operator must know before confirming the moves of an order.
 func (o Order) Stakes(moves Moves) []string {
-	lines := append(advice.ServerStakes(o.RunOptions), advice.AttachedStakes(moves.AttachedClients())...)
+	lines := append(advice.ServerStakes(o.RunOptions, client.Naming{}.SiteName(o.Site)), advice.AttachedStakes(moves.AttachedClients())...)
 	switching := 0
 	for _, m := range moves {
 		if m.Due() && !m.serversOnly {

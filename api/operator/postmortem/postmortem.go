@@ -130,6 +130,10 @@ func (r record) lost(servers []client.RunServer) []string {
 		return []string{fmt.Sprintf("That depends on the next failover: it decides whether the data of %s or that of %s counts.", r.SiteName(r.From), r.SiteName(r.Target))}
 	case r.SwitchedAt.IsZero():
 		return []string{"No data: no switch was committed."}
+	case r.From == r.Target && !r.Completes:
+		lost = append(lost, fmt.Sprintf("No data: the cluster was held, and continued with the data of %s.", r.SiteName(r.Target)))
+	case r.From == r.Target:
+		lost = append(lost, fmt.Sprintf("What the pending volumes had not replicated to %s.", r.SiteName(r.Target)))
 	case r.Mode == client.Planned && behind(servers) > 0:
 		lost = append(lost, fmt.Sprintf("What instances that stayed behind have written to %s after it was demoted. The storage copied all earlier writes.", r.SiteName(r.From)))
 	case r.AttachedClients > 0:

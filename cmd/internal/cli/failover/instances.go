@@ -91,7 +91,7 @@ already recovered are skipped. If a run is still recovering instances, --lost-ho
 
 func (f *failoverFlags) registerServers(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&f.run.LostHosts, "lost-host", nil, "compute hosts that you know to be powered off, so that their instances are evacuated")
-	cmd.Flags().BoolVar(&f.run.HostsOff, "hosts-off", false, "like --lost-host, for all compute hosts of the site that is left")
+	cmd.Flags().BoolVar(&f.run.HostsOff, "hosts-off", false, "like --lost-host, for all compute hosts of the former primary")
 	cmd.Flags().BoolVar(&f.run.OldDisksRemoved, "old-disks-removed", false, "confirm that you have removed the disks that Nova left behind in earlier recoveries")
 	cmd.Flags().StringSliceVar(&f.run.Leave, "leave", nil, "instances not to touch, by id or name; they may lose writes")
 }
@@ -127,7 +127,7 @@ func confirmAndRecover(a *term.App, cmd *cobra.Command, cluster string, f failov
 		printServerPlan(a.Err, p)
 		a.Err.Blank()
 	}
-	if err := a.Confirm(f.consent, cluster, "recovering instances", advice.ServerStakes(f.run)...); err != nil {
+	if err := a.Confirm(f.consent, cluster, "recovering instances", advice.ServerStakes(f.run, "")...); err != nil {
 		return err
 	}
 

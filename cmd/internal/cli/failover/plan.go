@@ -61,7 +61,7 @@ func confirmForced(a *term.App, cmd *cobra.Command, name string, f failoverFlags
 	case p.Version != "" && p.From == p.Target: // the cluster is held
 		warning = []string{fmt.Sprintf("This lets %s serve from %s again.", subject, p.SiteName(p.Target)), "What only another site has stays behind."}
 	}
-	warning = slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run), advice.PointStakes(f.recovery, f.point), warning)
+	warning = slices.Concat(switchoverOffer(a, cmd, p), advice.ServerStakes(f.run, sourceOf(p)), advice.PointStakes(f.recovery, f.point), warning)
 	return a.Confirm(f.consent, subject, "a forced failover", warning...)
 }
 
@@ -115,7 +115,7 @@ func confirmPlanned(a *term.App, cmd *cobra.Command, name string, f failoverFlag
 
 // plannedWarning returns the lines that precede the confirmation of a planned failover.
 func plannedWarning(p client.Plan, name string, f failoverFlags) []string {
-	warning := append(advice.ServerStakes(f.run), advice.AttachedStakes(p.AttachedClients)...)
+	warning := append(advice.ServerStakes(f.run, sourceOf(p)), advice.AttachedStakes(p.AttachedClients)...)
 	if slices.ContainsFunc(p.Checks, client.Check.Strands) {
 		warning = append(warning, "The volumes that stay lose no data, but cannot be used until a failover back.")
 	}
@@ -201,4 +201,12 @@ func since(age time.Duration) string {
 		return "just now"
 	}
 	return age.Round(time.Second).String() + " ago"
+}
+
+// sourceOf names the site that a failover leaves. It is empty if the plan switches no site, or is missing.
+func sourceOf(p client.Plan) string {
+	if p.From == p.Target {
+		return ""
+	}
+	return p.SiteName(p.From)
 }

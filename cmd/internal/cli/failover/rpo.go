@@ -94,7 +94,11 @@ func changePromise(a *term.App, change func(client.Terms) client.Terms) func(*co
 		if cl, err = c.SetPromise(ctx, args[0], change(promiseOf(cl).Terms)); err != nil {
 			return err
 		}
-		if promiseOf(cl).MaxLoss != previousTarget {
+		switch promiseOf(cl).MaxLoss {
+		case previousTarget:
+		case "":
+			a.Err.Say(fmt.Sprintf("note: %s has no RPO target any more; to get it back, type: lockstep rpo set %[1]s %s", cl.Name, previousTarget))
+		default:
 			noteShortRPOTarget(a.Err, cl)
 		}
 		return showPromise(a, cl)

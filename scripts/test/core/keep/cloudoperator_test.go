@@ -32,6 +32,7 @@ func (h *cloudHistory) purge() bool {
 	if v.ID == "" {
 		return false
 	}
+	h.lookAtPoints() // they tell which disk a retained one has been
 	if h.chance(30) {
 		h.setHold(v.Cluster, true)
 	}

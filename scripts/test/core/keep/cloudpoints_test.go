@@ -133,8 +133,8 @@ func (h *cloudHistory) checkPromise(p *toldPoint, listed []*toldPoint) bool {
 			return other.has(volume) && (other == p || (!mustStay && !other.Kept && isNear))
 		}
 		if !slices.ContainsFunc(listed, standsIn) {
-			h.fail("history lost: volume %s has lost the point %s of %s (kept: %t, pinned: %t, listed: %t, last seen as %+v)",
-				volume, p.ID, p.At.UTC(), p.Kept, p.isPinned, p.isListed, p.Point)
+			h.fail("history lost: volume %s has lost the point %s of %s (set: %s, kept: %t, pinned: %t, listed: %t, last seen as %+v)",
+				volume, p.ID, p.At.UTC(), p.set, p.Kept, p.isPinned, p.isListed, p.Point)
 		}
 	}
 	return len(p.promised) > 0
