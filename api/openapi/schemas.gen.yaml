@@ -1663,7 +1663,7 @@ components:
       description: "Says what a run does besides the failover and the operator's programs."
       record:
         enable?: {"description":"The cluster is enabled at the target.","is":"boolean"}
-        hosts_off?: {"description":"All compute hosts of the site that is left are surely powered off.","is":"boolean"}
+        hosts_off?: {"description":"All compute hosts of the former primary are surely powered off.","is":"boolean"}
         leave?: {"description":"IDs or names of servers that are not touched.","items":{"is":"text"},"type":"array"}
         lost_hosts?: {"description":"Compute hosts that are surely powered off; their servers are evacuated.","items":{"is":"text"},"type":"array"}
         old_disks_removed?: {"description":"Confirms that no site still has disks that Nova left there in earlier runs.","is":"boolean"}

@@ -33,7 +33,7 @@ var (
 		preflight.Paused:             "the policy is paused: to end that, run `lockstep auto arm {policy}`",
 		preflight.Disarmed:           "the policy has acted or tried to, or the state was restored: when its clusters are protected again, run `lockstep auto arm {policy}`",
 		preflight.ClusterFrozen:      "{cluster} is frozen: to end that, run `lockstep cluster thaw {cluster}`",
-		preflight.ClusterHeld:        "{cluster} is blocked to prevent split brain after a failed failover: see `lockstep cluster show {cluster}`",
+		preflight.ClusterHeld:        "{cluster} is held to prevent split brain after a failed failover: see `lockstep cluster show {cluster}`",
 		preflight.ClusterMoves:       "{cluster} is failing over: see `lockstep cluster show {cluster}`",
 		preflight.RunOpen:            "{cluster} has an open run: see `lockstep history runs show {who}`",
 		preflight.TargetOld:          "{target} has not replicated {cluster} since a failover: run `lockstep reprotect {cluster} {target label}`",

@@ -36,7 +36,7 @@ func blockerSentence(b preflight.Blocker) string {
 		preflight.ErrTargetFull:     "the target's pool is full: free space there, or add capacity",
 		preflight.ErrSourceFull:     "the active site's pool is full, so its volumes cannot be demoted: free space there, or add capacity",
 		preflight.ErrAhead:          "the cluster's storage is ahead of the Raft log",
-		preflight.ErrHeld:           "the cluster is blocked to prevent split brain",
+		preflight.ErrHeld:           "the cluster is held to prevent split brain",
 		preflight.ErrSwitched:       "volumes were promoted or demoted manually: first type lockstep cluster settle CLUSTER",
 	}
 	return cmp.Or(sentences[b], b.Error())

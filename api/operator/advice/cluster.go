@@ -23,7 +23,7 @@ func Cluster(cl client.Cluster) Sentence {
 	case cl.Error != "":
 		return say(Bad, "%s is down, because its storage does not match Lockstep's records.", cl.Name)
 	case cl.Held:
-		return say(Bad, "%s is blocked to prevent split brain: its last failover ended without a clear result.", cl.Name)
+		return say(Bad, "%s is held to prevent split brain: its last failover ended without a clear result.", cl.Name)
 	case all == 0:
 		return say(Warn, "%s has no members.", cl.Name)
 	case isActiveSiteLost(cl):

@@ -21,7 +21,7 @@ func Failover(f client.Failover) Sentence {
 	case f.Phase == client.PhaseAborted:
 		return say(Warn, "The failover was aborted: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)
 	case f.Phase == client.PhaseFailed && f.Unknown:
-		return say(Bad, "The failover failed, and %s may have been promoted. %s is blocked to prevent split brain.", f.SiteName(f.Target), f.Subject()).
+		return say(Bad, "The failover failed, and %s may have been promoted. %s is held to prevent split brain.", f.SiteName(f.Target), f.Subject()).
 			with(f.Error)
 	case f.Phase == client.PhaseFailed:
 		return say(Bad, "The failover failed: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)

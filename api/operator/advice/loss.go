@@ -92,7 +92,7 @@ func (q Quorum) Lose(site string, clusters []client.Cluster) Loss {
 func (l ClusterLoss) problem(cl client.Cluster) string {
 	switch {
 	case cl.Held:
-		return "is blocked to prevent split brain, so no member serves"
+		return "is held to prevent split brain, so no member serves"
 	case cl.Error != "":
 		return cl.Error
 	case len(l.Members) == 0:

@@ -48,7 +48,7 @@ func TestWhatTheLossOfASiteLeaves(t *testing.T) {
 		"the storage in use, and no member can promote the other": {"default", three, cluster(func(cl *client.Cluster) {
 			cl.NotReady = []string{"site-b"}
 		}), "c: no storage is left to which it could fail over now"},
-		"a site, while the cluster is held":           {"west", three, cluster(func(cl *client.Cluster) { cl.Held = true }), "c: is blocked to prevent split brain, so no member serves"},
+		"a site, while the cluster is held":           {"west", three, cluster(func(cl *client.Cluster) { cl.Held = true }), "c: is held to prevent split brain, so no member serves"},
 		"a site, while the storage is ahead":          {"west", three, cluster(func(cl *client.Cluster) { cl.Error = "the storage is ahead" }), "c: the storage is ahead"},
 		"a site, of a cluster that is not replicated": {"west", three, cluster(func(cl *client.Cluster) { cl.Targets = nil }), ""},
 	} {

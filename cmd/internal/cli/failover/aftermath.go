@@ -107,7 +107,7 @@ func printWhereLeft(w *term.Screen, cl client.Cluster, f client.Failover) {
 		return
 	}
 
-	// The cluster is blocked to prevent split brain, until a failover to either site succeeds.
+	// The cluster is held to prevent split brain, until a failover to either site succeeds.
 	w.Printf("%s is held: %s may have been promoted, so no member serves\n", cl.Name, cl.SitePhrase(f.Target))
 	if f.Mode == client.Forced && f.Target != site {
 		w.Printf("to finish the failover, type: lockstep failover %s %s%s\n", cl.Name, cl.SiteLabel(f.Target), groupFlag)

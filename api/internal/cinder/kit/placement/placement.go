@@ -196,7 +196,7 @@ func whyClosed(state *fsm.State, cl *fsm.Cluster) (string, web.Cause) {
 	case unfinished && f.Phase != fsm.Switching:
 		return "is failing over: failover " + f.ID, web.Cause{Code: client.CodeFailingOver, Subject: f.ID}
 	case cl.Held:
-		return "is blocked to prevent split brain: its last failover failed with its outcome unknown", web.Cause{Code: client.CodeHeld}
+		return "is held to prevent split brain: its last failover failed with its outcome unknown", web.Cause{Code: client.CodeHeld}
 	case cl.Frozen:
 		return "is frozen", web.Cause{Code: client.CodeFrozen, Subject: cl.Name}
 	case cl.Disabled:
