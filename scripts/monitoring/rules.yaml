@@ -82,7 +82,7 @@ groups:
         expr: max by (job, cluster) (lockstep_cluster_held) == 1
         labels: {severity: critical}
         annotations:
-          summary: "Cluster {{ $labels.cluster }} is held to prevent split brain (held) until a failover succeeds."
+          summary: "Cluster {{ $labels.cluster }} is held to prevent split brain until a failover succeeds."
           runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-cluster-is-held
       - alert: LockstepStorageAhead
         expr: max by (job, cluster) (lockstep_cluster_ahead) == 1

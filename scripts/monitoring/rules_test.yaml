@@ -150,7 +150,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: lockstep, cluster: "prod@files"}
             exp_annotations:
-              summary: "Cluster prod@files is held to prevent split brain (held) until a failover succeeds."
+              summary: "Cluster prod@files is held to prevent split brain until a failover succeeds."
               runbook_url: https://github.com/lockstep-storage/lockstep/blob/main/docs/runbooks.md#a-cluster-is-held
   - name: LockstepStorageAhead
     interval: 1m
