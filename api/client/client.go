@@ -405,6 +405,10 @@ func asked(base string, err error) error {
 	return fmt.Errorf("ask %s: %w", base, err)
 }
 
+// maxURL is the most bytes that a node reads of a request's header. It resets the connection of a longer request, which
+// would look like a restart, so that the client would retry until its time is up.
+const maxURL = 20 << 10
+
 func (c *Client) newRequest(ctx context.Context, base string, r request, body []byte) (*http.Request, error) {
 	target := base + r.path
 	query := url.Values{}
@@ -417,6 +421,12 @@ func (c *Client) newRequest(ctx context.Context, base string, r request, body []
 	}
 	if len(query) > 0 {
 		target += "?" + query.Encode()
+	}
+	if len(target) > maxURL {
+		return nil, &Error{
+			Status: http.StatusRequestURITooLong, Code: CodeInvalid,
+			Message: fmt.Sprintf("a name or another value is too long: the request's URL has %d bytes, and may have %d; give a shorter one", len(target), maxURL),
+		}
 	}
 
 	req, err := http.NewRequestWithContext(ctx, r.method, target, bytes.NewReader(body))
