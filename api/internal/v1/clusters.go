@@ -67,7 +67,7 @@ func (t viewContext) cluster(cl *fsm.Cluster) client.Cluster {
 		Name: cl.Name, Binary: fsm.Binary, Single: cl.Single, Epoch: cl.Epoch, ActiveBackendID: cl.ActiveBackendID,
 		ReplicationStatus: string(cl.ReplicationStatus), Frozen: cl.Frozen, Disabled: cl.Disabled, DisabledReason: cl.DisabledReason,
 		Targets: append([]string{}, t.Targets(cl.Name)...), Unreached: []string{}, NotReady: t.notReady(cl), Held: cl.Held,
-		Sites: sitesOf(t.State, cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []client.ClusterMember{}, Index: cl.Index,
+		Sites: t.sitesOf(cl), OldSites: oldSitesOf(t.State, cl.Name), Replication: t.replicationOf(cl.Name), Volumes: t.VolumesIn(cl.Name), OutOfReach: t.OutOfReach(cl.Name), Members: []client.ClusterMember{}, Index: cl.Index,
 	}
 
 	v.Disks = t.DisksIn(cl.Name)

@@ -1,8 +1,10 @@
 package v1
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,11 +17,16 @@ import (
 )
 
 // asideOf returns what a site has set aside, and what to do about it.
-func asideOf(s fsm.Site, naming client.Naming) client.Aside {
+func (t viewContext) asideOf(s fsm.Site) client.Aside {
 	is := s.Seen.Aside
 	if is.Copies == 0 {
 		return client.Aside{}
 	}
+	if t.sees == nil || t.sees("") { // for other callers, the text must have no name that a tenant has chosen
+		is.Note = storageName.ReplaceAllStringFunc(is.Note, t.nameOfStored)
+	}
+
+	naming := web.NamingOf(t.State, s.Cluster)
 	next := fmt.Sprintf("rescue what you need from lockstep lost-writes list %[1]s, then type: lockstep reprotect %[1]s %[2]s",
 		s.Cluster, naming.SiteLabel(s.BackendID))
 	if s.Discard {
@@ -32,13 +39,24 @@ func asideOf(s fsm.Site, naming client.Naming) client.Aside {
 	}
 }
 
+// storageName matches what a driver calls a volume or a snapshot.
+var storageName = regexp.MustCompile(`(volume|snapshot)-` + uuidInText.String())
+
+// nameOfStored returns the name of the volume or the snapshot with a [storageName], or else its kind and its ID.
+func (t viewContext) nameOfStored(stored string) string {
+	kind, id, _ := strings.Cut(stored, "-")
+	v, _ := t.VolumeStoredAs(id)
+	sn, _ := t.Snapshot(id)
+	return kind + " " + cmp.Or(strings.TrimSpace(v.Name), strings.TrimSpace(sn.Name), v.ID, id)
+}
+
 // sitesOf returns the sites of a cluster. Members report a site when they open a driver,
 // not at each switch, so the committed state decides which one is in use. The exception
 // is a storage ahead of the log: its own claim counts until an operator decides.
-func sitesOf(state *fsm.State, cl *fsm.Cluster) []client.StorageSite {
+func (t viewContext) sitesOf(cl *fsm.Cluster) []client.StorageSite {
 	all := []client.StorageSite{}
-	_, ahead := state.Ahead(cl.Name)
-	for s := range state.Sites(cl.Name) {
+	_, ahead := t.Ahead(cl.Name)
+	for s := range t.Sites(cl.Name) {
 		inUse := s.BackendID == cl.ActiveBackendID //mutant:site-in-use-of-long-ago
 		if ahead {
 			inUse = s.Seen.InUse
@@ -46,7 +64,7 @@ func sitesOf(state *fsm.State, cl *fsm.Cluster) []client.StorageSite {
 		all = append(all, client.StorageSite{
 			BackendID: s.BackendID, Identity: s.Identity, Epoch: s.Seen.Epoch, Claim: s.Seen.Claim,
 			InUse: inUse, Volumes: s.Seen.Volumes, SeenAt: s.SeenAt.Time(), SeenBy: s.Reporter, BoundBy: s.BoundBy,
-			Aside: asideOf(s, web.NamingOf(state, cl.Name)),
+			Aside: t.asideOf(s),
 		})
 	}
 	return all
