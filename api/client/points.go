@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,6 +60,24 @@ type PointStatus struct {
 	Open       []Rollback  `json:"rollbacks,omitempty" see:"all"`                                                // the first 50 that have not ended
 
 	HistoryGap *PointGap `json:"history_gap,omitempty" see:"all"` // the sets whose history has stopped
+
+	// Names has the known names of the sets above. A cluster's coverage omits it.
+	Names []SetName `json:"names,omitempty" see:"all"`
+}
+
+// SetName is the name of the instance or the group whose ID a set has.
+type SetName struct {
+	Set  string `json:"set" see:"id" owner:"record"`
+	Name string `json:"name" see:"owner"`
+}
+
+// NameOf returns the name of a set, or "" if that is unknown or hidden.
+func (s PointStatus) NameOf(set string) string {
+	at := slices.IndexFunc(s.Names, func(n SetName) bool { return n.Set == set })
+	if at < 0 {
+		return ""
+	}
+	return s.Names[at].Name
 }
 
 // SiteCover counts the sets of disks by what a forced failover to one site would do with them. A set is

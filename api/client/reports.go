@@ -28,7 +28,7 @@ type InstanceReport struct {
 
 // UnreadPart is a part of a report that is empty or incomplete, because it could not be read.
 type UnreadPart struct {
-	Part string `json:"part" see:"all"` // nova, disks, attachments, points, backups or drills; later releases may add parts
+	Part string `json:"part" see:"all"` // nova, disks, attachments, points, backups, drills, snapshots, lost_writes or deleted_volumes; later releases may add parts
 	Why  string `json:"why" see:"censored"`
 }
 
@@ -40,6 +40,9 @@ const (
 	PartPoints      = "points"
 	PartBackups     = "backups"
 	PartDrills      = "drills"
+	PartSnapshots   = "snapshots"
+	PartLostWrites  = "lost_writes"
+	PartDeleted     = "deleted_volumes"
 )
 
 // DiskReport describes a volume, or a disk that Nova keeps itself.

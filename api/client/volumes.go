@@ -32,8 +32,9 @@ type VolumeRequest struct {
 	Size       int64             `json:"size"` // GiB, at least 1
 	VolumeType string            `json:"volume_type,omitempty"`
 	Metadata   map[string]string `json:"metadata,omitempty"`
-	Image      string            `json:"imageRef,omitempty"`  // id or name in Glance; empty: an empty volume
-	BackupID   string            `json:"backup_id,omitempty"` // in place of an image
+	Image      string            `json:"imageRef,omitempty"`    // id or name in Glance; empty: an empty volume
+	BackupID   string            `json:"backup_id,omitempty"`   // in place of an image
+	SnapshotID string            `json:"snapshot_id,omitempty"` // likewise
 }
 
 // CreateVolume starts the creation of a volume and returns before it is complete.

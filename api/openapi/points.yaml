@@ -1,5 +1,13 @@
 tag: deployment
 paths:
+  /v1/copies:
+    get:
+      summary: List all copies of an instance, a group or a volume
+      description: >-
+        A whole ID is the fastest subject, because the node asks Nova for a name. No driver is asked, so lost writes are `unconfirmed`.
+        A kind of copy that the caller may not list is named in `unread`.
+      query: [points_subject, consistency]
+      answers: {200: copy_list}
   /v1/points:
     get:
       summary: List the recovery points of an instance, a group or a volume
@@ -50,5 +58,5 @@ components:
   parameters:
     path_set: {in: path, name: set, required: true, description: The `set` of a history of recovery points., schema: {type: string}}
     path_point: {in: path, name: point, required: true, schema: {type: string}}
-    points_subject: {name: subject, in: query, required: true, description: "An ID, its first 4 or more characters, or a name.", schema: {type: string}}
+    points_subject: {name: subject, in: query, required: true, description: "An ID, its first 4 or more characters, or a name.", schema: {type: string, maxLength: 255}}
     points_at: {name: at, in: query, description: Selects the point that stands for this time., schema: {type: string, format: date-time}}

@@ -384,6 +384,51 @@ components:
         at: {"is":"instant"}
         down: {"description":"The cluster has not worked since.","is":"boolean"}
         lag: {"description":"How far the target was behind then; empty if unknown.","is":"text"}
+    copy:
+      description: "A row of a `copy_list`."
+      record:
+        actions: {"description":"That it allows now, whatever the caller's role.","items":{"is":"copy_action"},"type":"array"}
+        at?: {"description":"The moment of the data; for lost writes, that of the failover.","is":"instant"}
+        cluster?: {"is":"text"}
+        disks: {"description":"Whose data it has.","items":{"is":"point_disk"},"type":"array"}
+        end: {"is":"copy_end"}
+        ends_at?: {"description":"Only with the end expires.","is":"instant"}
+        id: {"description":"Of the point, snapshot or backup; otherwise of the volume.","is":"text"}
+        kind: {"is":"copy_kind"}
+        name?: {"description":"Of a snapshot or a backup.","is":"text"}
+        note?: {"description":"What limits its use.","is":"text"}
+        primary_site_name?: {"description":"Empty until an operator has named the site.","is":"text"}
+        schedule?: {"description":"That has made a backup.","is":"text"}
+        set?: {"description":"Of a point or of kept writes, as in `point_history`.","is":"text"}
+        sites: {"description":"That are known to have it.","items":{"is":"text"},"type":"array"}
+        state: {"is":"copy_state"}
+        store?: {"description":"Of a backup.","is":"text"}
+    copy_action:
+      description: "The actions on a copy.\n- `restore_point`: return the disks to it\n- `copy_point`: create volumes from it\n- `rescue`: create a volume from lost writes\n- `restore_snapshot`: into a new volume\n- `restore_backup`: into a new volume"
+      enum: ["restore_point","copy_point","discard_kept","rescue","restore_snapshot","restore_backup","undelete_backup","undelete_volume"]
+      type: "string"
+    copy_end:
+      description: "The ends of a copy.\n- `expires`: at about ends_at; the thinning of a history or a full pool may end it earlier\n- `hold`: it stays while the history is on hold\n- `replaced`: when newer points, or newer backups of its schedule, replace it\n- `deleted`: when a user deletes, discards or purges it\n- `reprotect`: when its site is reprotected, as in a failback"
+      enum: ["expires","hold","replaced","deleted","reprotect"]
+      type: "string"
+    copy_kind:
+      description: "The kinds of a copy.\n- `kept_writes`: the data from before a return to a point\n- `lost_writes`: the volume as a former primary has it\n- `deleted_backup`: a scheduled backup that a user has deleted\n- `deleted_volume`: a retained volume, or a retained disk of Nova"
+      enum: ["point","kept_writes","lost_writes","snapshot","backup","deleted_backup","deleted_volume"]
+      type: "string"
+    copy_list:
+      description: "Has every copy of the data of an instance, a group or a volume."
+      record:
+        copies: {"description":"Has at most 1000. Kept writes, lost writes and deleted volumes come first, and then the newest data.","items":{"is":"copy"},"type":"array"}
+        histories: {"items":{"is":"history_status"},"type":"array"}
+        name: {"description":"Empty for an unnamed volume, or if Nova has not told it.","is":"text"}
+        project_id: {"is":"text"}
+        subject: {"description":"Its full ID.","is":"text"}
+        total: {"is":"number"}
+        unread?: {"items":{"is":"unread_part"},"type":"array"}
+    copy_state:
+      description: "The states of a copy.\n- `busy`: it is being created, restored or deleted\n- `unconfirmed`: only the driver knows whether these lost writes exist"
+      enum: ["usable","busy","unconfirmed","unusable"]
+      type: "string"
     coverage:
       description: "Counts the volumes and instances of a cluster by their protection. It does not wait for Nova: an instance is unknown unless a volume decides its verdict, or the node's periodic check has included it."
       record:
@@ -872,6 +917,15 @@ components:
       record:
         from: {"is":"instant"}
         to?: {"description":"Absent while it lasts.","is":"instant"}
+    history_status:
+      description: "Says whether the subject of a `copy_list` gets older recovery points in a cluster."
+      record:
+        cluster: {"is":"text"}
+        gaps?: {"description":"Oldest first.","items":{"is":"history_gap"},"type":"array"}
+        history: {"description":"As in `point_policy`.","is":"text"}
+        problem?: {"description":"Why the last point has failed.","is":"text"}
+        rollback?: {"description":"The last one, unless it has succeeded.","is":"rollback"}
+        set?: {"description":"Empty if the subject has no point there.","is":"text"}
     import_finding_page:
       description: "A page of what the last round of checks has found."
       record:
@@ -1349,6 +1403,7 @@ components:
         kept_writes?: {"description":"The points that hold the data from before rollbacks.","is":"kept_writes"}
         low_space?: {"description":"No point joins the history.","is":"boolean"}
         misses_rpo?: {"description":"The RPO target, if the achieved interval is too long for it.","is":"text"}
+        names?: {"description":"Has the known names of the sets above. A cluster's coverage omits it.","items":{"is":"set_name"},"type":"array"}
         needed_rate?: {"description":"With which the interval could be kept, if the rate is too low.","is":"number"}
         no_points?: {"description":"Why the cluster takes none.","is":"text"}
         policy: {"is":"point_policy"}
@@ -1782,6 +1837,11 @@ components:
         mark: {"description":"Changes whenever the copies do.","is":"text"}
         message: {"description":"What that means, and what to do.","is":"text"}
         where: {"description":"How to get at them.","is":"text"}
+    set_name:
+      description: "The name of the instance or the group whose ID a set has."
+      record:
+        name: {"is":"text"}
+        set: {"is":"text"}
     setup_fault:
       description: "A problem of the storage's configuration or capacity that prevents replication to a site, or soon will."
       record:
@@ -2016,7 +2076,7 @@ components:
     unread_part:
       description: "A part of a report that is empty or incomplete, because it could not be read."
       record:
-        part: {"description":"Nova, disks, attachments, points, backups or drills; later releases may add parts.","is":"text"}
+        part: {"description":"Nova, disks, attachments, points, backups, drills, snapshots, lost_writes or deleted_volumes; later releases may add parts.","is":"text"}
         why: {"is":"text"}
     unverified_volume:
       description: "A volume, or a disk of an instance, that `damage_risk` counts. Ranges that were zeroed or discarded after `compared_at` may have their earlier data again. Without `compared_at`, data may also be missing."

@@ -74,13 +74,20 @@ func sourceOfCopy(x *web.Exchange, c client.LostCopy) rescueSource {
 func indexRescuedCopies(x *web.Exchange) rescueIndex {
 	state := x.State
 	cluster := x.Param("name")
-	for f := range state.Failovers(0) {
-		hasLostSite := f.Cluster == cluster && f.From == siteInPath(x) && f.Target != f.From && f.Mode == fsm.Forced
-		if hasLostSite && f.SwitchedAt != 0 {
-			return indexRescuesAmong(volumesSince(state, &f), mayBeRescue)
-		}
+	if f, exists := lastForcedFailoverFrom(state, cluster, siteInPath(x)); exists {
+		return indexRescuesAmong(volumesSince(state, &f), mayBeRescue)
 	}
 	return indexRescues(state, cluster, mayBeRescue)
+}
+
+func lastForcedFailoverFrom(state *fsm.State, cluster, site string) (fsm.Failover, bool) {
+	for f := range state.Failovers(0) {
+		hasLostSite := f.Cluster == cluster && f.From == site && f.Target != f.From && f.Mode == fsm.Forced
+		if hasLostSite && f.SwitchedAt != 0 {
+			return f, true
+		}
+	}
+	return fsm.Failover{}, false
 }
 
 // volumesSince yields the volumes that were created after a failover, the newest first.

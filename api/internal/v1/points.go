@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -23,8 +24,9 @@ func (h *Handlers) pointRoutes() []web.Route {
 	mayRead := web.Needs("lockstep:points:get")
 	mayRestore := web.Needs("lockstep:points:restore")
 	return []web.Route{
+		{Method: get, Path: "/v1/copies", Access: web.Needs("volume:get_all"), Waits: true, Handle: shown(h.listCopies)},
 		{Method: get, Path: "/v1/points", Access: mayRead, Waits: true, Handle: shown(h.listPoints)},
-		{Method: get, Path: cluster, Access: web.Needs("lockstep:clusters:get"), Handle: shown(showPointStatus)},
+		{Method: get, Path: cluster, Access: web.Needs("lockstep:clusters:get"), Handle: shown(h.showPointStatus)},
 		{Method: http.MethodPut, Path: cluster, Access: web.Needs("lockstep:points:set"), Handle: h.setPointPolicy},
 		{Method: get, Path: cluster + "/:set/rollback", Access: mayRead, Handle: shown(showRollback)},
 		{Method: post, Path: cluster + "/:set/rollback", Access: mayRestore, Waits: true, Handle: h.restorePoint},
@@ -36,12 +38,39 @@ func (h *Handlers) pointRoutes() []web.Route {
 }
 
 // showPointStatus answers GET /v1/clusters/{name}/points.
-func showPointStatus(x *web.Exchange) (any, error) {
+func (h *Handlers) showPointStatus(x *web.Exchange) (any, error) {
 	cluster := x.Param("name")
 	if err := knownCluster(x, cluster); err != nil {
 		return nil, err
 	}
-	return cover.PointStatus(x.State, cluster, x.State.PointSets(cluster), time.Now()), nil
+	status := cover.PointStatus(x.State, cluster, x.State.PointSets(cluster), time.Now())
+	for _, set := range setsNamedIn(&status) {
+		if name := h.instanceName(x.State, set); name != "" {
+			status.Names = append(status.Names, client.SetName{Set: set, Name: name})
+		}
+	}
+	return status, nil
+}
+
+// setsNamedIn returns the IDs of the sets that a status mentions, sorted.
+func setsNamedIn(status *client.PointStatus) (sets []string) {
+	for _, site := range status.Sites {
+		sets = append(sets, site.AwaitedSet)
+		for _, gap := range site.Gaps {
+			sets = append(sets, gap.Sets...)
+		}
+	}
+	if gap := status.HistoryGap; gap != nil {
+		sets = append(sets, gap.Sets...)
+	}
+	for _, r := range status.Open {
+		sets = append(sets, r.Set)
+	}
+	for _, p := range status.Kept.Points {
+		sets = append(sets, p.Set)
+	}
+	slices.Sort(sets)
+	return slices.Compact(sets)
 }
 
 // setPointPolicy answers PUT /v1/clusters/{name}/points.
@@ -75,7 +104,7 @@ func (h *Handlers) setPointPolicy(x *web.Exchange) error {
 	if err := x.Commit(cluster, cmd); err != nil {
 		return err
 	}
-	return x.Show(showPointStatus)
+	return x.Show(h.showPointStatus)
 }
 
 // changeSpan sets a duration, unless text is empty. The word given as zero, such as "off", sets it to 0.

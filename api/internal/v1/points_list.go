@@ -100,9 +100,9 @@ func (index *pointIndex) named(name string) (ids []string) {
 
 // listPoints answers GET /v1/points.
 func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
-	typed := x.Query.Get("subject")
-	if typed == "" {
-		return nil, web.FieldFault("subject", "", "subject must be the ID or the name of an instance, a group or a volume.")
+	typed, err := typedSubject(x)
+	if err != nil {
+		return nil, err
 	}
 	at, err := momentOf(x.Query.Get("at"))
 	if err != nil {
@@ -231,9 +231,7 @@ func (h *Handlers) findSubject(ctx context.Context, index *pointIndex, typed str
 	meansOther := func(id string) bool { return !slices.Equal(index.histories[id], index.histories[ids[0]]) }
 	switch {
 	case slices.ContainsFunc(ids, meansOther):
-		const maxNamed = 10
-		return "", web.FieldFault("subject", typed, fmt.Sprintf("%q matches %d instances, groups or volumes: give an ID, such as %s",
-			web.Cut(typed), len(ids), strings.Join(ids[:min(len(ids), maxNamed)], ", ")))
+		return "", ambiguousSubject(typed, ids)
 	case len(ids) == 0 || len(index.histories[ids[0]]) == 0:
 		return "", notFound("subject", typed, fmt.Sprintf("%q has no recovery points, and names no instance or consistent group "+
 			"with replicated disks; type: lockstep points status", web.Cut(typed)))

@@ -165,8 +165,9 @@ func findingOf(state *fsm.State, drill *fsm.Run, problem string) client.DrillFin
 	}
 }
 
-// points returns the histories that have points of some volumes, and those of their present sets.
-func (r *reporter) points(volumes []string) []client.PointHistory {
+// points returns the histories that have points of some volumes, those of their present sets, and those of some
+// further sets.
+func (r *reporter) points(volumes []string, sets ...string) []client.PointHistory {
 	all := []client.PointHistory{}
 	if !r.may(client.PartPoints, "lockstep:points:get") {
 		return all
@@ -189,6 +190,11 @@ func (r *reporter) points(volumes []string) []client.PointHistory {
 			for _, h := range state.HistoriesOfSet(&set) {
 				add(h, &set)
 			}
+		}
+	}
+	for cl := range state.Clusters() {
+		for _, set := range sets {
+			add(state.PointHistory(cl.Name, set), nil)
 		}
 	}
 	for _, id := range volumes {

@@ -9,5 +9,6 @@
 - {request: "GET /v1/clusters/mycluster@aa/points/{instance}/rollback", then: return}
 - {request: "POST /v1/clusters/mycluster@aa/points/{instance}/unlock"}
 - {request: "GET /v1/clusters/mycluster@aa/points"}
+- {request: "GET /v1/copies?subject={instance}"}
 - {request: "DELETE /v1/clusters/mycluster@aa/points/{instance}/kept/{kept}"}
 - {request: "DELETE /v1/clusters/mycluster@aa/points/{instance}/history"}

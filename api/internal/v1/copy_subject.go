@@ -1,0 +1,250 @@
+package v1
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/google/uuid"
+
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/fsm"
+)
+
+// maxSubject is the most characters that a name has in Cinder and in Nova.
+const maxSubject = 255
+
+// copySubject is an instance, a group or a volume whose copies a request lists.
+type copySubject struct {
+	id, name, project string
+
+	volumes  []string // its present ones, and the deleted ones in its history
+	isVolume bool
+}
+
+// typedSubject returns the parameter subject.
+func typedSubject(x *web.Exchange) (string, error) {
+	const want = "subject must be the ID or the name of an instance, a group or a volume"
+	typed := x.Query.Get("subject")
+	if typed == "" {
+		return "", web.FieldFault("subject", "", want+".")
+	}
+	if length := utf8.RuneCountInString(typed); length > maxSubject {
+		return "", web.FieldFault("subject", fmt.Sprintf("%.40s...", typed), fmt.Sprintf("%s, with at most %d characters, but it has %d.", want, maxSubject, length))
+	}
+	return typed, nil
+}
+
+// instanceName returns the name of an instance or a group, or "". It does not ask Nova.
+func (h *Handlers) instanceName(state *fsm.State, id string) string {
+	if server, known := instances.RememberedServer(h.Compute, id); known {
+		return server.Name
+	}
+	if disks := state.DisksOf(id); len(disks) > 0 {
+		return disks[0].Disk.Owner.Name
+	}
+	g, _ := state.Group(id)
+	return g.Name
+}
+
+// askForName asks Nova for the name of an instance that the inventory lacks. It returns "" for any other subject.
+func (h *Handlers) askForName(x *web.Exchange, subject copySubject) string {
+	if subject.name != "" || subject.isVolume || h.Compute == nil || x.Allowed("lockstep:servers:get") != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(x.Context(), novaGlance)
+	defer cancel()
+	server, err := h.Compute.Server(ctx, subject.id)
+	if err != nil || !x.Sees(server.Project) {
+		return ""
+	}
+	return server.Name
+}
+
+// subjectWithID returns the subject with a whole ID, if the caller may see it. It reads only indexes.
+func (h *Handlers) subjectWithID(x *web.Exchange, id string) (copySubject, bool) {
+	state := x.State
+	if v, exists := state.Volume(id); exists {
+		mayList := v.Role == "" || (v.Role == fsm.RoleDisk && x.Admin) || (v.Retained() && x.Allowed(mayListDeleted) == nil)
+		subject := copySubject{id: id, name: diskOf(&v).Name, project: v.OwningProject(), volumes: []string{id}, isVolume: true}
+		if mayList && x.Sees(subject.project) {
+			return subject, true
+		}
+	}
+
+	// Backups outlive their volume, and stay with their project after a transfer.
+	for _, b := range state.BackupsOf(id) {
+		if x.Sees(b.ProjectID) && (!b.Retained() || x.Allowed(mayListDeleted) == nil) {
+			return copySubject{id: id, project: b.ProjectID, volumes: []string{id}, isVolume: true}, true
+		}
+	}
+
+	subject := copySubject{id: strings.ToLower(id)}
+	server, isInNova := instances.RememberedServer(h.Compute, subject.id)
+	subject.name = h.instanceName(state, subject.id)
+	subject.project = server.Project
+	for _, v := range volumesOfUser(state, subject.id) {
+		subject.volumes = append(subject.volumes, v.ID)
+		subject.project = cmp.Or(subject.project, v.OwningProject())
+		if v.Disk != nil {
+			subject.name = cmp.Or(subject.name, v.Disk.Owner.Name)
+		}
+	}
+
+	// The history of a deleted instance is all that is left of it if its volumes have survived.
+	for cl := range state.Clusters() {
+		for _, p := range state.PointHistory(cl.Name, subject.id).Points {
+			for _, d := range p.Disks {
+				subject.project = cmp.Or(subject.project, d.ProjectID)
+			}
+		}
+	}
+	exists := isInNova || subject.project != ""
+	return subject, exists && x.Sees(subject.project)
+}
+
+// volumesOfUser returns the volumes and disks of an instance or a group, and the deleted ones in its history.
+func volumesOfUser(state *fsm.State, id string) []fsm.Volume {
+	ids := state.GroupVolumes(id)
+	for a := range state.InstanceAttachments(id, 0) {
+		ids = append(ids, a.VolumeID)
+	}
+	for cl := range state.Clusters() {
+		history := state.PointHistory(cl.Name, id)
+		for _, former := range history.Volumes() {
+			if v, _ := state.Volume(former); v.Retained() {
+				ids = append(ids, former)
+			}
+		}
+	}
+	slices.Sort(ids)
+
+	volumes := state.DisksOf(id)
+	for _, id := range slices.Compact(ids) {
+		if v, exists := state.Volume(id); exists {
+			volumes = append(volumes, v)
+		}
+	}
+	return volumes
+}
+
+// findCopySubject returns the subject with an ID, or else with a name, or else with an ID that starts so.
+func (h *Handlers) findCopySubject(x *web.Exchange, typed string) (copySubject, error) {
+	if subject, exists := h.subjectWithID(x, typed); exists {
+		return subject, nil
+	}
+	missing := notFound("subject", typed, fmt.Sprintf("%q names no instance, group or volume that you may see; type: lockstep volume list", typed))
+	if uuid.Validate(typed) == nil {
+		return copySubject{}, missing
+	}
+
+	ids, novaErr := h.idsNamed(x, typed)
+	found := h.subjectsWithIDs(x, ids)
+	if len(found) == 0 {
+		found = h.subjectsWithIDs(x, searchSubjects(x, typed))
+	}
+
+	// An instance and its volume often have the same name. The list of the instance has the copies of both.
+	for _, subject := range found {
+		isOther := func(other copySubject) bool {
+			return other.id != subject.id && !slices.Contains(subject.volumes, other.id)
+		}
+		if !slices.ContainsFunc(found, isOther) {
+			return subject, nil
+		}
+	}
+	switch {
+	case len(found) > 0:
+		return copySubject{}, ambiguousSubject(typed, idsOfSubjects(found))
+	case novaErr != nil:
+		return copySubject{}, novaFault("find an instance by its name, so give its ID", novaErr)
+	}
+	return copySubject{}, missing
+}
+
+func ambiguousSubject(typed string, ids []string) error {
+	const maxNamed = 10
+	return web.FieldFault("subject", typed, fmt.Sprintf("%q matches %d instances, groups or volumes: give an ID, such as %s",
+		typed, len(ids), strings.Join(ids[:min(len(ids), maxNamed)], ", ")))
+}
+
+func idsOfSubjects(subjects []copySubject) (ids []string) {
+	for _, subject := range subjects {
+		ids = append(ids, subject.id)
+	}
+	return ids
+}
+
+// subjectsWithIDs returns the subjects that the caller may see. The IDs map to the names by which they were found.
+func (h *Handlers) subjectsWithIDs(x *web.Exchange, names map[string]string) (found []copySubject) {
+	for _, id := range slices.Sorted(maps.Keys(names)) {
+		if subject, exists := h.subjectWithID(x, id); exists {
+			subject.name = cmp.Or(subject.name, names[id])
+			found = append(found, subject)
+		}
+	}
+	return found
+}
+
+// idsNamed returns the volumes and instances with a name. If Nova fails, it still returns the volumes.
+func (h *Handlers) idsNamed(x *web.Exchange, name string) (map[string]string, error) {
+	names := map[string]string{}
+	for v := range x.State.VolumesWith(fsm.ByName, name, 0) {
+		if v.Name == name && x.Sees(v.ProjectID) {
+			names[v.ID] = name
+		}
+	}
+	if x.Allowed("lockstep:servers:get") != nil {
+		return names, nil
+	}
+
+	// Nova may be lost with a site, and must not delay the list of a volume for long.
+	ctx := x.Context()
+	if len(names) > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, novaGlance)
+		defer cancel()
+	}
+	ids, err := h.instancesNamed(ctx, name)
+	for _, id := range ids {
+		names[id] = name
+	}
+	return names, err
+}
+
+// searchSubjects finds what no index has: the start of an ID, and the names of groups, deleted volumes and deleted
+// instances. It reads all volumes that the caller may see.
+func searchSubjects(x *web.Exchange, typed string) map[string]string {
+	state := x.State
+	sources := []iter.Seq[fsm.Volume]{state.VolumesWith(fsm.ByProject, x.Project, 0)}
+	if x.Admin {
+		sources = []iter.Seq[fsm.Volume]{state.Volumes(0), state.Disks(), state.RetainedVolumes()}
+	}
+
+	names := map[string]string{}
+	consider := func(id, name string) {
+		if id != "" && (name == typed || (len(typed) >= shortestID && strings.HasPrefix(id, typed))) {
+			names[id] = name
+		}
+	}
+	for _, volumes := range sources {
+		for v := range volumes {
+			g, _ := state.Group(v.GroupID)
+			consider(g.ID, g.Name)
+			consider(v.ID, diskOf(&v).Name)
+			if v.Disk != nil {
+				consider(strings.ToLower(v.Disk.Owner.ID), v.Disk.Owner.Name)
+			}
+			for _, a := range state.Attachments(v.ID) {
+				consider(strings.ToLower(a.Instance), "")
+			}
+		}
+	}
+	return names
+}

@@ -1,0 +1,184 @@
+package copies
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
+)
+
+// Choice is the recovery point that a user means.
+type Choice struct {
+	client.Point
+
+	History client.PointHistory
+	Volume  string    // that the user has named in place of an instance
+	GapAt   time.Time // the time that the user has asked for, if that is in a gap of the history
+}
+
+// WithID returns the points that have an ID, which may be shortened as by [ShortPointID].
+func WithID(found client.PointHistories, typed string) (matches []Choice) {
+	for _, h := range found.Histories {
+		for _, p := range h.Points {
+			if isPointID(p.ID, typed) {
+				matches = append(matches, Choice{Point: p, History: h, Volume: namedVolume(found)})
+			}
+		}
+	}
+	return matches
+}
+
+// OfLastRollback is like [WithID] for the point of the last rollback. That point may have expired when the rollback
+// ended, and repeating an interrupted restore must still unlock the instance.
+func OfLastRollback(found client.PointHistories, typed string) []Choice {
+	for _, h := range found.Histories {
+		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
+			return []Choice{{ID: h.Rollback.Point, History: h}}
+		}
+	}
+	return nil
+}
+
+// UpTo returns the point that stands for a time in each cluster of a subject.
+func UpTo(ctx context.Context, c *client.Client, subject string, until time.Time) (chosen []Choice, err error) {
+	found, err := c.PointsAt(ctx, subject, until)
+	for _, h := range found.Histories {
+		at := slices.IndexFunc(h.Points, func(p client.Point) bool { return p.ID == h.Selected })
+		if at < 0 {
+			continue
+		}
+		p := Choice{Point: h.Points[at], History: h, Volume: namedVolume(found)}
+		if h.InGap {
+			p.GapAt = until
+		}
+		chosen = append(chosen, p)
+	}
+	return chosen, err
+}
+
+func isPointID(id, typed string) bool {
+	return strings.HasPrefix(id, typed) && strings.HasPrefix(typed, ShortPointID(id))
+}
+
+// namedVolume returns the subject of the histories if the user has named a volume, or else "".
+func namedVolume(found client.PointHistories) string {
+	for _, h := range found.Histories {
+		for _, p := range h.Points {
+			if hasDisk(p, found.Subject) || slices.Contains(p.Lacks, found.Subject) {
+				return found.Subject
+			}
+		}
+	}
+	return ""
+}
+
+func hasDisk(p client.Point, volume string) bool {
+	return slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == volume })
+}
+
+// GapWarning is empty unless the point is much older than the time that the user has asked for. That needs a consent.
+func (p Choice) GapWarning() string {
+	if p.GapAt.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("the history of %s has a gap at %s: the last point before it is %s older, from %s",
+		p.History.Set, explain.Clock(p.GapAt), explain.Span(p.GapAt.Sub(p.At).Round(time.Second)), explain.Clock(p.At))
+}
+
+// IsPartial reports whether a restore would change some disks, and leave others as they are. That needs a consent.
+func (p Choice) IsPartial() bool { return len(p.Lacks) > 0 && len(p.Restores) > 0 }
+
+// DiskNames names some disks of a point, or of its instances.
+func (p Choice) DiskNames(ids []string) string {
+	known := slices.Concat(p.Disks, p.History.Disks)
+	var names []string
+	for _, id := range ids {
+		name := id
+		if at := slices.IndexFunc(known, func(d client.PointDisk) bool { return d.VolumeID == id }); at >= 0 {
+			name = DiskName(known[at])
+		}
+		names = append(names, name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// MissingDisks returns the present disks of which the point has no data. A disk that Nova has replaced since keeps its name.
+func (p Choice) MissingDisks() (ids []string) {
+	for _, present := range p.History.Disks {
+		isSame := func(d client.PointDisk) bool {
+			return d.VolumeID == present.VolumeID || (d.Retained && strings.TrimSpace(d.Name) != "" && d.Name == present.Name)
+		}
+		if !slices.ContainsFunc(p.Disks, isSame) {
+			ids = append(ids, present.VolumeID)
+		}
+	}
+	return ids
+}
+
+// CheckVolume returns an error if a restore would leave the named volume alone, and change only other disks.
+func (p Choice) CheckVolume() error {
+	if p.Volume == "" || slices.Contains(p.Restores, p.Volume) {
+		return nil
+	}
+	next := "lockstep points list " + p.Volume
+	if hasDisk(p.Point, p.Volume) {
+		next = fmt.Sprintf("lockstep points copy %[1]s %[2]s --volume %[1]s", p.Volume, ShortPointID(p.ID))
+	}
+	return fmt.Errorf("volume %s cannot return to the point %s of %s, because it was attached, detached, "+
+		"transferred or given another key since; type: %s", p.Volume, ShortPointID(p.ID), p.History.Set, next)
+}
+
+// RestoreStakes returns what a user must know before a restore. The moment is that of the point, in the screen's words.
+func (p Choice) RestoreStakes(moment string) []string {
+	if len(p.Restores) == 0 {
+		return []string{"That point changes no disk. This only finishes an interrupted restore, if there is one."}
+	}
+	lines := []string{fmt.Sprintf("This returns %s to %s: %s.", explain.Count(len(p.Restores), "disk"), moment, p.DiskNames(p.Restores))}
+	if warning := p.GapWarning(); warning != "" {
+		lines = append(lines, advice.Capitalize(warning)+".")
+	}
+	if p.IsPartial() {
+		lines = append(lines, "These disks stay as they are, and will not match the others: "+p.DiskNames(p.Lacks)+".")
+	}
+	if len(p.History.Instances) > 0 {
+		lines = append(lines, "These instances must stay stopped until it ends: "+strings.Join(p.History.Instances, ", ")+".")
+	}
+	return append(lines, "The present data is kept until you discard it.")
+}
+
+// DiscardStakes returns what a user must know before a discard of kept writes.
+func (p Choice) DiscardStakes(subject string) string {
+	return fmt.Sprintf("This destroys what %s had written until %s. Copies of it stay.", subject, explain.Clock(p.At))
+}
+
+// RestoreCommand returns the command that begins the restore, or finishes an interrupted one.
+func (p Choice) RestoreCommand() string {
+	return WayOf(client.ActionRestorePoint, client.Copy{Set: p.History.Set, ID: p.ID}).Command
+}
+
+// Progress returns the present state of the rollback that [client.Client.RestorePoint] has begun.
+func (p Choice) Progress(ctx context.Context, c *client.Client, begun client.Rollback) (client.Rollback, error) {
+	now, err := c.Rollback(ctx, p.History)
+	if err == nil && now.KeptAs != begun.KeptAs {
+		err = fmt.Errorf("another rollback has replaced this one; type: lockstep points list %s", p.History.Set)
+	}
+	return now, err
+}
+
+// Finish releases Nova's locks after a rollback has ended. An error always says first whether the disks have returned.
+func (p Choice) Finish(ctx context.Context, c *client.Client, ended client.Rollback) error {
+	outcome := advice.RollbackProgress(ended)
+	if err := c.UnlockRestored(ctx, p.History); err != nil {
+		return errors.Join(errors.New(outcome), err, errors.New("the instance may still be locked; to unlock it, type: "+p.RestoreCommand()))
+	}
+	if ended.Problem != "" {
+		return fmt.Errorf("%s; type: lockstep points list %s", outcome, p.History.Set)
+	}
+	return nil
+}
