@@ -89,7 +89,7 @@ func TestEveryChangeTakesAReason(t *testing.T) {
 	reads := []string{
 		"agent", "all", "assess", "auto show",
 		"cluster list", "cluster show", "cluster site list", "cluster verification show",
-		"config example", "config import", "config schema", "config validate",
+		"config example", "config import", "config schema", "config validate", "copies",
 		"dev", "doctor", "driver verify", "exit-codes",
 		"guard admit", "guard list", "guard override", "guard rehearse",
 		"guard run",

@@ -13,7 +13,7 @@ import (
 func Commands(a *term.App) []*cobra.Command {
 	return slices.Concat(
 		term.Under(term.GroupEveryday, volumeCommand(a)),
-		term.Under(term.GroupManage, lostWritesCommand(a), pointsCommand(a)),
+		term.Under(term.GroupManage, copiesCommand(a), lostWritesCommand(a), pointsCommand(a)),
 		term.Below("volume", undeleteCommand(a), volumeTypeCommand(a), attachmentCommand(a), quotaCommand(a)),
 		term.Below("cluster", verificationCommand(a)),
 	)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/copies"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -60,6 +61,7 @@ func pointsStatusCommand(a *term.App) *cobra.Command {
 }
 
 func printPointStatus(w *term.Screen, s client.PointStatus) {
+	named := func(set string) string { return withName(set, s.NameOf(set)) }
 	printPointPolicy(w, s)
 	if len(s.Sites) > 0 {
 		t := term.Table{Header: []string{"TARGET", "COVERED", "WAITING", "NOT COVERED", "NEWEST WRITES", "NEED NO POINT", "OLDEST POINT"}}
@@ -73,7 +75,7 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 	for _, site := range s.Sites {
 		if site.Awaited > 0 {
 			w.Printf("%s has yet to receive %s, for which a planned failover waits\n", s.SiteName(site.BackendID), explain.Count(site.Awaited, "older point"))
-			w.Printf("  such as %s of %s; if it never arrives, give it up with 'lockstep points discard'\n", shortPointID(site.AwaitedPoint), site.AwaitedSet)
+			w.Printf("  such as %s of %s; if it never arrives, give it up with 'lockstep points discard'\n", copies.ShortPointID(site.AwaitedPoint), named(site.AwaitedSet))
 		}
 	}
 
@@ -82,20 +84,25 @@ func printPointStatus(w *term.Screen, s client.PointStatus) {
 			step := advice.PointGapStep(s.Cluster, gap)
 			w.Blank()
 			w.Say(step.Problem())
-			printSome(w, gap.Sets, gap.Count)
+			var lines []string
+			for _, set := range gap.Sets {
+				lines = append(lines, named(set))
+			}
+			printSome(w, lines, gap.Count)
 			w.Line("next: " + step.String())
 		}
 	}
 
 	for _, r := range s.Open {
+		r.Set = named(r.Set)
 		w.Blank()
 		w.Say(advice.RollbackProgress(r))
 	}
 
 	if s.Kept.Count > 0 {
 		var lines []string
-		for _, p := range s.Kept.Points {
-			lines = append(lines, fmt.Sprintf("%s  %s  %s", p.Set, shortPointID(p.ID), term.Clock(p.At)))
+		for _, p := range s.Kept.Points[:min(len(s.Kept.Points), fewSets)] {
+			lines = append(lines, fmt.Sprintf("%s  %s  %s", named(p.Set), copies.ShortPointID(p.ID), term.Clock(p.At)))
 		}
 		w.Blank()
 		w.Say("The writes from before " + explain.Count(s.Kept.Count, "rollback") + " are kept, and take space:")

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/operator/copies"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -58,16 +59,15 @@ func discardKept(a *term.App, cmd *cobra.Command, args []string, consent term.Co
 
 	// The node refuses any other point, and says why.
 	if p.Kept {
-		warning := fmt.Sprintf("This destroys what %s had written until %s. Copies of it stay.", args[0], term.Clock(p.At))
-		if err := a.Confirm(consent, args[1], "discarding kept writes", warning); err != nil {
+		if err := a.Confirm(consent, args[1], "discarding kept writes", p.DiscardStakes(args[0])); err != nil {
 			return err
 		}
 	}
 	return a.Asking(func(ctx context.Context, c *client.Client, _ []string) error {
-		if err := c.DiscardKeptWrites(ctx, p.history, p.ID); err != nil {
+		if err := c.DiscardKeptWrites(ctx, p.History, p.ID); err != nil {
 			return err
 		}
-		return a.Done("discarded the kept writes %s", shortPointID(p.ID))
+		return a.Done("discarded the kept writes %s", copies.ShortPointID(p.ID))
 	})(cmd, args)
 }
 

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,9 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/copies"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func pointsListCommand(a *term.App) *cobra.Command {
@@ -46,10 +44,10 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	t := term.Table{Header: []string{"POINT", "TIME", "AGE", "DISKS", "USABLE AT", "NOTE"}}
 	var kept []string
 	for _, p := range slices.Backward(h.Points) {
-		t.Add(shortPointID(p.ID), term.Clock(p.At), ageOf(p.At), strconv.Itoa(len(p.Disks)),
+		t.Add(copies.ShortPointID(p.ID), term.Clock(p.At), ageOf(p.At), strconv.Itoa(len(p.Disks)),
 			strings.Join(h.SiteLabels(p.Sites), ", "), pointNote(p, h))
 		if p.Kept {
-			kept = append(kept, shortPointID(p.ID))
+			kept = append(kept, copies.ShortPointID(p.ID))
 		}
 	}
 	if len(h.Points) > 0 {
@@ -59,15 +57,11 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 		w.Line("next: lockstep points status " + h.Cluster)
 	}
 
-	printGaps(w, h.Gaps)
-	if h.Problem != "" {
-		w.Blank()
-		w.Say("The last point has failed: " + h.Problem)
-	}
+	status := client.HistoryStatus{Gaps: h.Gaps, Problem: h.Problem}
 	if r := h.Rollback; r != nil && (len(r.Remaining) > 0 || r.Problem != "" || !r.AsOf.IsZero()) {
-		w.Blank()
-		w.Say(advice.RollbackProgress(*r))
+		status.Rollback = r
 	}
+	printNotes(w, copies.Warnings(status))
 	if len(kept) > 0 {
 		w.Blank()
 		w.Line("Kept writes stay until you discard them.")
@@ -75,49 +69,10 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 	}
 }
 
-func printGaps(w *term.Screen, gaps []client.HistoryGap) {
-	if len(gaps) == 0 {
-		return
-	}
-	var lines []string
-	for _, gap := range slices.Backward(gaps) {
-		if gap.To.IsZero() {
-			lines = append(lines, "since "+term.Clock(gap.From))
-		} else {
-			lines = append(lines, term.Clock(gap.From)+" to "+term.Clock(gap.To))
-		}
-	}
-	w.Blank()
-	w.Line("The history has gaps:")
-	printSome(w, lines, len(lines))
-}
-
 func pointNote(p client.Point, h client.PointHistory) string {
-	var notes []string
+	note := copies.PointNote(h, p)
 	if p.Kept {
-		notes = append(notes, "kept writes")
+		return strings.TrimSuffix("kept writes; "+note, "; ")
 	}
-	if renewal := advice.PointRenewal(p); renewal != "" {
-		notes = append(notes, renewal)
-	}
-	switch {
-	case len(p.Sites) == 0:
-		notes = append(notes, "not replicated before the site loss; can only be discarded")
-	case !slices.Contains(p.Sites, h.Site):
-		notes = append(notes, "has not reached "+h.SiteName(h.Site))
-	case len(p.Restores) == 0:
-		notes = append(notes, "can only be copied")
-	case len(p.Lacks) > 0:
-		notes = append(notes, fmt.Sprintf("restores %d of %d disks", len(p.Restores), len(p.Restores)+len(p.Lacks)))
-	}
-	return strings.Join(notes, "; ")
-}
-
-// shortPointID returns as much of an ID as a change needs.
-func shortPointID(id string) string {
-	length := term.ToChange
-	if strings.HasPrefix(id, fsm.KeptPrefix) {
-		length += len(fsm.KeptPrefix)
-	}
-	return id[:min(len(id), length)]
+	return note
 }

@@ -5,16 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
+	"github.com/lockstep-storage/lockstep/api/operator/copies"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // rollbackNewsEvery is how often a restore says that it still waits.
@@ -45,20 +44,20 @@ the prompt, or with their flag. --yes does not give it.
 			if err != nil {
 				return err
 			}
-			if err := refuseOtherDisks(p); err != nil {
-				return err
+			if err := p.CheckVolume(); err != nil {
+				return term.Exit(term.ExitRefused, err)
 			}
 
 			isAsked := a.CanAsk() && consent == (term.Consent{})
-			if err := p.refuseGap(); err != nil && !isAsked && !allowGap { //mutant:restore-into-a-gap
+			if err := refuseGap(p); err != nil && !isAsked && !allowGap { //mutant:restore-into-a-gap
 				return err
 			}
 			if err := refusePartial(p); err != nil && !isAsked && !allowPartial {
 				return err
 			}
 
-			consent.Expand(p.history.Set, args[0])
-			if err := a.Confirm(consent, args[0], "a restore", restoreStakes(p)...); err != nil {
+			consent.Expand(p.History.Set, args[0])
+			if err := a.Confirm(consent, args[0], "a restore", p.RestoreStakes(term.Clock(p.At)+" ("+ago(p.At)+")")...); err != nil {
 				return err
 			}
 
@@ -82,102 +81,62 @@ func registerAllowGap(cmd *cobra.Command, allowed *bool) {
 }
 
 // refusePartial returns an error if a restore would leave some disks as they are.
-func refusePartial(p chosenPoint) error {
-	if len(p.Lacks) == 0 || len(p.Restores) == 0 {
+func refusePartial(p copies.Choice) error {
+	if !p.IsPartial() {
 		return nil
 	}
 	return term.Exit(term.ExitRefused, fmt.Errorf("these disks cannot return to the point %s, and would not match the others: %s; "+
-		"to restore the others, pass --allow-partial", shortPointID(p.ID), p.diskNames(p.Lacks)))
+		"to restore the others, pass --allow-partial", copies.ShortPointID(p.ID), p.DiskNames(p.Lacks)))
 }
 
-// pointsToRestore is a [pointFinder] that also finds the point of the last rollback. That point may have expired
-// when the rollback ended, and repeating an interrupted command must still unlock the instance.
-func pointsToRestore(ctx context.Context, c *client.Client, found client.PointHistories, typed string) ([]chosenPoint, error) {
-	for _, h := range found.Histories {
-		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
-			return []chosenPoint{{ID: h.Rollback.Point, history: h}}, nil
-		}
+// pointsToRestore is a [pointFinder] that also finds the point of the last rollback.
+func pointsToRestore(ctx context.Context, c *client.Client, found client.PointHistories, typed string) ([]copies.Choice, error) {
+	if last := copies.OfLastRollback(found, typed); last != nil {
+		return last, nil
 	}
 	return pointsUpTo(ctx, c, found, typed)
 }
 
-// refuseOtherDisks returns an error if a restore would leave the named volume alone, and change only other disks.
-func refuseOtherDisks(p chosenPoint) error {
-	if p.volume == "" || slices.Contains(p.Restores, p.volume) {
-		return nil
-	}
-	next := "lockstep points list " + p.volume
-	if hasDisk(p.Point, p.volume) {
-		next = fmt.Sprintf("lockstep points copy %[1]s %[2]s --volume %[1]s", p.volume, shortPointID(p.ID))
-	}
-	return term.Exit(term.ExitRefused, fmt.Errorf("volume %s cannot return to the point %s of %s, because it was attached, detached, "+
-		"transferred or given another key since; type: %s", p.volume, shortPointID(p.ID), p.history.Set, next))
-}
-
-func restoreStakes(p chosenPoint) []string {
-	if len(p.Restores) == 0 {
-		return []string{"That point changes no disk. This only finishes an interrupted restore, if there is one."}
-	}
-	lines := []string{fmt.Sprintf("This returns %s to %s (%s): %s.",
-		explain.Count(len(p.Restores), "disk"), term.Clock(p.At), ago(p.At), p.diskNames(p.Restores))}
-	if warning := p.gapWarning(); warning != "" {
-		lines = append(lines, advice.Capitalize(warning)+".")
-	}
-	if len(p.Lacks) > 0 {
-		lines = append(lines, "These disks stay as they are, and will not match the others: "+p.diskNames(p.Lacks)+".")
-	}
-	if len(p.history.Instances) > 0 {
-		lines = append(lines, "These instances must stay stopped until it ends: "+strings.Join(p.history.Instances, ", ")+".")
-	}
-	return append(lines, "The present data is kept until you discard it.")
-}
-
-func restorePoint(ctx context.Context, a *term.App, c *client.Client, p chosenPoint) error {
-	h := p.history
-	repeat := fmt.Sprintf("lockstep points restore %s %s", h.Set, shortPointID(p.ID))
+func restorePoint(ctx context.Context, a *term.App, c *client.Client, p copies.Choice) error {
+	h := p.History
 	begun, err := c.RestorePoint(ctx, h, p.Point)
 	if client.Passing(err) {
-		a.Caveat = "the instance may be locked, and its restore may have begun; to finish it, type: " + repeat
+		a.Caveat = "the instance may be locked, and its restore may have begun; to finish it, type: " + p.RestoreCommand()
 	}
 	if err != nil {
 		return err
 	}
 
-	ended, err := awaitRollback(ctx, a, c, h, begun, repeat)
+	ended, err := awaitRollback(ctx, a, c, p, begun)
 	if err != nil {
 		return err
 	}
-	if err := c.UnlockRestored(ctx, h); err != nil {
-		return errors.Join(err, errors.New("the rollback has ended, but the instance may still be locked; type: "+repeat))
-	}
-	if ended.Problem != "" {
-		return fmt.Errorf("%s; type: lockstep points list %s", advice.RollbackProgress(ended), h.Set)
+	if err := p.Finish(ctx, c, ended); err != nil {
+		return err
 	}
 	return a.Show(ended, func(w *term.Screen) {
-		w.Printf("%s has returned to the recovery point %s, and can be started.\n", h.Set, term.WithReason(shortPointID(p.ID), term.Clock(p.At)))
+		w.Printf("%s has returned to the recovery point %s, and can be started.\n", h.Set, term.WithReason(copies.ShortPointID(p.ID), term.Clock(p.At)))
 		if len(p.Lacks) > 0 {
-			w.Say("warning: these disks were left as they are: " + p.diskNames(p.Lacks))
+			w.Say("warning: these disks were left as they are: " + p.DiskNames(p.Lacks))
 		}
 		w.Blank()
 		w.Line("The writes from before this restore are kept.")
-		printKeptAdvice(w, h.Set, shortPointID(ended.KeptAs))
+		printKeptAdvice(w, h.Set, copies.ShortPointID(ended.KeptAs))
 	})
 }
 
 // awaitRollback shows the progress of a rollback, and returns it once it has ended.
-func awaitRollback(ctx context.Context, a *term.App, c *client.Client, h client.PointHistory, r client.Rollback, repeat string) (client.Rollback, error) {
+func awaitRollback(ctx context.Context, a *term.App, c *client.Client, p copies.Choice, r client.Rollback) (client.Rollback, error) {
 	const open = "under way"
 	begin := time.Now()
 	var said string
 	var saidAt time.Time
 
-	err := term.AwaitStatus(ctx, "the restore of "+h.Set, open, repeat, func() (string, error) {
-		now, err := c.Rollback(ctx, h)
+	err := term.AwaitStatus(ctx, "the restore of "+p.History.Set, open, p.RestoreCommand(), func() (string, error) {
+		now, err := p.Progress(ctx, c, r)
 		switch {
 		case err != nil:
 			return open, err
-		case now.KeptAs != r.KeptAs:
-			return "", fmt.Errorf("another rollback has replaced this one; type: lockstep points list %s", h.Set)
 		case len(now.Remaining) == 0:
 			r = now
 			return "ended", nil
@@ -210,10 +169,10 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 			if err != nil {
 				return err
 			}
-			if err := p.refuseGap(); err != nil && !allowGap {
+			if err := refuseGap(p); err != nil && !allowGap {
 				return err
 			}
-			missing := p.missingDisks()
+			missing := p.MissingDisks()
 			if p.Disks, err = selectDisks(p, only); err != nil {
 				return err
 			}
@@ -232,7 +191,7 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 				return err
 			}
 			return term.Exit(term.ExitPartly, fmt.Errorf("the point %s has no data of these disks: %s; for other points, type: lockstep points list %s",
-				shortPointID(p.ID), p.diskNames(missing), p.history.Set))
+				copies.ShortPointID(p.ID), p.DiskNames(missing), p.History.Set))
 		},
 	}
 
@@ -243,7 +202,7 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 }
 
 // selectDisks returns the disks of a point that have the given IDs or names, or all disks if none are given.
-func selectDisks(p chosenPoint, only []string) ([]client.PointDisk, error) {
+func selectDisks(p copies.Choice, only []string) ([]client.PointDisk, error) {
 	if len(p.Disks) == 0 {
 		return nil, term.Exit(term.ExitRefused, errors.New("the data of that recovery point has gone with its volumes: choose another"))
 	}
@@ -253,7 +212,7 @@ func selectDisks(p chosenPoint, only []string) ([]client.PointDisk, error) {
 	}
 	for _, typed := range only {
 		if !slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == typed || d.Name == typed }) {
-			return nil, term.Usage("--volume %q: must be one of %s", typed, p.diskNames(ids))
+			return nil, term.Usage("--volume %q: must be one of %s", typed, p.DiskNames(ids))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(p.Disks), func(d client.PointDisk) bool {
@@ -262,16 +221,16 @@ func selectDisks(p chosenPoint, only []string) ([]client.PointDisk, error) {
 }
 
 // copyPoint requests all copies before it waits for any. One that fails does not stop the others.
-func copyPoint(ctx context.Context, a *term.App, c *client.Client, p chosenPoint, waitWhile string) error {
+func copyPoint(ctx context.Context, a *term.App, c *client.Client, p copies.Choice, waitWhile string) error {
 	var ids []string
 	var failures []error
 	for _, d := range p.Disks {
-		id, err := c.CopyPoint(ctx, p.history, p.ID, d.VolumeID)
+		id, err := c.CopyPoint(ctx, p.History, p.ID, d.VolumeID)
 		if err != nil {
 			failures = append(failures, fmt.Errorf("--volume %s: %w", d.VolumeID, err))
 			continue
 		}
-		a.Err.Printf("copying %s, %d GiB as of %s, into volume %s\n", p.diskNames([]string{d.VolumeID}), d.Size, term.Clock(p.At), id)
+		a.Err.Printf("copying %s, %d GiB as of %s, into volume %s\n", p.DiskNames([]string{d.VolumeID}), d.Size, term.Clock(p.At), id)
 		ids = append(ids, id)
 	}
 

@@ -14,6 +14,7 @@ import (
 func snapshotCommands(a *term.App) []*cobra.Command {
 	return []*cobra.Command{
 		snapshotCreateCommand(a),
+		snapshotRestoreCommand(a),
 		a.MayBeStale(&cobra.Command{
 			Use: "list", Short: "List the snapshots, newest first", Args: cobra.NoArgs,
 			RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error { return snapshotList(ctx, a, c) }),
@@ -54,6 +55,34 @@ func snapshotCreateCommand(a *term.App) *cobra.Command {
 
 	cmd.Flags().StringVar(&name, "name", "", "display name")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the snapshot is available")
+	return a.TakesReason(cmd)
+}
+
+func snapshotRestoreCommand(a *term.App) *cobra.Command {
+	var name string
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "restore SNAPSHOT", Short: "Restore a snapshot into a new volume, by id or name", Args: term.Arguments("SNAPSHOT"),
+		RunE: a.Asking(func(ctx context.Context, c *client.Client, args []string) error {
+			idAndName := func(s client.Snapshot) (string, string) { return s.ID, s.Name }
+			s, err := find(ctx, "volume snapshot", args[0], term.ToChange, c.Snapshot, c.Snapshots(ctx), idAndName)
+			if err != nil {
+				return err
+			}
+
+			v, err := c.CreateVolume(ctx, client.VolumeRequest{Name: name, Size: s.Size, SnapshotID: s.ID})
+			if err == nil && wait {
+				v, err = awaitVolume(ctx, c, v, "creating")
+			}
+			if err != nil {
+				return err
+			}
+			return a.Show(v, func(w *term.Screen) { printVolume(w, v, "") })
+		}),
+	}
+
+	cmd.Flags().StringVar(&name, "name", "", "name of the new volume")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the volume is available")
 	return a.TakesReason(cmd)
 }
 

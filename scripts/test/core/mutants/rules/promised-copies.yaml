@@ -91,7 +91,7 @@
 - name: restore-into-a-gap
   guarantee: G28
   rule: a restore to a time in a gap needs consent
-  new: 'if err := p.refuseGap(); err != nil && !isAsked && allowGap {'
+  new: 'if err := refuseGap(p); err != nil && !isAsked && allowGap {'
   tests: [./scripts/test/core/keep SimulatedCloud, ./cmd/internal/cli TestATimeSelects]
 
 - name: restore-overlooks-a-disk
