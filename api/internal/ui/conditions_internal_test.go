@@ -25,8 +25,8 @@ func TestEveryPageOfVolumesShowsEveryCondition(t *testing.T) {
 			sheet sheet
 			want  string
 		}{
-			"volume":   {volumeSheet(client.VolumeReport{DiskReport: disk}), phrase},
-			"instance": {instanceSheet(client.InstanceReport{Disks: []client.DiskReport{disk}}), phrase},
+			"volume":   {volumeSheet(client.VolumeReport{DiskReport: disk}, section{}), phrase},
+			"instance": {instanceSheet(client.InstanceReport{Disks: []client.DiskReport{disk}}, section{}), phrase},
 			"volumes":  {sheet{Body: volumeTableOf(filter{}, client.VolumeProtections{Volumes: []client.VolumeProtection{v}, TotalVolumes: 1})}, name},
 		} {
 			var text strings.Builder

@@ -77,17 +77,18 @@ func (h *Handlers) showInstance(x *web.Exchange) error {
 		if err != nil {
 			return err
 		}
-		return h.renderReport(x, l, "instance", instanceSheet(found))
+		return h.renderReport(x, l, "instance", instanceSheet(found, l.copiesOf(x, found.ID)))
 	})
 }
 
-func instanceSheet(in client.InstanceReport) sheet {
-	r := report{disks: in.Disks, points: in.Points, unread: in.Unread, ofInstance: true}
+func instanceSheet(in client.InstanceReport, copies section) sheet {
+	r := report{disks: in.Disks, unread: in.Unread, ofInstance: true}
 	s := sheet{Title: cmp.Or(in.Name, in.ID), Here: root + "/instances", Say: advice.InstanceProtection(in), Body: instancePage{
 		InstanceReport: in,
 		NoNova:         advice.Unread(in.Unread, client.PartNova),
-		Sections:       []section{r.diskList(), r.replicas(), r.recoveryPoints(), r.backups(), r.drills(in.TestInstances)},
+		Sections:       []section{r.diskList(), r.replicas(), copies, r.drills(in.TestInstances)},
 	}}
+	s.Inner = copies.buttons()
 	for _, remedy := range advice.InstanceSteps(in) {
 
 		s.Next = append(s.Next, step{Step: remedy})

@@ -155,15 +155,13 @@ func TestAnInstanceAndItsVolumesLeadToEachOther(t *testing.T) {
 		wantText(t, instance, "Instance shop is protected.")
 		wantText(t, sectionOf(instance, "disks"), "vol-data", "vol-root", "on host c1")
 		wantText(t, sectionOf(instance, "replicas"), "vol-data: site-b", "vol-data: site-c", "vol-root: site-b", "vol-root: site-c")
-		wantText(t, sectionOf(instance, "points"), "p1", "of vol-data, vol-root")
-		wantText(t, sectionOf(instance, "backups"), "b1", "before the upgrade")
+		wantText(t, sectionOf(instance, "copies"), "p1", "of vol-data, vol-root", "b1", "before the upgrade")
 		wantText(t, sectionOf(instance, "drills"), "No recent drill")
 
 		volume := followLink(b, instance, "vol-data<")
 		wantText(t, sectionOf(volume, "attachments"), `href="`+shopPage+`">shop<`, "on host c1")
 		wantText(t, sectionOf(volume, "replicas"), "site-b", "site-c")
-		wantText(t, sectionOf(volume, "points"), "p1")
-		wantText(t, sectionOf(volume, "backups"), "b1", "not restorable")
+		wantText(t, sectionOf(volume, "copies"), "p1", `pill bad">backup<`)
 
 		wantText(t, followLink(b, list, "payroll<"), "Instance payroll is not protected.", "TPM")
 		wantText(t, b.open("/ui/protection", nil), `href="/ui/instances/`+foreignID+`">payroll<`)
@@ -252,8 +250,8 @@ func TestAPartThatCannotBeReadSaysSoAndTheRestShows(t *testing.T) {
 		reader := s.browserOf(t, auth.RoleReader)
 		for _, path := range []string{shopPage, "/ui/volumes/data"} {
 			page := reader.open(path, nil)
-			wantText(t, sectionOf(page, "points"), "your role lacks the policy lockstep:points:get")
-			wantNoText(t, sectionOf(page, "points"), "No recovery point")
+			wantText(t, sectionOf(page, "copies"), "your role lacks the policy lockstep:points:get")
+			wantNoText(t, sectionOf(page, "copies"), "There is no")
 			wantText(t, sectionOf(page, "replicas"), "site-c")
 		}
 		wantNoText(t, reader.open(instanceList, nil), "payroll")

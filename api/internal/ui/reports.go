@@ -14,7 +14,6 @@ import (
 // report makes the sections that the pages of a volume and of an instance share.
 type report struct {
 	disks  []client.DiskReport
-	points []client.PointHistory
 	unread []client.UnreadPart
 
 	// ofInstance makes each row name its disk.
@@ -97,45 +96,6 @@ func (r report) replicas() section {
 		}
 	}
 	return r.section("replicas", "Replicas", "There is no replica.", client.PartDisks).filled(urgentItemsFirst(rows), openRows)
-}
-
-func (r report) recoveryPoints() section {
-	s := r.section("points", "Recovery points", "No recovery point exists. A single disk gets points only if its cluster keeps a history.", client.PartPoints)
-	var rows []datedItem
-	for _, h := range r.points {
-		if h.Problem != "" {
-			s.Problems = append(s.Problems, "The last recovery point has failed: "+h.Problem+".")
-		}
-		if h.Rollback != nil && (len(h.Rollback.Remaining) > 0 || h.Rollback.Problem != "") {
-			s.Problems = append(s.Problems, advice.RollbackProgress(*h.Rollback)+".")
-		}
-		s.Beyond = "lockstep points list " + h.Set
-		for _, p := range h.Points {
-			var names []string
-			for _, disk := range p.Disks {
-				names = append(names, cmp.Or(disk.Name, disk.VolumeID))
-			}
-			rows = append(rows, datedItem{p.At, item{Say: advice.Point(h, p), Name: moment(p.At), Detail: p.ID, Note: "of " + strings.Join(names, ", ")}})
-		}
-	}
-	return s.filled(newestFirst(rows), openRows)
-}
-
-func (r report) backups() section {
-	s := r.section("backups", "Backups", "There is no backup.", client.PartBackups, client.PartDisks)
-	s.Beyond = "lockstep volume backup list"
-	var rows []datedItem
-	for _, disk := range r.disks {
-		s.Total += disk.BackupCount
-		for _, b := range disk.Backups {
-			row := item{Say: advice.Backup(b), Name: r.about(&disk, moment(b.DataAt)), Detail: b.ID, Note: b.Name}
-			if b.Schedule != "" {
-				row.Note = "by the schedule " + b.Schedule
-			}
-			rows = append(rows, datedItem{b.DataAt, row})
-		}
-	}
-	return s.filled(newestFirst(rows), openRows)
 }
 
 // drills begins with the failures that no later drill has cleared.

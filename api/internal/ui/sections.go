@@ -24,6 +24,10 @@ type section struct {
 	Empty    string   // stands for a list without rows
 	Problems []string // why rows may be missing, or what else is wrong
 	Beyond   string   // where to find the rows that the page lacks
+
+	Notes    []string // below the rows
+	Buttons  []button // likewise
+	TimeForm string   // the path of the form that selects a recovery point by its time, if it has one
 }
 
 // item is a row of a [section].
@@ -32,6 +36,7 @@ type item struct {
 	Name, Link string
 	Detail     string // below the name
 	Note       string // below Say.More
+	Buttons    []button
 }
 
 // filled returns the section with rows, of which it shows the first open ones.
@@ -45,6 +50,15 @@ func (s section) filled(rows []item, open int) section {
 
 // Lacking counts the rows that the page does not have.
 func (s section) Lacking() int { return s.Total - len(s.Open) - len(s.Folded) }
+
+// buttons returns those of the section and of its rows.
+func (s section) buttons() []button {
+	all := slices.Clone(s.Buttons)
+	for _, row := range slices.Concat(s.Open, s.Folded) {
+		all = append(all, row.Buttons...)
+	}
+	return all
+}
 
 // urgentItemsFirst keeps the order of rows that are equally urgent.
 func urgentItemsFirst(rows []item) []item {

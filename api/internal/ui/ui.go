@@ -63,7 +63,7 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	pages := append(names(views()), "protection", "volumes", "volume", "instances", "instance", "refused", "request", "servers", "forms/site", "forms/action")
+	pages := append(names(views()), "protection", "volumes", "volume", "instances", "instance", "copies", "refused", "request", "servers", "forms/site", "forms/action")
 	for _, f := range forms() {
 		pages = append(pages, f.template())
 	}
@@ -159,6 +159,7 @@ func (h *Handlers) Routes() []web.Route {
 	for _, a := range actions() {
 		routes = append(routes, a.routes(h, look)...)
 	}
+	routes = append(routes, h.copyRoutes()...)
 
 	for _, v := range views() {
 		v = v.equipped()

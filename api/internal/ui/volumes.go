@@ -94,17 +94,18 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		if found.Instance != "" {
 			return redirect(x, instancePath(found.Instance))
 		}
-		return h.renderReport(x, l, "volume", volumeSheet(found))
+		return h.renderReport(x, l, "volume", volumeSheet(found, l.copiesOf(x, found.ID)))
 	})
 }
 
-func volumeSheet(v client.VolumeReport) sheet {
-	r := report{disks: []client.DiskReport{v.DiskReport}, points: v.Points, unread: v.Unread}
+func volumeSheet(v client.VolumeReport, copies section) sheet {
+	r := report{disks: []client.DiskReport{v.DiskReport}, unread: v.Unread}
 	s := sheet{Title: cmp.Or(v.Name, v.ID), Here: root + "/volumes", Say: advice.Volume(v.VolumeProtection), Body: volumePage{
 		VolumeReport: v,
 		LastDrill:    advice.LastDrillOf(v),
-		Sections:     []section{r.attachments(), r.replicas(), r.recoveryPoints(), r.backups(), r.drills(nil)},
+		Sections:     []section{r.attachments(), r.replicas(), copies, r.drills(nil)},
 	}}
+	s.Inner = copies.buttons()
 	for _, remedy := range advice.VolumeSteps(v.VolumeProtection) {
 		s.Next = append(s.Next, step{Step: remedy})
 	}
