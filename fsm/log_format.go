@@ -17,6 +17,10 @@ const newestFormat uint8 = 8
 // the format that the deployment has finalized, see [State.Format].
 const Format = newestFormat - build.FormatsBehind
 
+// PreviousFormat is the newest log format of the previous release, and the oldest one that a node
+// serves. A node still reads and replays all older formats, but leaves them before it does any work.
+const PreviousFormat uint8 = 7
+
 // FormatError is the error for a log entry or a snapshot in a format that this build does
 // not read.
 type FormatError struct {

@@ -116,6 +116,40 @@ func TestHistoriesOfDf4a9efReplayAsTheyHappened(t *testing.T) {
 	}
 }
 
+// A leader of this release finalizes format 2 before any node has registered. That must keep the
+// same volumes out of reach as a registration does.
+func TestFormat2EndsTheRulesOfDf4a9efLikeARegistration(t *testing.T) {
+	t.Parallel()
+	paths, err := filepath.Glob(oldFiles + "history-*.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	lost := 0
+	for _, path := range paths {
+		replayOld(t, path, func(replayed, _ *fsm.State) {
+			registered := upgraded(t, replayed)
+			raised := &log{tb: t, s: replayed.Clone(), index: replayed.Index(), term: 1, now: 2 * noon}
+			raised.do(fsm.FinalizeFormat{Format: 2})
+			for _, l := range []*log{registered, raised} {
+				l.do(fsm.FinalizeFormat{Format: fsm.PreviousFormat})
+			}
+
+			for v := range registered.s.Volumes(0) {
+				if _, isLost := registered.s.LostAt(v.ID); isLost {
+					lost++
+				}
+				got, _ := raised.s.Volume(v.ID)
+				equal(t, path+": volume "+v.ID, fmt.Sprint(got.Status, got.Site, got.BackendID), fmt.Sprint(v.Status, v.Site, v.BackendID))
+				equal(t, path+": attachments of "+v.ID, fmt.Sprint(raised.s.Attachments(v.ID)), fmt.Sprint(registered.s.Attachments(v.ID)))
+			}
+		})
+	}
+	if lost == 0 {
+		t.Error("no history has a volume that is out of reach")
+	}
+}
+
 func TestGoldenFilesOfDf4a9efOpenWhole(t *testing.T) {
 	t.Parallel()
 	replayed, old := replayOld(t, oldFiles+"log-1.txt", nil), read(t, oldFile(t, oldFiles+"snapshot-1.cbor"))

@@ -96,12 +96,16 @@ func (lead *leadership) awaitBarrier(ctx context.Context) bool {
 	return false
 }
 
-// commitFirstEntries commits the barrier of a term, and then the log format of a new deployment.
+// commitFirstEntries commits the barrier of a term, and then the log format of a new deployment
+// or of an old log.
 func (lead *leadership) commitFirstEntries(ctx context.Context, term uint64) error {
 	if err := lead.node.commitBarrier(ctx, term); err != nil {
 		return err
 	}
-	return lead.chooseInitialFormat(ctx)
+	if err := lead.chooseInitialFormat(ctx); err != nil {
+		return err
+	}
+	return lead.leaveOldFormat(ctx)
 }
 
 // ready reports whether awaitBarrier has succeeded.

@@ -100,6 +100,9 @@ func (l *Lease) GiveBack(ctx context.Context) error {
 
 // renew requests the lease, and returns once the grant takes effect.
 func (l *Lease) renew(ctx context.Context) error {
+	if err := l.node.awaitServedFormat(ctx); err != nil {
+		return err
+	}
 	index, err := l.ask(ctx)
 	if err != nil {
 		return err

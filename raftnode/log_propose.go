@@ -29,6 +29,14 @@ const (
 // [*fsm.Refusal]. After a lost answer Propose submits the command again, so cmd must be a
 // compare-and-set or carry a request id.
 func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
+	if err := n.awaitServedFormat(ctx); err != nil {
+		return 0, err
+	}
+	return n.proposeInAnyFormat(ctx, request, cmd)
+}
+
+// proposeInAnyFormat is like [Node.Propose], and also works while the log has an old format.
+func (n *Node) proposeInAnyFormat(ctx context.Context, request string, cmd fsm.Command) (uint64, error) {
 	entry, err := fsm.Encode(fsm.Meta{Request: request, At: fsm.TimeOf(n.cfg.WallClock())}, cmd)
 	if err != nil {
 		return 0, err

@@ -78,7 +78,7 @@ func (n *Node) recordStart() bool {
 func (n *Node) register(ctx context.Context, as fsm.Node, logged string) string {
 	ctx, cancel := context.WithTimeout(ctx, n.cfg.Timing.commitTimeout())
 	defer cancel()
-	_, err := n.Propose(ctx, "", fsm.RegisterNode{Node: as, Running: n.uptime()})
+	_, err := n.proposeInAnyFormat(ctx, "", fsm.RegisterNode{Node: as, Running: n.uptime()})
 	if err == nil {
 		return ""
 	}

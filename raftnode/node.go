@@ -69,6 +69,7 @@ type Node struct {
 	leases        []*Lease    // those of this node's services
 	knownPresence map[string]Presence
 	lagError      error  // why the state that this node shows may be stale
+	formatProblem error  // see [Node.FormatProblem]
 	notStarted    string // why the deployment has not started; empty once this node has a log
 	awaitedNodes  int    // see [Status].AwaitedNodes
 }
@@ -191,6 +192,7 @@ func (n *Node) Run(ctx context.Context) error {
 	for _, task := range []func(context.Context){
 		n.termChecks.run, n.stragglers.run, n.readIndexes.run, n.presences.run, n.renewals.run, n.forwarder.run,
 		n.bootstrap, n.adjustElectionTimeout, n.keepRegistered, n.announceState, n.pollLeader, n.snapshotByBytes,
+		n.askToLeaveOldFormat,
 	} {
 		tasks.Go(func() { task(ctx) })
 	}

@@ -34,6 +34,14 @@ func (n *Node) Wait(ctx context.Context, index uint64) error { return n.replica.
 // before the call. A [Node.View] after it is therefore linearizable. It retries through
 // elections until ctx ends, and then returns [fsm.ErrNoLeader].
 func (n *Node) Linearize(ctx context.Context) error {
+	if err := n.catchUp(ctx); err != nil {
+		return err
+	}
+	return n.awaitServedFormat(ctx)
+}
+
+// catchUp is like [Node.Linearize], and also works while the log has an old format.
+func (n *Node) catchUp(ctx context.Context) error {
 	return n.retry(ctx, func() error {
 		index, leased := n.leasedIndex()
 		if !leased {

@@ -216,8 +216,8 @@ func (n *Node) commonFormat(servers []raft.Server) uint8 {
 }
 
 // chooseInitialFormat makes a new deployment use the newest log format that all its founders read. If
-// one of them does not answer now, the deployment starts with the first format, which
-// every release reads.
+// one of them does not answer now, the deployment starts with the format of the previous release,
+// which every peer reads.
 func (lead *leadership) chooseInitialFormat(ctx context.Context) error {
 	n := lead.node
 	if n.replica.Index() > 0 {
@@ -228,21 +228,18 @@ func (lead *leadership) chooseInitialFormat(ctx context.Context) error {
 		return err
 	}
 	n.probeAll(ctx, servers)
-	format := n.commonFormat(servers)
-	if format <= n.finalizedFormat() {
-		return nil
-	}
+	format := max(n.commonFormat(servers), fsm.PreviousFormat)
 	return n.propose(ctx, fsm.FirstCommand(format))
 }
 
-// checkFormatChosen rejects commands until the leader has chosen the log format of a new deployment.
-// That choice is its first command, so a next leader can tell whether it was made.
+// checkFormatChosen rejects commands until the leader has chosen the log format of a new deployment,
+// or has left that of an old log. The choice is a deployment's first command, so a next leader can
+// tell whether it was made.
 func (n *Node) checkFormatChosen(cmd fsm.Command) error {
-	if _, chooses := cmd.(fsm.FinalizeFormat); chooses || n.replica.Index() > 0 {
+	if _, chooses := cmd.(fsm.FinalizeFormat); chooses || !n.hasOldFormat() {
 		return nil
 	}
-	_, err := n.leading()
-	return err
+	return fsm.ErrNotLeader
 }
 
 // pendingFormat is a format that all members read, and that is not finalized yet.

@@ -16,9 +16,6 @@ import (
 	"github.com/lockstep-storage/lockstep/raftnode/internal/roster"
 )
 
-// previousFormat is the newest log format that the previous release reads.
-const previousFormat = fsm.Format - 1
-
 // mixed tells a story of three nodes. Those in old run a release that reads only the previous
 // log format, until they are taken out of old and started again.
 func mixed(t *testing.T, name string, after time.Duration, old map[string]bool, tell func(t *testing.T, f *fleet)) {
@@ -29,7 +26,7 @@ func mixed(t *testing.T, name string, after time.Duration, old map[string]bool, 
 			tell(t, startAdapted(t, 3, 3, func(_ *fleet, n *fleetNode, cfg *Config) {
 				cfg.FinalizeAfter, cfg.Meta.Version = after, "new"
 				if old[n.id] {
-					cfg.Meta.Format = int(previousFormat)
+					cfg.Meta.Format = int(fsm.PreviousFormat)
 					cfg.Meta.Version = "old"
 				}
 			}))
@@ -67,7 +64,7 @@ func TestNewDeploymentUsesTheNewestCommonFormat(t *testing.T) {
 		}
 	})
 	mixed(t, "of nodes of two releases", 0, map[string]bool{"b": true}, func(_ *testing.T, f *fleet) {
-		f.use(previousFormat)
+		f.use(fsm.PreviousFormat)
 		f.propose(f.follower(), newcomer("x"))
 	})
 }
@@ -88,7 +85,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		}
 		f.until("it says why not", func() bool {
 			u, err := a.Upgrade()
-			return err == nil && u.Finalized == previousFormat && u.Next == fsm.Format && u.Nodes[0].Problem == "" && strings.Contains(u.Nodes[2].Problem, "install the new release")
+			return err == nil && u.Finalized == fsm.PreviousFormat && u.Next == fsm.Format && u.Nodes[0].Problem == "" && strings.Contains(u.Nodes[2].Problem, "install the new release")
 		})
 		f.kill(c)
 		f.until("a leader", func() bool { return f.leader() != nil })
@@ -98,7 +95,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		delete(old, "c")
 		f.restart(c)
 		<-time.After(5 * time.Minute)
-		f.use(previousFormat)
+		f.use(fsm.PreviousFormat)
 		if err := f.follower().FinalizeFormat(t.Context(), fsm.Format); err != nil {
 			t.Fatal(err)
 		}
@@ -116,7 +113,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 			delete(late, n.id)
 			f.restart(n)
 			<-time.After(100 * time.Second)
-			f.use(previousFormat)
+			f.use(fsm.PreviousFormat)
 		}
 		f.until("each node says when", func() bool {
 			return !slices.ContainsFunc(f.nodes, func(n *fleetNode) bool {
@@ -127,7 +124,7 @@ func TestFormatIsFinalizedOnceAllMembersReadIt(t *testing.T) {
 		silent := f.follower()
 		f.kill(silent)
 		<-time.After(3 * time.Minute)
-		if got := f.leader().finalizedFormat(); got != previousFormat {
+		if got := f.leader().finalizedFormat(); got != fsm.PreviousFormat {
 			t.Errorf("format %d was finalized although %s does not answer", got, silent.id)
 		}
 		f.start(silent)
@@ -188,7 +185,7 @@ func TestReleaseThatIsTooOldStops(t *testing.T) {
 func TestEntriesHaveNoNewerFormatThanTheDeployment(t *testing.T) {
 	t.Parallel()
 	mixed(t, "forged by a member", 0, map[string]bool{"c": true}, func(t *testing.T, f *fleet) {
-		f.use(previousFormat)
+		f.use(fsm.PreviousFormat)
 		leader := f.leader()
 		entry, err := fsm.Encode(fsm.Meta{}, newcomer("x"))
 		if err != nil {
@@ -204,7 +201,7 @@ func TestEntriesHaveNoNewerFormatThanTheDeployment(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if last.Data[0] > previousFormat {
+		if last.Data[0] > fsm.PreviousFormat {
 			t.Errorf("an entry of format %d is in the log", last.Data[0])
 		}
 	})
@@ -215,7 +212,7 @@ func TestFormatIsNotFinalizedByARequestThatHasEnded(t *testing.T) {
 	t.Parallel()
 	old := map[string]bool{"c": true}
 	mixed(t, "while a member is down", 0, old, func(t *testing.T, f *fleet) {
-		f.use(previousFormat)
+		f.use(fsm.PreviousFormat)
 		delete(old, "c")
 		f.restart(f.nodes[2])
 		<-time.After(time.Minute)
@@ -227,7 +224,7 @@ func TestFormatIsNotFinalizedByARequestThatHasEnded(t *testing.T) {
 			t.Error("the request succeeded")
 		}
 		<-time.After(time.Minute)
-		if got := leader.finalizedFormat(); got != previousFormat {
+		if got := leader.finalizedFormat(); got != fsm.PreviousFormat {
 			t.Errorf("format %d is in use", got)
 		}
 	})

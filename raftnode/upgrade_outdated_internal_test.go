@@ -54,7 +54,7 @@ func wantAllToStop(t *testing.T, err error, nodes string) {
 }
 
 // outdatedFormats has the oldest and the newest format of an outdated release.
-var outdatedFormats = []uint8{1, identity.OldestPeerFormat - 1}
+var outdatedFormats = []uint8{1, fsm.PreviousFormat - 1}
 
 // outdatedAnswer is what a release that reads log formats up to the given one answers to a probe.
 func outdatedAnswer(address string, format uint8) ([]byte, error) {
@@ -102,7 +102,7 @@ func TestOutdatedPeersThatStartLaterAreRefused(t *testing.T) {
 			t.Errorf("got %v, want the advice to upgrade b", err)
 		}
 
-		s.outdated.Store("b:80", uint8(identity.OldestPeerFormat))
+		s.outdated.Store("b:80", fsm.PreviousFormat)
 		if err := p.checkPeer(ctx, "b"); err != nil {
 			t.Errorf("connection with b after its upgrade: %v", err)
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/fxamacker/cbor/v2"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // MaxMeta is the maximum size of an encoded [Meta] in bytes. memberlist accepts no more.
@@ -99,7 +101,7 @@ func DecodeMeta(raw []byte) (Meta, error) {
 // newest log format that it reads.
 const (
 	OldestPeerRelease = "0.7.0"
-	OldestPeerFormat  = 7
+	OldestPeerFormat  = int(fsm.PreviousFormat)
 )
 
 // ErrOutdated says that a peer runs a release before [OldestPeerRelease].

@@ -66,6 +66,9 @@ func (n *apiNode) checkRaft() error {
 	if n.Process.Status().Leader == "" {
 		return fsm.ErrNoLeader
 	}
+	if err := n.FormatProblem(); err != nil {
+		return err
+	}
 	if !n.caughtUp.Load() {
 		return errors.New("this node has not caught up with the leader since its start")
 	}

@@ -4,11 +4,15 @@ package compat_test
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 var record = flag.Bool("record", false, "save a deployment of each release that testdata lacks")
@@ -47,6 +51,7 @@ func TestStoredDeploymentsOpen(t *testing.T) {
 
 		d, facts := unarchive(t, r)
 		d.start(tree, d.nodes...)
+		d.usesPreviousFormat()
 		d.keeps("records", facts.Records, d.recordsAt(facts.Dir, d.allRecords))
 		d.succeed(tree, "upgrade finalize --yes")
 		d.keeps("records after finalizing", facts.Records, d.recordsAt(facts.Dir, d.allRecords))
@@ -56,6 +61,49 @@ func TestStoredDeploymentsOpen(t *testing.T) {
 			d.keeps("records of the backup", facts.BackedUp, d.recordsAt(facts.Dir, d.volumeRecords))
 		}
 	})
+}
+
+// An operator has upgraded to the previous release, and has not finalized that. The first node of this tree has
+// the leader finalize it, and says why it cannot while a node is down. The previous release can still return.
+func TestRollingUpgradeOfAnUnfinalizedDeployment(t *testing.T) {
+	eachRelease(t, isRolling, func(t *testing.T, previous version) {
+		d, facts := unarchive(t, releases[len(releases)-2])
+		first := d.nodes[0]
+		absent := d.nodes[2]
+		d.start(previous, d.nodes...)
+
+		// The node with the previous release leads, because only it has the entries that follow the first stop.
+		d.stop(first)
+		d.do(http.MethodPut, "/v3/os-quota-sets/other", object{"quota_set": object{"volumes": 3}})
+		d.stop(absent)
+		d.launch(tree, first)
+		d.await(first.name+" names the absent node", func() error {
+			if !strings.Contains(d.log(first), "lockstep node remove "+absent.name) {
+				return errors.New("its log lacks the advice")
+			}
+			return nil
+		})
+		if _, err := d.send(first, request{method: http.MethodGet, path: "/readyz"}); err == nil {
+			t.Errorf("%s is ready with an old log format", first.name)
+		}
+
+		d.start(previous, absent)
+		d.usesPreviousFormat()
+		d.keeps("records", facts.Records, d.recordsAt(facts.Dir, d.allRecords))
+
+		d.stop(first)
+		d.start(previous, first)
+		d.intact()
+	})
+}
+
+// usesPreviousFormat checks that the deployment has the log format of the previous release, which can still read it.
+func (d *filled) usesPreviousFormat() {
+	d.Helper()
+	got := at(d.do(http.MethodGet, "/v1/upgrade", nil), "finalized")
+	if got != float64(fsm.PreviousFormat) {
+		d.Errorf("log format %v is finalized, want %d", got, fsm.PreviousFormat)
+	}
 }
 
 // archive stops the deployment, and saves its data. The archive has no certificates and tokens, which expire.

@@ -498,3 +498,15 @@
   rule: the election timeout grows after each failure
   new: 'return min(timeout<<min(failed, 0), raftshim.MaxElectionTimeout)'
   tests: [./raftnode Election]
+
+- name: old-format-served
+  guarantee: upgrade
+  rule: a node with an old log format proposes nothing, reads nothing, and asks for no lease
+  new: 'if format > 0 {'
+  tests: [./raftnode OldFormat]
+
+- name: format-1-raised-in-one-step
+  guarantee: G17
+  rule: the rules of 0.1.0 end before format 3 records the volumes that have missed a failover
+  new: 'if old == 0 {'
+  tests: [./raftnode OldFormat]
