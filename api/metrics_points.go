@@ -15,10 +15,7 @@ import (
 // collectPoints sends how well recovery points cover the instances of each cluster.
 func collectPoints(out chan<- prometheus.Metric, state *fsm.State) {
 	for cl := range state.Clusters() {
-		var sets []fsm.PointSet
-		if preflight.HasPoints(state) {
-			sets = state.PointSets(cl.Name)
-		}
+		sets := state.PointSets(cl.Name)
 		status := cover.PointStatus(state, cl.Name, sets, time.Now())
 
 		stuck := 0

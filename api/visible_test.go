@@ -44,7 +44,6 @@ func TestAnotherProjectsIdsLookUnknown(t *testing.T) {
 	snapshot := created(foreign, "snapshot", "/v3/snapshots", obj{"volume_id": theirs})
 	attachment := created(foreign, "attachment", "/v3/attachments", obj{"volume_uuid": theirs, "instance_uuid": ours})
 
-	n.Do(t, fsm.FinalizeFormat{Format: 2})
 	apitest.CreateVolume(t, foreign, obj{"size": 1})
 	n.End(t, fsm.EndOperation{Error: "no space"})
 	message := fmt.Sprint(foreign.Do(http.MethodGet, "/v3/messages", nil).At(t, "messages", 0, "id"))

@@ -91,19 +91,6 @@ func TestG17_ClientOfAVolumeThatWasRetypedUnderItNeedsConsent(t *testing.T) {
 	equal(t, "reason", l.refusal(switchover("site-b"), fsm.ErrConflict).Reason, fsm.ClientsAttached)
 }
 
-func TestG17_LeaderAsksForConsentBeforeTheUpgradeIsFinalized(t *testing.T) {
-	t.Parallel()
-	l := deploymentIn(t, 6)
-	l.connects("v1", "db", "rw")
-	request := switchover("site-b")
-	refusal := facts(t, l.s.Screen(request))
-	equal(t, "reason", refusal.Reason, fsm.ClientsAttached)
-	equal(t, "it may pass", refusal.Screened(), true)
-
-	request.Attached = true
-	equal(t, "with consent", l.s.Screen(request), nil)
-}
-
 func TestG17_RunSwitchesOnlyWithClientsThatItHasStoppedOrMayLeave(t *testing.T) {
 	t.Parallel()
 	stopped := fsm.RunServer{ID: "db", State: fsm.ServerStopped}

@@ -274,16 +274,16 @@ func TestPlannedFailoverNeedsADriverThatDemotes(t *testing.T) {
 // A request that no driver can fulfil must not stop the volumes of the whole cluster.
 func TestGroupFailoverNeedsADriverThatCan(t *testing.T) {
 	t.Parallel()
-	l := deploymentIn(t, 1)
-	l.replicationGroup("g1", "v1")
 	for wholeOnly, want := range map[bool]fsm.Reason{true: fsm.GroupUnsupported, false: ""} {
+		l := deploymentIn(t, fsm.Format)
+		l.replicationGroup("g1", "v1")
 		for _, host := range []string{n1, n2, n3} {
 			told := l.switched(host, "")
 			told.WholeOnly = wholeOnly || host != n1
 			l.do(told)
 		}
 		var got fsm.Reason
-		if r, refused := errors.AsType[*fsm.Refusal](l.s.Screen(askGroup("f", "g1", "site-b"))); refused {
+		if r, refused := errors.AsType[*fsm.Refusal](l.try(askGroup("f", "g1", "site-b"))); refused {
 			got = r.Reason
 		}
 		equal(t, "refusal", got, want)

@@ -78,7 +78,7 @@ const (
 	closesSnapshots   rule = 7 // see volume_compared_snapshot.go
 	keepsDiskFindings rule = 7 // a finding about a disk's replica outlasts a resize
 	blocksVolumes     rule = 7 // G26; see volume_divergence.go
-	asksAboutWriters  rule = 7 // see failover_writers.go; before, only [State.Screen] asks for consent
+	asksAboutWriters  rule = 7 // see failover_writers.go
 	namesUnverified   rule = 7 // see [UnverifiedChanges]
 	keepsNewer        rule = 7 // see repair_restore_newer.go
 	timesMoves        rule = 7 // see [RunServer.MovingAt]

@@ -159,7 +159,6 @@ func (c RestoreBackup) readBackup(s *State, m Meta) (*State, error) {
 // CheckRestore returns why the present state would refuse to restore a backup of its deployment.
 func CheckRestore(backup, now *State) error {
 	return cmp.Or(
-		now.Supports(RestoreBackup{}),
 		now.refuseMoving(RestoreBackup{}),
 		now.refuseFailovers(),
 		now.checkRestorable(backup, now.index+1),

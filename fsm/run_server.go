@@ -50,7 +50,7 @@ const (
 )
 
 // ServerLimits returns how many servers a run can have, and how many one [ReportServers] may name. Both are
-// lower until the log format is finalized.
+// lower before log format 7.
 func (s *State) ServerLimits() (inRun, inReport int) {
 	if s.has(holdsLargeRuns) {
 		return MaxServers, MaxServerBatch

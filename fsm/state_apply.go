@@ -20,6 +20,10 @@ func (s *State) Apply(m Meta, cmd Command) error {
 	return err
 }
 
+// screened is a command with a rule that log format 2 added. [State.Apply] checks it before the
+// command's other rules.
+type screened interface{ screen(*State) error }
+
 func (s *State) change(m Meta, cmd Command) error {
 	if s.oldRules() {
 		err := s.applyOld(m, cmd)
@@ -32,12 +36,12 @@ func (s *State) change(m Meta, cmd Command) error {
 	if err := s.refuseMoving(cmd); err != nil {
 		return err
 	}
-	if c, ok := cmd.(screened); ok && s.format > 1 { // with format 1, see Screen //mutant:deleted-type-in-flight
+	if c, ok := cmd.(screened); ok && s.format > 1 { //mutant:deleted-type-in-flight
 		if err := c.screen(s); err != nil {
 			return err
 		}
 	}
-	if c, ok := cmd.(guarded); ok && s.has(guardsVolumes) { // before that, see Screen
+	if c, ok := cmd.(guarded); ok && s.has(guardsVolumes) {
 		if err := c.guard(s); err != nil {
 			return err
 		}

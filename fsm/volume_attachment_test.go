@@ -192,17 +192,14 @@ func TestServerMigratesWithItsVolume(t *testing.T) {
 	attach := func(id, server string) fsm.CreateAttachment {
 		return fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: "v1", Instance: server}}
 	}
-	l := deploymentIn(t, 1)
+	l := deploymentIn(t, 2)
 	l.volume("v1", true)
 	l.do(attach("a", "server"), fsm.UpdateAttachment{ID: "a", HostName: "h1"}, fsm.UpdateAttachment{ID: "a", Complete: true})
 	l.refused(attach("b", "another"), fsm.ErrConflict)
 	l.refused(attach("b", ""), fsm.ErrConflict)
 	l.do(attach("b", "server"))
 	equal(t, "status with both attachments", l.vol("v1").Status, fsm.StatusInUse)
-	if err := l.s.Screen(attach("c", "server")); fsm.CodeOf(err) != fsm.ErrConflict {
-		t.Errorf("a third attachment: %v", err)
-	}
-	equal(t, "the second one again", l.s.Screen(attach("b", "server")), nil)
+	l.refused(attach("c", "server"), fsm.ErrConflict)
 	equal(t, "second connection to one host", l.refusal(fsm.UpdateAttachment{ID: "b", HostName: "h1"}, fsm.ErrConflict).Field, "connector")
 	l.do(fsm.UpdateAttachment{ID: "b", HostName: "h2"})
 	equal(t, "status when both are connected", l.vol("v1").Status, fsm.StatusInUse)

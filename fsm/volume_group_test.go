@@ -339,17 +339,14 @@ func TestVolumeTypeInUseIsNotDeleted(t *testing.T) {
 // A volume type can be deleted between the check of a request and its commit.
 func TestNoGroupWithADeletedVolumeType(t *testing.T) {
 	t.Parallel()
-	l := deploymentIn(t, 1)
+	l := deploymentIn(t, fsm.Format)
 	l.replicationGroup("g0")
 	known, _ := l.s.Group("g0")
-	create := func(id string, types ...string) error {
-		return l.s.Screen(fsm.CreateGroup{Group: fsm.Group{ID: id, GroupType: known.GroupType, VolumeTypes: types, Cluster: dev}})
+	create := func(id string, types ...string) fsm.Command {
+		return fsm.CreateGroup{Group: fsm.Group{ID: id, GroupType: known.GroupType, VolumeTypes: types, Cluster: dev}}
 	}
-	equal(t, "a known type", create("g1", known.VolumeTypes...), nil)
-	if err := create("g1", "deleted"); fsm.CodeOf(err) != fsm.ErrNotFound {
-		t.Errorf("a deleted type: %v", err)
-	}
-	equal(t, "a repeated request", create("g0", "deleted"), nil)
+	l.refused(create("g1", "deleted"), fsm.ErrNotFound)
+	l.do(create("g1", known.VolumeTypes...))
 }
 
 func TestARestoreLeavesNoGroupDeleting(t *testing.T) {

@@ -7,16 +7,8 @@ import (
 )
 
 // guarded is a command with a rule that log format 4 added. [State.Apply] checks it before the
-// command's other rules. With an older format only [State.Screen] does, so a race can pass it.
+// command's other rules.
 type guarded interface{ guard(*State) error }
-
-// guardReasons returns the reasons for which a guard refuses.
-func guardReasons() []Reason {
-	return []Reason{
-		VolumeAttached, VolumeInMaintenance, VolumeReadOnly, AttachmentReadOnly, SnapshotOfAnotherProject, VolumeOfAnotherProject,
-		SizeBelowType, SizeAboveType, SizeLimitInvalid, VolumeMigrating,
-	}
-}
 
 // guard spares a volume that a server may be writing to, and the snapshots of other projects.
 func (c DeleteVolume) guard(s *State) error {

@@ -108,15 +108,13 @@ func TestSizeLimitsOfATypeHold(t *testing.T) {
 	equal(t, "status of the adopted volume", l.vol("m").Status, fsm.StatusError)
 }
 
-func TestOnlyTheLeaderGuardsAnOlderFormat(t *testing.T) {
+func TestAnOlderFormatReplaysWithoutGuards(t *testing.T) {
 	t.Parallel()
 	l := deploymentIn(t, 3)
 	l.tell()
 	l.volume("v", false)
 	l.do(attachmentOf(fsm.AttachAttached, "rw"))
-	force := fsm.DeleteVolume{ID: "v", Force: true}
-	equal(t, "screened", facts(t, l.s.Screen(force)).Screened(), true)
-	l.do(force) // as the previous release replays it
+	l.do(fsm.DeleteVolume{ID: "v", Force: true})
 }
 
 func TestQuotasFollowTheNameOfTheirType(t *testing.T) {

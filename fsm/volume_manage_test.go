@@ -1,7 +1,6 @@
 package fsm_test
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 
@@ -260,26 +259,12 @@ func TestStatusSetByHandBlocksNoCommand(t *testing.T) {
 // A new volume never gets a type that was deleted after the request was checked.
 func TestNoVolumeWithADeletedVolumeType(t *testing.T) {
 	t.Parallel()
-	l := deploymentIn(t, 1)
-	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "fast"}})
-	l.volume("v0", true)
-	for name, create := range map[string]func(fsm.Volume) fsm.Command{
-		"created": func(v fsm.Volume) fsm.Command { return fsm.CreateVolume{Volume: v} },
-		"adopted": func(v fsm.Volume) fsm.Command { return fsm.ManageVolume{Volume: v} },
-	} {
-		for _, known := range []string{"", "fast", fsm.DefaultTypeName} {
-			equal(t, name+" of type "+known, l.s.Screen(create(fsm.Volume{ID: "v1", VolumeType: known})), nil)
-		}
-		err := l.s.Screen(create(fsm.Volume{ID: "v1", VolumeType: "deleted"}))
-		if r, ok := errors.AsType[*fsm.Refusal](err); !ok || r.Code != fsm.ErrNotFound || !r.Screened() {
-			t.Errorf("%s of a deleted type: %v", name, err)
-		}
-		equal(t, name+" again", l.s.Screen(create(fsm.Volume{ID: "v0", VolumeType: "deleted"})), nil)
+	l := deploymentIn(t, fsm.Format)
+	l.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "t", Name: "fast"}}, fsm.DeleteVolumeType{ID: "t"})
+	v := fsm.Volume{ID: "v1", Host: n1, Size: 1, VolumeType: "fast"}
+	for _, cmd := range []fsm.Command{fsm.CreateVolume{Volume: v}, fsm.ManageVolume{Volume: v}} {
+		equal(t, "reason", l.refusal(cmd, fsm.ErrNotFound).Reason, fsm.VolumeTypeNotFound)
 	}
-
-	// The deletion was in the log already, but not applied, when the leader looked.
-	l.do(fsm.FinalizeFormat{Format: fsm.Format}, fsm.DeleteVolumeType{ID: "t"})
-	l.refused(fsm.CreateVolume{Volume: fsm.Volume{ID: "v1", Host: n1, Size: 1, VolumeType: "fast"}}, fsm.ErrNotFound)
 }
 
 func TestAnEncryptedAdoptionNeedsADriverThatCanCheckIt(t *testing.T) {

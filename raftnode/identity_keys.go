@@ -37,7 +37,7 @@ func (n *Node) recordKey(ctx context.Context, id string) error {
 	isNew := false
 	n.View(func(s *fsm.State) {
 		_, known := s.NodeKey(cmd.Node, cmd.Key)
-		isNew = cmd.Key != "" && !known && s.Supports(cmd) == nil
+		isNew = cmd.Key != "" && !known
 	})
 	if !isNew {
 		return nil
@@ -45,8 +45,7 @@ func (n *Node) recordKey(ctx context.Context, id string) error {
 	return n.propose(ctx, cmd)
 }
 
-// revokeKeys revokes all keys of a node that an operator removes. The state records no key without
-// TLS, or before the log format allows them.
+// revokeKeys revokes all keys of a node that an operator removes. The state records no key without TLS.
 func (n *Node) revokeKeys(ctx context.Context, id string) error {
 	if err := n.recordKey(ctx, id); err != nil {
 		return err

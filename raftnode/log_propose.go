@@ -81,7 +81,7 @@ func (n *Node) submitWithRetry(ctx context.Context, entry []byte) (done applyRes
 // isTransientRefusal reports whether the leader has kept a command out of the log for a reason that may pass.
 func isTransientRefusal(err error) bool {
 	refusal, ok := errors.AsType[*fsm.Refusal](err)
-	return ok && (refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards || refusal.Screened())
+	return ok && (refusal.Code == fsm.ErrNoSpace || refusal.Reason == fsm.DemotedForwards)
 }
 
 // submit returns the leader's answer to an entry.

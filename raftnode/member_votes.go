@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -24,7 +23,7 @@ type voteChange struct {
 // changes the voters as far as a majority stays up, and keeps to that wish in later terms.
 // The ID of the client's request may be empty.
 func (n *Node) SetVote(ctx context.Context, request string, change fsm.SetVote) error {
-	if err := errors.Join(fsm.Check(fsm.Meta{}, change), n.checkFormatSupports(ctx, change)); err != nil {
+	if err := fsm.Check(fsm.Meta{}, change); err != nil {
 		return err
 	}
 	return n.tellLeader(ctx, methodVote, voteChange{change, request})

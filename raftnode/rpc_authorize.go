@@ -1,7 +1,6 @@
 package raftnode
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -16,7 +15,7 @@ func (n *Node) authorizeProposal(ctx context.Context, from string, cmd fsm.Comma
 	}
 	var err error
 	p := n.proposer(from)
-	n.View(func(s *fsm.State) { err = cmp.Or(s.MayPropose(p, cmd), s.Screen(cmd)) })
+	n.View(func(s *fsm.State) { err = s.MayPropose(p, cmd) })
 	if err != nil { //mutant:refused-before-the-leader-knows
 		// A leader that has not caught up may lack the records that the command refers to,
 		// or the entry that finalized its format.

@@ -14,7 +14,7 @@ type BackupStore struct {
 	Name     string        `json:"name" see:"all"`
 	Site     string        `json:"site" see:"all"`
 	For      []string      `json:"for" see:"all"`           // the sites whose volumes use it
-	Location string        `json:"location" see:"operator"` // its path or URL; empty before log format 5
+	Location string        `json:"location" see:"operator"` // its path or URL; empty until a member has reported it
 	Owner    string        `json:"owner" see:"all"`         // the deployment in its marker; empty without a marker
 	Foreign  bool          `json:"foreign" see:"all"`       // another deployment owns it, so imported backups cannot be deleted
 	Outages  []StoreOutage `json:"outages" see:"all"`

@@ -11,7 +11,7 @@ type Verification struct {
 	Naming
 
 	Cluster string `json:"cluster" see:"all"`
-	State   string `json:"state" see:"all" enum:"on,off,unsupported,unrecorded"` // unsupported is by the driver; unrecorded lasts until the upgrade is finalized
+	State   string `json:"state" see:"all" enum:"on,off,unsupported"` // unsupported is by the driver
 	Period  string `json:"period" see:"all" schema:"duration"`
 	Rate    int64  `json:"rate" see:"all"` // bytes per second; unless an operator has set it, it grows with the cluster
 
@@ -57,7 +57,7 @@ const (
 
 // ComparedChanges says how old the last passes over the changed data of a cluster's volumes are.
 type ComparedChanges struct {
-	State string `json:"state" see:"all" enum:"on,off,unrecorded"` // unrecorded lasts until the upgrade is finalized
+	State string `json:"state" see:"all" enum:"on,off"`
 
 	// These count the volumes by their oldest pass.
 	Compared int `json:"compared" see:"all"` // volumes whose changes were compared in time

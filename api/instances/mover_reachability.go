@@ -176,13 +176,13 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 		problems := []string{found[old.ID].problem}
 		t := w.byID[old.ID]
 		if old.Problem != "" {
-			work := cmp.Or(remainingWork(&old), remainingWork(&t.RunServer)) // before log format 7, only this attempt knows
+			work := cmp.Or(remainingWork(&old), remainingWork(&t.RunServer)) // a record from before log format 7 lacks it
 			problems = append(problems, work, w.foreignVolumeNote(&t.server, old))
 		}
 		problems = append(problems, w.failingHostNote(t))
 		problems = slices.DeleteFunc(problems, func(text string) bool { return text == "" })
 		record.Problem = fmt.Sprintf("%.1000s", strings.Join(problems, "; "))
-		record.Unreachable = found[old.ID].unreachable && w.state.Format() >= unreachableFormat
+		record.Unreachable = found[old.ID].unreachable
 		if record != old {
 			changed = append(changed, record)
 		}
@@ -192,9 +192,6 @@ func (w *stepWorker) recordReachability(ctx context.Context, records []fsm.RunSe
 	w.refreshState()
 	return err
 }
-
-// unreachableFormat is the first log format that has [fsm.RunServer.Unreachable].
-const unreachableFormat = 7
 
 // checkReachability asks Neutron about all running servers together, and returns the findings by server.
 func (w *stepWorker) checkReachability(ctx context.Context, records []fsm.RunServer) map[string]reachability {

@@ -69,7 +69,8 @@ func (w *stepWorker) reportRecords(ctx context.Context, run string, records []fs
 		for size := 0; count < min(len(records), most) && size < maxReportSize; count++ {
 			size += recordSize(&records[count])
 		}
-		if err := w.propose(ctx, w.reportCommand(run, records[:count])); err != nil {
+		cmd := fsm.ReportServers{Task: w.task, Servers: records[:count], For: run, Fault: w.committedFault}
+		if err := w.propose(ctx, cmd); err != nil {
 			return fmt.Errorf("record servers: %w", err)
 		}
 		records = records[count:]
@@ -88,29 +89,11 @@ func recordSize(r *fsm.RunServer) int {
 // commitFault tells operators what the step waits for, if that has changed.
 func (w *stepWorker) commitFault(ctx context.Context) error {
 	cmd := fsm.ReportServers{Task: w.task, Fault: w.currentFault()}
-	if cmd.Fault != w.committedFault && w.state.Supports(cmd) == nil {
+	if cmd.Fault != w.committedFault {
 		w.committedFault = cmd.Fault
 		return w.propose(ctx, cmd)
 	}
 	return nil
-}
-
-// reportCommand omits what the log cannot take before an upgrade is finalized.
-func (w *stepWorker) reportCommand(run string, records []fsm.RunServer) fsm.Command {
-	w.omitTierFields(records)
-	cmd := fsm.ReportServers{Task: w.task, Servers: records, For: run, Fault: w.committedFault}
-	if w.state.Supports(cmd) != nil {
-		for i := range records {
-			records[i].Tasks = ""
-		}
-	}
-	if w.state.Supports(cmd) != nil {
-		for i := range records {
-			records[i].LostZone = ""
-			records[i].VolumeRoot = false
-		}
-	}
-	return cmd
 }
 
 // propose repeats a command under one request id, so that a late copy cannot undo a newer report.

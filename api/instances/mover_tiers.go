@@ -21,9 +21,6 @@ import (
 // stay below maxDelay.
 const maxTurnWait = 30 * time.Minute
 
-// tiersFormat is the first log format that has [fsm.RunServer.AwaitsTier].
-const tiersFormat = 7
-
 // tier has the servers of one priority, and what they wait for.
 type tier struct {
 	members []*tierMember
@@ -259,15 +256,4 @@ func (w *stepWorker) tellPeersOfWaits(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// omitTierFields removes what the log cannot take before an upgrade is finalized.
-func (w *stepWorker) omitTierFields(records []fsm.RunServer) {
-	if w.state.Format() >= tiersFormat {
-		return
-	}
-	for i := range records {
-		records[i].AwaitsTier = false
-		records[i].StaysOff = false
-	}
 }

@@ -42,11 +42,7 @@ func (p *planner) applyRunLimit(candidates []*candidate, own map[string]bool, re
 }
 
 func tooManyBlocker(most int) Note {
-	remedy := "spread the instances over more clusters"
-	if most < fsm.MaxServers {
-		remedy = "finalize the upgrade, which raises that limit (docs/upgrade.md)"
-	}
-	return Note{codeTooMany, fmt.Sprintf("a run takes at most %d instances, and others come first: %s", most, remedy)}
+	return Note{codeTooMany, fmt.Sprintf("a run takes at most %d instances, and others come first: spread the instances over more clusters", most)}
 }
 
 // excessError returns an error if a move has omitted servers because of that limit.

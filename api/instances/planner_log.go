@@ -222,11 +222,10 @@ func (p *planner) whyNotAttachable(c *candidate, volume string) string {
 	return ""
 }
 
-// canDetachLater reports whether the log can record the volumes to detach, and Nova can be asked for that.
+// canDetachLater reports whether a record can hold the volumes to detach, and Nova can be asked for that.
 func (p *planner) canDetachLater(c *candidate) bool {
 	_, canChange := p.nova.(VolumeChanger)
-	canRecord := p.state.Supports(fsm.ReportServers{Servers: []fsm.RunServer{{Detach: c.detach[0]}}}) == nil
-	return canChange && canRecord && len(c.detach) <= maxDetachments
+	return canChange && len(c.detach) <= maxDetachments
 }
 
 // removeMappings returns the only way to take volumes from a server whose host is down. Nova's API refuses that.

@@ -110,37 +110,31 @@ func TestEveryStatusOfAVolumeHasAnOutcome(t *testing.T) {
 	const data = "one" + member
 	detach := fsm.MoveAttaching{VolumeID: data, Step: fsm.StepBeginDetaching}
 	for name, tt := range map[string]struct {
-		format   uint8
 		command  func(attachment string) fsm.Command
 		want     string
 		status   fsm.VolumeStatus
 		commands []string
 	}{
 		"detaching": {
-			fsm.Format, func(string) fsm.Command { return detach },
+			func(string) fsm.Command { return detach },
 			"followed active az2/ [evacuate os-stop detach os-start]", fsm.StatusAvailable, nil,
 		},
-		"detaching before the upgrade is finalized": {
-			6, func(string) fsm.Command { return detach },
-			"followed active az2/ [evacuate]", fsm.StatusInUse,
-			[]string{"server remove volume one "},
-		},
 		"attaching": {
-			fsm.Format, func(id string) fsm.Command { return fsm.UpdateAttachment{ID: id, HostName: "a1"} },
+			func(id string) fsm.Command { return fsm.UpdateAttachment{ID: id, HostName: "a1"} },
 			"followed active az2/ [evacuate]", fsm.StatusInUse, nil,
 		},
 		"extending": {
-			fsm.Format, func(string) fsm.Command { return fsm.ExtendVolume{ID: data, Size: 2, InUse: true} },
+			func(string) fsm.Command { return fsm.ExtendVolume{ID: data, Size: 2, InUse: true} },
 			"followed active az2/ [evacuate]", fsm.StatusInUse, nil,
 		},
 		"error_extending": {
-			fsm.Format, func(string) fsm.Command { return fsm.ResetVolume{ID: data, Status: fsm.StatusErrorExtending} },
+			func(string) fsm.Command { return fsm.ResetVolume{ID: data, Status: fsm.StatusErrorExtending} },
 			"blocked active az1/ []", fsm.StatusErrorExtending,
 			[]string{"lockstep volume show", "volume set --state in-use " + data},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			atTwoSitesOf(t, tt.format, func(t *testing.T, s *twoSites) {
+			atTwoSites(t, func(t *testing.T, s *twoSites) {
 				s.add("one")
 				s.lose()
 				s.log.do(tt.command(s.log.Applied().Attachments(data)[0].ID))

@@ -274,18 +274,6 @@ func TestG18_OneRunAtATimeMovesAndACancelledOneLendsNoServer(t *testing.T) {
 	})
 }
 
-func TestASiteFailsOverBeforeAnUpgradeIsFinalized(t *testing.T) {
-	atTwoSitesOf(t, 3, func(_ *testing.T, s *twoSites) {
-		s.add("both-pinned-image")
-		s.lose()
-		for _, name := range []string{cluster, second} {
-			s.log.do(fsm.RequestFailover{ID: name, Cluster: name, Mode: fsm.Forced, Run: &fsm.RunOptions{Servers: true, LostHosts: []string{"a1", "a2"}}})
-		}
-		s.play(nil)
-		s.want("both-pinned-image", "followed+current active az2/az1 [evacuate]")
-	})
-}
-
 func TestWithoutSitesNoPinChanges(t *testing.T) {
 	atTwoSites(t, func(_ *testing.T, s *twoSites) {
 		s.configure(fsm.Abilities{})

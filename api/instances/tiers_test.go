@@ -196,7 +196,7 @@ func TestAWaitSaysWhyAndLeavesTheClustersEnabled(t *testing.T) {
 }
 
 func TestAWaitEndsInTimeAlthoughTheMemberChanges(t *testing.T) {
-	for _, format := range []uint8{6, fsm.Format} { // the log has the waits since format 7
+	for _, format := range []uint8{fsm.PreviousFormat, fsm.Format} {
 		atTwoSitesOf(t, format, func(t *testing.T, s *twoSites) {
 			s.addTo("shop", "db", "priority=10", "boot_time=900")
 			s.addTo("shop", "app", "wait=120")

@@ -145,13 +145,13 @@ paths:
       summary: Revoke the certificates of a node
       description: >-
         All nodes refuse the certificates with `key`, the SHA-256 of a SubjectPublicKeyInfo in hex. Without `key`, they refuse all keys that the
-        node has used. Rejected if that would break the quorum. It needs log format 7.
+        node has used. Rejected if that would break the quorum.
       body: peer_revoke
       answers: {204: }
   /v1/peers/{id}/demote:
     post:
       summary: Take the vote of a node
-      description: Rejected if the other voters have no majority that is up. The node gets no vote until it is promoted. A reason needs log format 2.
+      description: Rejected if the other voters have no majority that is up. The node gets no vote until it is promoted.
       answers: {204: }
   /v1/peers/{id}/lead:
     post:
@@ -177,8 +177,7 @@ paths:
     put:
       summary: Set the rules for votes and members
       description: >-
-        Sets rules for all nodes, and keeps those that the body does not name. `unset` names rules that the configuration gives again. Needs
-        log format 2.
+        Sets rules for all nodes, and keeps those that the body does not name. `unset` names rules that the configuration gives again.
       body: autopilot_set
       answers: {200: autopilot}
   /v1/upgrade:

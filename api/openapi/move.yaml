@@ -49,7 +49,7 @@ paths:
     post:
       summary: Correct whether a volume counts as replicated
       description: >-
-        Changes only the record, and so whether failovers promote the volume. Needs log format 5. Rejected during a failover, and for a volume
+        Changes only the record, and so whether failovers promote the volume. Rejected during a failover, and for a volume
         that is busy, is in a replication group, or was left at another site.
       body: move_correction
       answers: {204: }

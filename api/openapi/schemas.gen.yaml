@@ -167,7 +167,7 @@ components:
         backups: {"description":"That are restorable.","is":"number"}
         for: {"description":"The sites whose volumes use it.","items":{"is":"text"},"type":"array"}
         foreign: {"description":"Another deployment owns it, so imported backups cannot be deleted.","is":"boolean"}
-        location: {"description":"Its path or URL; empty before log format 5.","is":"text"}
+        location: {"description":"Its path or URL; empty until a member has reported it.","is":"text"}
         name: {"is":"text"}
         outages: {"items":{"is":"store_outage"},"type":"array"}
         owner: {"description":"The deployment in its marker; empty without a marker.","is":"text"}
@@ -356,7 +356,7 @@ components:
         late_replicas?: {"description":"The first 100; not in a `coverage`.","items":{"is":"late_replica"},"type":"array"}
         late_snapshots?: {"description":"Those of them that should have been compared by now.","is":"number"}
         pending: {"description":"Volumes that await their first pass, or all while the state is not on.","is":"number"}
-        state: {"description":"Unrecorded lasts until the upgrade is finalized.","enum":["on","off","unrecorded"],"type":"string"}
+        state: {"enum":["on","off"],"type":"string"}
         uncompared_snapshots?: {"description":"A forced failover would put these snapshots into error.","is":"number"}
     compute_host:
       description: "A compute host, as Nova shows it."
@@ -2132,7 +2132,7 @@ components:
         repaired_bytes: {"is":"number"}
         repairs: {"is":"number"}
         requested: {"description":"Volumes for which a request is open.","is":"number"}
-        state: {"description":"Unsupported is by the driver; unrecorded lasts until the upgrade is finalized.","enum":["on","off","unsupported","unrecorded"],"type":"string"}
+        state: {"description":"Unsupported is by the driver.","enum":["on","off","unsupported"],"type":"string"}
         too_large: {"description":"That time exceeds the period.","is":"boolean"}
         unverified: {"description":"Volumes without a verification, while the state is not on.","is":"number"}
         verified: {"description":"Volumes whose replicas were all equal within the period.","is":"number"}

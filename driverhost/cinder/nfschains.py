@@ -205,7 +205,7 @@ class Chains:
         """Refuse what Nova cannot help with, before anything changes."""
         attachments = snapshot.volume.volume_attachment
         if snapshot.id != self._assistable:
-            refuse(f"that works only for single snapshots, and after an upgrade is finalized: {DETACH}")
+            refuse(f"that works only for single snapshots: {DETACH}")
         if len(attachments) != 1:
             refuse(f"the volume has {len(attachments)} attachments: try again when it has one")
         if not cfg.CONF.nova.auth_type:

@@ -94,7 +94,7 @@ func (o *outcomeReporter) reportRefusal(ctx context.Context, a claimedAttempt, o
 
 	// Stage the volumes that could not be reopened, so that the refusal commits their errors with it.
 	var unopened []fsm.VolumeResult
-	if out.reopened && o.supports(fsm.FailoverRefused{Results: 1}) {
+	if out.reopened {
 		var err error
 		unopened, err = o.resultsOf(ctx, out.result, a.task.From)
 		if err != nil {
@@ -197,7 +197,6 @@ func (o *outcomeReporter) stageResults(ctx context.Context, a claimedAttempt, re
 func (o *outcomeReporter) resultsOf(
 	ctx context.Context, result driverhost.FailoverResult, site string,
 ) ([]fsm.VolumeResult, error) {
-	recordsPending := o.supports(fsm.StageResults{Results: []fsm.VolumeResult{{PendingAt: site}}})
 	indexByID := make(map[string]int, len(result.Volumes))
 	var results []fsm.VolumeResult
 	for _, r := range result.Volumes {
@@ -208,12 +207,12 @@ func (o *outcomeReporter) resultsOf(
 		if r.Error != "" && update.ReplicationExtendedStatus == "" {
 			update.ReplicationExtendedStatus = sanitizeText(r.Error)
 		}
-		if r.RolledBack { // the failover's record names only the first ones, and none before log format 5
+		if r.RolledBack { // the failover's record names only the first ones
 			o.logger.Warn("volume promoted with older data than its last recovery point", "volume", r.VolumeID)
 		}
 
 		next := storableResult(fsm.VolumeResult{VolumeID: r.VolumeID, Failed: r.Failed, VolumeUpdate: update})
-		if r.Failed && r.Pending && recordsPending {
+		if r.Failed && r.Pending {
 			next.PendingAt = site
 		}
 

@@ -29,9 +29,6 @@ func (o *outcomeReporter) commitProgress(claimed context.Context, a claimedAttem
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for receive(ctx, pending) && sleep.For(ctx, progressDelay) == nil {
-			if !o.supports(report) {
-				continue // until the upgrade is finalized, the timeout covers the whole attempt
-			}
 			if err := o.report(ctx, report); err != nil {
 				o.logger.Debug("promotion progress not committed", "failover", a.task.Failover, "error", err)
 				notify()

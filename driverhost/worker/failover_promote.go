@@ -30,7 +30,7 @@ type claimedAttempt struct {
 type promotionOutcome struct {
 	result    driverhost.FailoverResult
 	err       error
-	leaseLost bool             // the call failed when its lease ended, and the log format can say so
+	leaseLost bool             // the call failed when its lease ended
 	reopened  bool             // the driver promoted nothing, and reopened the demoted site under the same claim
 	oldSite   fsm.OldSiteState // state of the site that was left; empty if none was
 	points    pointOutcome
@@ -215,8 +215,7 @@ func (p *promoter) executeAttempt(ctx context.Context, driver driverhost.Driver,
 	}
 
 	// An expired lease says nothing about the storage, so it must not look like the driver's refusal.
-	leaseEndedCall := !out.reopened && lostOnlyLease(ctx, out.err)
-	out.leaseLost = leaseEndedCall && p.supports(fsm.AttemptEnded{LeaseLost: true}) //mutant:lapse-fails-the-attempt
+	out.leaseLost = !out.reopened && lostOnlyLease(ctx, out.err) //mutant:lapse-fails-the-attempt
 	claimErr := p.mayCall(ctx, a)
 	switch {
 	case out.leaseLost && isRefusal(out.err): // nothing is promoted, but the driver may agree under the next lease

@@ -66,8 +66,8 @@ func TestG9_DriverErrorDecidesTheReport(t *testing.T) {
 		n := member(t)
 		n.on("failover", func(context.Context) error { n.lease.lapse(); return driverhost.ErrNotBegun })
 		n.promote(fsm.Forced)
-		if f := n.failover("f"); !f.Unknown || len(f.NotBegun) != 0 {
-			t.Errorf("outcome unknown: %v, not begun by %q", f.Unknown, f.NotBegun)
+		if f := n.failover("f"); !f.LeaseLost || len(f.NotBegun) != 0 {
+			t.Errorf("lease lost: %v, not begun by %q", f.LeaseLost, f.NotBegun)
 		}
 	})
 }

@@ -8,21 +8,18 @@ import (
 )
 
 // recoveryOf tells how old the data are that an attempt has promoted. It returns nil if that adds
-// nothing to the failover's record, or if the log format cannot hold it.
+// nothing to the failover's record.
 func (o *outcomeReporter) recoveryOf(a claimedAttempt, out promotionOutcome) *fsm.FailoverRecovery {
-	if a.task.Mode != fsm.Forced || !o.supports(fsm.FailoverCompleted{Recovery: &fsm.FailoverRecovery{}}) {
+	if a.task.Mode != fsm.Forced {
 		return nil
 	}
 
 	s := o.cfg.State.Applied()
-	recovery := &fsm.FailoverRecovery{}
+	recovery := &fsm.FailoverRecovery{Points: out.points.FailoverPoints}
 	if !a.completes { // a completion only names its volumes, as exceptions
 		recovery.Unmeasured = a.contact == nil
 		recovery.InconsistentServers = out.points.inconsistentServers
 		recovery.InconsistentGroups = out.points.inconsistentGroups
-	}
-	if o.supports(fsm.BeginRollbacks{}) {
-		recovery.Points = out.points.FailoverPoints
 	}
 
 	// List late and faulty volumes as exceptions. The recovery point covers all other volumes.

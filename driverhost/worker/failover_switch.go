@@ -40,7 +40,7 @@ func (sw *switcher) switchTo(ctx context.Context, driver driverhost.Driver, task
 
 	// Tell the driver. A problem is the driver's own answer, and is reported to the operator.
 	s := sw.cfg.State.Applied()
-	report := sw.newSwitchReport(s, driver, task)
+	report := sw.newSwitchReport(driver, task)
 	problem, err := sw.tellSite(leased, driver, s, task, report)
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (sw *switcher) switchTo(ctx context.Context, driver driverhost.Driver, task
 }
 
 // newSwitchReport returns the report that this member uses the task's site, with what its driver supports.
-func (sw *switcher) newSwitchReport(s *fsm.State, driver driverhost.Driver, task fsm.Task) fsm.MemberSwitched {
+func (sw *switcher) newSwitchReport(driver driverhost.Driver, task fsm.Task) fsm.MemberSwitched {
 	has := driver.Capabilities()
 	about := driver.About()
 	return fsm.MemberSwitched{
@@ -80,8 +80,8 @@ func (sw *switcher) newSwitchReport(s *fsm.State, driver driverhost.Driver, task
 		Protocol:        sanitizeLabel(about.Protocol),
 		Connects:        has.Connect,
 		ForcedOnly:      !has.Demote,
-		WholeOnly:       !has.Groups && s.Format() >= 2, // older releases do not read it
-		KeepsGroups:     sw.tasks.reportsGroups(s),
+		WholeOnly:       !has.Groups,
+		KeepsGroups:     has.KeepsGroups,
 	}
 }
 

@@ -37,8 +37,12 @@ type world struct {
 	silent  bool // changes do not wake watchers
 }
 
+// newWorld returns a log in the format of the previous release.
 func newWorld(tb testing.TB) *world {
-	return &world{tb: tb, state: fsm.NewState(), changed: make(chan struct{})}
+	tb.Helper()
+	w := &world{tb: tb, state: fsm.NewState(), changed: make(chan struct{})}
+	w.must(fsm.FinalizeFormat{Format: fsm.PreviousFormat})
+	return w
 }
 
 func (w *world) View(fn func(*fsm.State)) <-chan struct{} {
@@ -83,9 +87,6 @@ func (w *world) Propose(ctx context.Context, request string, cmd fsm.Command) (u
 func (w *world) apply(request string, cmd fsm.Command) (uint64, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if err := w.state.Screen(cmd); err != nil {
-		return 0, err
-	}
 	w.index++
 	err := w.state.Apply(fsm.Meta{Index: w.index, Term: 1, Request: request, At: fsm.TimeOf(time.Now())}, cmd)
 	if w.silent {

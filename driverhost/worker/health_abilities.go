@@ -33,36 +33,31 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 		ManageSnapshots: can.ManageSnapshots,
 		GroupSnapshots:  can.GroupSnapshots,
 		Drill:           can.Drill,
+		Ancestry:        can.Ancestry,
+		Owners:          can.Owners,
+		ComputeHosts:    offersOf(pr.svc.ComputeHosts),
+		Pools:           settingsOf(pools),
+		Blocks:          can.Blocks,
+		Stores:          pr.offeredStores(),
+		NameID:          can.NameID,
+		ImageCache:      pr.imageCache(can),
+		Testify:         can.Testify || pr.svc.Probe != nil,
+		ReportsReplicas: can.ReportsReplicas,
+		Verify:          can.Verify,
+		Disks:           can.Disks,
+		Transfers:       can.Transfer,
+		AtRisk:          stats.AtRisk,
+		FirstCopyAtRisk: stats.FirstCopyAtRisk,
+		Points:          can.Points,
 	}
 	for _, site := range slices.Sorted(maps.Keys(pr.svc.Zones)) {
 		now.Zones = append(now.Zones, fsm.KeyValue{Key: site, Value: pr.svc.Zones[site]})
 	}
+	if can.Points {
+		now.NoPoints = sanitizeText(stats.NoPoints)
+	}
 
 	pr.state.View(func(s *fsm.State) {
-		// Report each ability only if the log format can hold it.
-		if s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Ancestry: true}}) == nil {
-			now.Ancestry = can.Ancestry
-			now.Owners = can.Owners
-			now.ComputeHosts = offersOf(pr.svc.ComputeHosts)
-			now.Pools = settingsOf(pools)
-			now.Blocks = can.Blocks
-			now.Stores = pr.offeredStores(s)
-			now.NameID = can.NameID
-			now.ImageCache = pr.imageCache(can)
-			now.Testify = can.Testify || pr.svc.Probe != nil
-		}
-
-		now.ReportsReplicas = can.ReportsReplicas && keepsReplicaAnswers(s)
-		now.Verify = can.Verify && s.Supports(fsm.ReportVerification{}) == nil
-		now.Disks = can.Disks && s.Supports(fsm.RecordDisks{}) == nil
-		now.Transfers = can.Transfer && s.Supports(fsm.TransferAtStorage{}) == nil
-		now.AtRisk = stats.AtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
-		now.FirstCopyAtRisk = stats.FirstCopyAtRisk && s.Supports(fsm.ReportComparedChanges{}) == nil
-		if can.Points && s.Supports(fsm.BeginPoints{}) == nil {
-			now.Points = true
-			now.NoPoints = sanitizeText(stats.NoPoints)
-		}
-
 		if svc, _ := s.Service(pr.svc.Host); problem != nil && svc.Abilities != nil {
 			now.NoPoints = svc.Abilities.NoPoints
 			now.Capabilities = svc.Abilities.Capabilities
@@ -73,23 +68,11 @@ func (pr *placementReporter) noteAbilities(driver driverhost.Driver, stats *driv
 	pr.status.update(func(c *condition) { c.abilities = now })
 }
 
-// offeredStores returns the backup stores, without the fields that the log format lacks.
-func (pr *placementReporter) offeredStores(s *fsm.State) []fsm.BackupStore {
+// offeredStores returns the backup stores, with locations that the log can hold.
+func (pr *placementReporter) offeredStores() []fsm.BackupStore {
 	stores := slices.Clone(pr.cfg.Backups.Offered)
 	for i := range stores {
 		stores[i].Location = sanitizeLabel(stores[i].Location)
-	}
-	isSupported := func() bool { return s.Supports(fsm.ReportAbilities{Abilities: fsm.Abilities{Stores: stores}}) == nil }
-	if !isSupported() {
-		for i := range stores {
-			stores[i].ServiceAccount = ""
-		}
-	}
-	if !isSupported() {
-		for i := range stores {
-			stores[i].Zone = ""
-			stores[i].Location = ""
-		}
 	}
 	return stores
 }
@@ -119,8 +102,8 @@ func offersOf(offers map[string][]string) (pairs []fsm.KeyValue) {
 }
 
 // owedAbilities returns a report if the state has other abilities of a service, or nil.
-func (c condition) owedAbilities(s *fsm.State, svc *fsm.Service) fsm.Command {
-	if c.abilities == nil || c.abilities.Equal(svc.Abilities) || s.Supports(fsm.ReportAbilities{}) != nil {
+func (c condition) owedAbilities(svc *fsm.Service) fsm.Command {
+	if c.abilities == nil || c.abilities.Equal(svc.Abilities) {
 		return nil
 	}
 	return fsm.ReportAbilities{Host: svc.Host, Abilities: *c.abilities}
@@ -134,6 +117,6 @@ func (cr *conditionReporter) awaitAbilities(ctx context.Context) {
 	cr.mu.Unlock()
 	cr.state.waitUntil(ctx, func(s *fsm.State) bool {
 		svc, _ := s.Service(cr.svc.Host)
-		return now.owedAbilities(s, &svc) == nil
+		return now.owedAbilities(&svc) == nil
 	})
 }

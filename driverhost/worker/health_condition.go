@@ -184,7 +184,7 @@ func (cr *conditionReporter) owedReport() (report fsm.Command, changed, noted <-
 		default:
 			report = now.nextLockCommand(s, &svc)
 			if report == nil {
-				report = now.owedAbilities(s, &svc)
+				report = now.owedAbilities(&svc)
 			}
 			if report == nil {
 				report = now.owedSpace(s, &svc)

@@ -64,11 +64,8 @@ func isReplicationBehind(stats *driverhost.Stats) bool {
 	})
 }
 
-// journalSpace returns the space that the journals of a cluster's active site take, if the log format has it.
+// journalSpace returns the space that the journals of a cluster's active site take.
 func journalSpace(s *fsm.State, cluster, pool string, stats *driverhost.Stats) fsm.Amount {
-	if s.Supports(fsm.ReportSpace{Pools: []fsm.PoolSpace{{Journals: 1}}}) != nil {
-		return 0
-	}
 	cl, _ := s.Cluster(cluster)
 	for _, j := range stats.Journals {
 		if j.BackendID == cl.ActiveBackendID {

@@ -27,27 +27,20 @@ const (
 )
 
 // poolsOf returns the pools of a measurement. It logs what placement will not honour, when that changes.
-func (pr *placementReporter) poolsOf(s *fsm.State, stats *driverhost.Stats) []driverhost.Pool {
+func (pr *placementReporter) poolsOf(stats *driverhost.Stats) []driverhost.Pool {
 	pools, omitted := configured(stats, pr.svc.Pools)
 	problem := ""
 	if omitted > 0 {
 		problem = fmt.Sprintf("%d pools get no volumes: they lack a name, or exceed %d pools or %d KiB of capabilities",
 			omitted, fsm.MaxPools, maxPoolBytes>>10)
-	} else if awaitsFinalize(s) && settingsOf(pools) != nil {
-		problem = "limits and functions wait until the upgrade is finalized"
 	}
 	pr.mu.Lock()
 	defer pr.mu.Unlock()
 	if problem != pr.poolProblem && problem != "" {
-		pr.logger.Warn("placement ignores pools or their settings", "reason", problem)
+		pr.logger.Warn("placement ignores pools", "reason", problem)
 	}
 	pr.poolProblem = problem
 	return pools
-}
-
-// awaitsFinalize reports whether the log's format has the abilities of a service, but not yet its pools.
-func awaitsFinalize(s *fsm.State) bool {
-	return s.Supports(fsm.ReportAbilities{}) == nil && s.Supports(fsm.ReportSpace{}) != nil
 }
 
 // configured returns the pools of a measurement under the configured settings, and how many the log
@@ -188,7 +181,7 @@ func (c condition) owedSpace(s *fsm.State, svc *fsm.Service) fsm.Command {
 	cl, _ := s.Cluster(svc.ClusterName())
 	f, unfinished := s.Unfinished(cl.Name)
 	beforeSwitch := unfinished && f.Phase != fsm.Switching
-	if beforeSwitch || c.space == nil || c.space.Epoch != cl.Epoch || s.Supports(fsm.ReportSpace{}) != nil {
+	if beforeSwitch || c.space == nil || c.space.Epoch != cl.Epoch {
 		return nil
 	}
 	var last fsm.Space

@@ -86,7 +86,7 @@ func (sm *storageMonitor) measureOnce(ctx context.Context, driver driverhost.Dri
 	}
 
 	// The abilities are reported even while the site is unusable. Its space is unknown then.
-	pools := sm.placement.poolsOf(before, &stats)
+	pools := sm.placement.poolsOf(&stats)
 	sm.placement.noteAbilities(driver, &stats, pools, err)
 	if err != nil {
 		return fmt.Errorf("the active site is unusable: %w", err)

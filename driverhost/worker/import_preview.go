@@ -30,7 +30,7 @@ func (h *Host) PreviewImport(ctx context.Context, cluster, after string) (fsm.Re
 	var flaws []driverhost.Flaw
 	err = errors.ErrUnsupported
 	if w.svc.Preview != nil {
-		shared := len(slices.Collect(d.Members(cluster))) > 1 && !w.allowsStandbys(d.State)
+		shared := len(slices.Collect(d.Members(cluster))) > 1 && !w.allowsStandbys()
 		flaws, err = w.svc.Preview(ctx, driverhost.PreviewRequest{
 			ActiveBackendID: batch.Site, Shared: shared, Volumes: records.Volumes, Snapshots: records.Snapshots,
 		})

@@ -134,8 +134,7 @@ func (j *job) changeVolume(ctx context.Context, method volumeMethod) error {
 		return err
 	}
 
-	cmd := fsm.KeepExport{Host: j.env.host, Epoch: j.token.Epoch, VolumeID: volume.ID, Update: update}
-	cmd.HasReplica = replicaAnswer(records.State, reported)
+	cmd := fsm.KeepExport{Host: j.env.host, Epoch: j.token.Epoch, VolumeID: volume.ID, Update: update, HasReplica: reported.HasReplica}
 	if err := j.env.member.report(ctx, cmd); err != nil {
 		return err
 	}

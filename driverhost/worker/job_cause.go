@@ -28,15 +28,6 @@ type causedError struct {
 // Unwrap returns the error without its cause.
 func (e *causedError) Unwrap() error { return e.error }
 
-// causeForLog is like causeIn, but returns "" for a cause that the log's format lacks.
-func (m *member) causeForLog(op *fsm.Operation, failure error) fsm.Reason {
-	cause := causeIn(op, failure)
-	if !m.supports(fsm.EndOperation{Cause: cause}) {
-		return ""
-	}
-	return cause
-}
-
 // causeIn is like causeOf, and also knows what an error means in an operation.
 func causeIn(op *fsm.Operation, failure error) fsm.Reason {
 	copying := []fsm.OperationKind{fsm.OpCreateVolume, fsm.OpCreateSnapshot, fsm.OpCreateGroupSnapshot, fsm.OpUploadVolume}

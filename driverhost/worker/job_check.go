@@ -140,16 +140,12 @@ func asBrokenBackup(ctx context.Context, err error) (*backupstore.BrokenBackupEr
 // record commits a fault, or a pass that the state needs. The caller says in cmd how thorough the check was.
 func (c *backupCheck) record(ctx context.Context, cmd fsm.ReportBackup, result error) {
 	state := c.env.state.Applied()
-	isSupported := state.Supports(cmd) == nil
 	broken, isBroken := asBrokenBackup(ctx, result)
 	switch {
 	case isBroken:
-		if !isSupported { // before log format 5, only a full check clears a finding
-			cmd = fsm.ReportBackup{}
-		}
 		cmd.ID = broken.ID
 		cmd.Error = sanitizeText(result.Error())
-	case result == nil && isSupported && state.NeedsPassedChecks(c.backup.ID):
+	case result == nil && state.NeedsPassedChecks(c.backup.ID):
 		cmd.ID = c.backup.ID
 	default:
 		return
@@ -175,10 +171,7 @@ func (j *job) checkBeforeBackup(ctx context.Context) (mustBeFull bool, _ error) 
 		return false, err
 	}
 	err = j.callWithRetry(ctx, parent.runAsParent)
-
-	// Before log format 5 this backup fails instead, and the recorded finding makes the next one full.
-	_, isBroken := asBrokenBackup(ctx, err)
-	if isBroken && j.env.state.Applied().Supports(fsm.ReportJob{Progress: fsm.JobProgress{Full: true}}) == nil {
+	if _, isBroken := asBrokenBackup(ctx, err); isBroken {
 		j.env.logger.Warn("backup chain is broken, making a full backup", "backup", own.backup.ID, "error", err)
 		return true, nil
 	}

@@ -101,7 +101,7 @@ func (j *job) copyUnlessFinished(ctx context.Context, copyData func(context.Cont
 func (j *job) commitFailure(ctx context.Context, failure error) error {
 	next := j.progress
 	next.Error = sanitizeText(failure.Error())
-	next.Cause = j.env.member.causeForLog(&j.op, failure)
+	next.Cause = causeIn(&j.op, failure)
 	if err := j.commitProgress(ctx, next); err != nil {
 		return err
 	}

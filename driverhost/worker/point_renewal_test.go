@@ -122,7 +122,6 @@ func TestPointsContinueWithoutRenewalsUntilTheUpgradeIsFinalized(t *testing.T) {
 		db := &database{node: &node{world: newWorld(t), stop: func() {}}, storage: newPointStorage()}
 		db.storage.findsIdle = true
 		db.restart()
-		db.must(fsm.FinalizeFormat{Format: 7})
 		db.attach("a")
 		db.attach("b")
 		if _, lag := db.lagRange(16 * time.Minute); db.snapshots() != 8 || lag > 6*time.Minute {

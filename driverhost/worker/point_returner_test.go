@@ -153,7 +153,10 @@ func runningFleet(t *testing.T, format uint8, count int, peers ...string) *fleet
 	for _, host := range peers {
 		f.peers[host] = f.startMember(f.world, host)
 	}
-	f.must(fsm.FinalizeFormat{Format: format}, fsm.SetClusterDisabled{Cluster: clusterName})
+	if format > fsm.PreviousFormat {
+		f.must(fsm.FinalizeFormat{Format: format})
+	}
+	f.must(fsm.SetClusterDisabled{Cluster: clusterName})
 
 	for i := range count {
 		instance := fmt.Sprintf("i%03d", i)

@@ -77,7 +77,7 @@ func (r *pointRunner) run(ctx context.Context, driver driverhost.Driver) {
 func (r *pointRunner) mayWork(s *fsm.State) bool {
 	cl, _ := s.Cluster(r.clusterName(s))
 	svc, _ := s.Service(r.svc.Host)
-	return s.MayHavePoints() && s.Moving() == nil && svc.CannotWork(&cl) == nil && s.Supports(fsm.BeginPoints{}) == nil
+	return s.MayHavePoints() && s.Moving() == nil && svc.CannotWork(&cl) == nil
 }
 
 // hasWork reports whether the cluster has had a point, or wants one.

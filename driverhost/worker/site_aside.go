@@ -8,9 +8,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// quarantinedAt returns the quarantined copies at a site, if the log format can hold them.
-func (sc *siteChecker) quarantinedAt(r driverhost.SiteReport) fsm.Aside {
-	if r.Aside.Copies == 0 || !sc.supports(fsm.DiscardAside{}) {
+// quarantinedAt returns the quarantined copies at a site.
+func quarantinedAt(r driverhost.SiteReport) fsm.Aside {
+	if r.Aside.Copies == 0 {
 		return fsm.Aside{}
 	}
 	return fsm.Aside{Copies: r.Aside.Copies, Mark: sanitizeLabel(r.Aside.Mark), Note: sanitizeText(r.Aside.Where)}

@@ -187,7 +187,7 @@ func (sv *surveyor) promoteAgain(ctx context.Context, driver driverhost.Driver, 
 // Errors are only logged, because they must not stop the switch.
 func (sv *surveyor) findSnapshots(ctx context.Context, driver driverhost.Driver, a claimedAttempt, result driverhost.FailoverResult) {
 	finder, ok := finderOf(driver)
-	if !ok || !sv.supports(fsm.ReportFound{}) {
+	if !ok {
 		return
 	}
 
@@ -229,11 +229,6 @@ func (a claimedAttempt) promotes(v *fsm.Volume) bool {
 	return v.Replicated && inScope
 }
 
-// supportsOwners reports whether the finalized log format can record the owners that a survey finds.
-func (sv *surveyor) supportsOwners() bool {
-	return sv.supports(fsm.ReportFound{Owners: []fsm.Owner{{}}})
-}
-
 // reportFound commits the findings that differ from the records.
 func (sv *surveyor) reportFound(
 	ctx context.Context, req driverhost.FindRequest, found driverhost.FindResult, report fsm.ReportFound,
@@ -255,7 +250,7 @@ func (sv *surveyor) reportFound(
 
 		owner := v.Owner
 		ownerKnown := owner.Since > 0
-		if ownerKnown && sv.supportsOwners() {
+		if ownerKnown {
 			all.Owners = append(all.Owners, fsm.Owner{
 				ID:        v.ID,
 				ProjectID: sanitizeLabel(owner.ProjectID),

@@ -75,7 +75,7 @@ func (sc *siteChecker) reportSites(
 		cmd.Sites = append(cmd.Sites, fsm.SiteReport{
 			BackendID: r.BackendID, Identity: r.Identity, Epoch: r.Token.Epoch, Claim: r.Token.Claim,
 			InUse: r.InUse, SinceEpoch: r.Since.Epoch, SinceClaim: r.Since.Claim,
-			Volumes: r.Volumes, Aside: sc.quarantinedAt(r),
+			Volumes: r.Volumes, Aside: quarantinedAt(r),
 		})
 	}
 	slices.SortFunc(cmd.Sites, func(a, b fsm.SiteReport) int { return strings.Compare(a.BackendID, b.BackendID) })

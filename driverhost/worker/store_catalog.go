@@ -71,10 +71,7 @@ func newCatalogEntry(s *fsm.State, b *fsm.VolumeBackup) fsm.CatalogEntry {
 		VolumeProject: cmp.Or(v.ProjectID, b.ProjectID),
 		VolumeUser:    cmp.Or(v.UserID, b.UserID),
 	}
-
-	if s.Supports(fsm.ImportVolumeBackup{Backup: fsm.VolumeBackup{Position: s.BackupPosition(b)}}) == nil {
-		entry.Backup.Position = s.BackupPosition(b) // records before log format 6 lack it
-	}
+	entry.Backup.Position = s.BackupPosition(b) // records before log format 6 lack it
 
 	// The present owner of a volume has no right to the data from before its transfer.
 	if !s.HoldsOwnersData(b, &v) {

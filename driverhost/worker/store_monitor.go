@@ -38,7 +38,7 @@ func (e *jobEnv) monitorOfBackup(id string) storeMonitor {
 // the store is Cinder's.
 func (m storeMonitor) isTracked(s *fsm.State) bool {
 	svc, _ := s.Service(m.env.host)
-	return m.catalog != nil && svc.HasStore(m.name) && s.Supports(fsm.ReportBackupStore{}) == nil && s.Moving() == nil
+	return m.catalog != nil && svc.HasStore(m.name) && s.Moving() == nil
 }
 
 func (m storeMonitor) isDown(s *fsm.State) bool {

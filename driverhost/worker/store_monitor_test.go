@@ -91,34 +91,61 @@ func (s *share) expectEntries(t *testing.T, want ...string) {
 
 const shareVolumes = 12
 
-// withShares starts a member with the volumes v0 to v11, and the backup "old" in the store "near", which it
-// returns. The store "far" takes the backups of site-b.
-func withShares(t *testing.T, format uint8) (*node, *share) {
-	t.Helper()
+// shares is a driver with two backup stores. The store "far" takes the backups of site-b.
+type shares struct {
+	driver    vault
+	near, far *share
+}
+
+func newShares() shares {
 	d := vault{driver: newDriver()}
 	d.can.Blocks = true
-	near := &share{vault: d, entries: map[string]fsm.CatalogEntry{}}
-	far := &share{driver: newDriver(), entries: map[string]fsm.CatalogEntry{}}
-	n := start(newWorld(t), d.driver, func(cfg *worker.Config, svc *worker.Service) {
-		svc.Open = opener(d.driver, d)
+	return shares{
+		driver: d,
+		near:   &share{vault: d, entries: map[string]fsm.CatalogEntry{}},
+		far:    &share{driver: newDriver(), entries: map[string]fsm.CatalogEntry{}},
+	}
+}
+
+// start starts a member. Without catalogs, it writes neither markers nor entries, like a release before 0.5.0.
+func (s shares) start(w *world, hasCatalogs bool) *node {
+	n := start(w, s.driver.driver, func(cfg *worker.Config, svc *worker.Service) {
+		svc.Open = opener(s.driver.driver, s.driver)
 		cfg.Backups = worker.Backups{
 			Offered: []fsm.BackupStore{
 				{Name: "near", For: []string{"default"}, Location: "/near"}, {Name: "far", For: []string{"site-b"}},
 			},
-			Stores:   map[string]backupstore.Store{"near": near, "far": far},
-			Catalogs: map[string]worker.StoreCatalog{"near": near, "far": far},
+			Stores: map[string]backupstore.Store{"near": s.near, "far": s.far},
+		}
+		if hasCatalogs {
+			cfg.Backups.Catalogs = map[string]worker.StoreCatalog{"near": s.near, "far": s.far}
 		}
 	})
-	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})
-	n.must(fsm.FinalizeFormat{Format: format})
 	n.lease.grant()
 	synctest.Wait()
+	return n
+}
+
+// fill starts a member with the volumes v0 to v11, and the backup "old" in the store "near".
+func (s shares) fill(t *testing.T, hasCatalogs bool) *node {
+	t.Helper()
+	w := newWorld(t)
+	w.must(fsm.FinalizeFormat{Format: fsm.Format})
+	n := s.start(w, hasCatalogs)
+	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})
 	for i := range shareVolumes {
 		n.must(fsm.CreateVolume{Volume: fsm.Volume{ID: fmt.Sprint("v", i), Size: 1, Host: hostName, Replicated: true}})
 	}
 	time.Sleep(time.Minute)
 	n.commitAndWait(backUp("old", "v0"))
-	return n, near
+	return n
+}
+
+// withShares returns a member as [shares.fill] does, and its store "near".
+func withShares(t *testing.T) (*node, *share) {
+	t.Helper()
+	s := newShares()
+	return s.fill(t, true), s.near
 }
 
 func (n *node) commitAndWait(cmd fsm.Command) {
@@ -145,7 +172,7 @@ func (n *node) queueForDeadStore() {
 func TestABareMountPointTakesNoBackup(t *testing.T) {
 	t.Parallel()
 	bubble(t, "in the middle of a backup", func(t *testing.T) {
-		n, near := withShares(t, fsm.Format)
+		n, near := withShares(t)
 		n.on("halfway", func(context.Context) error { near.unmount(); return nil })
 		n.commitAndWait(backUp("b", "v1"))
 		n.backupIs(fsm.StatusCreating, "")
@@ -155,7 +182,7 @@ func TestABareMountPointTakesNoBackup(t *testing.T) {
 		n.backupIs(fsm.StatusAvailable, "")
 	})
 	bubble(t, "nor a deletion", func(t *testing.T) {
-		n, near := withShares(t, fsm.Format)
+		n, near := withShares(t)
 		near.unmount()
 		n.works("detach track=false", func() { n.must(fsm.DeleteVolumeBackup{ID: "old"}) })
 		near.expectEntries(t, "old")
@@ -163,7 +190,7 @@ func TestABareMountPointTakesNoBackup(t *testing.T) {
 		near.expectEntries(t)
 	})
 	bubble(t, "until an operator resets the store", func(t *testing.T) {
-		n, near := withShares(t, fsm.Format)
+		n, near := withShares(t)
 		near.locked(func() { near.marker = fsm.StoreMarker{} })
 		n.commitAndWait(backUp("b", "v1"))
 		n.backupIs(fsm.StatusCreating, "")
@@ -175,7 +202,7 @@ func TestABareMountPointTakesNoBackup(t *testing.T) {
 func TestAMemberThatReportsNoStoresBlamesNoBackupForABareMountPoint(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n, near := withShares(t, fsm.Format)
+		n, near := withShares(t)
 		near.unmount()
 		synctest.Wait()
 		n.must(fsm.ReportAbilities{Host: hostName}) // like a standby
@@ -189,9 +216,15 @@ func TestAMemberThatReportsNoStoresBlamesNoBackupForABareMountPoint(t *testing.T
 func TestTheStoreOfAnEarlierReleaseGetsACatalog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n, near := withShares(t, 4)
+		s := newShares()
+		earlier := s.fill(t, false)
+		earlier.stop()
+
+		near := s.near
 		near.unmount()
-		n.commitAndWait(fsm.FinalizeFormat{Format: fsm.Format})
+		n := s.start(earlier.world, true)
+		time.Sleep(time.Minute)
+		synctest.Wait()
 		if status := n.Applied().StoreStatus("near"); !status.Marker.IsZero() || len(status.Outages) != 1 {
 			t.Errorf("a bare mount point has the status %+v", status)
 		}
@@ -208,14 +241,14 @@ func TestTheStoreOfAnEarlierReleaseGetsACatalog(t *testing.T) {
 func TestADeadStore(t *testing.T) {
 	t.Parallel()
 	bubble(t, "holds up no other store", func(t *testing.T) {
-		n, _ := withShares(t, fsm.Format)
+		n, _ := withShares(t)
 		n.queueForDeadStore()
 		time.Sleep(time.Minute)
 		n.commitAndWait(backUp("b", "v0"))
 		n.backupIs(fsm.StatusAvailable, "")
 	})
 	bubble(t, "locks no volume after a failover", func(t *testing.T) {
-		n, _ := withShares(t, fsm.Format)
+		n, _ := withShares(t)
 		n.holds("halfway", backUp("b", "v0"))
 		n.queueForDeadStore()
 		n.switchTo("f")
@@ -224,7 +257,7 @@ func TestADeadStore(t *testing.T) {
 		n.shows("v11", fsm.StatusAvailable)
 	})
 	bubble(t, "fails all queued backups together", func(t *testing.T) {
-		n, _ := withShares(t, fsm.Format)
+		n, _ := withShares(t)
 		n.queueForDeadStore()
 		time.Sleep(9 * time.Minute)
 		n.shows("v11", fsm.StatusBackingUp)
@@ -232,7 +265,7 @@ func TestADeadStore(t *testing.T) {
 		n.shows("v11", fsm.StatusAvailable)
 	})
 	bubble(t, "holds up no cancel behind its deletions", func(t *testing.T) {
-		n, _ := withShares(t, fsm.Format)
+		n, _ := withShares(t)
 		for i := range fsm.JobsAtOnce {
 			n.commitAndWait(backUp(fmt.Sprint("expired", i), "v0"))
 		}
@@ -250,7 +283,7 @@ func TestADeadStore(t *testing.T) {
 func TestABackupToAnAppendOnlyStoreRestartsAfterAFailover(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n, _ := withShares(t, fsm.Format)
+		n, _ := withShares(t)
 		n.on("erase", answers(fs.ErrPermission))
 		n.holds("halfway", backUp("b", "v1"))
 		n.switchTo("f")

@@ -115,7 +115,7 @@ func (v *replicaVerifier) isWanted(s *fsm.State) bool {
 	cl, _ := s.Cluster(v.cluster)
 	svc, _ := s.Service(v.svc.Host)
 	hasWork := s.VolumesIn(v.cluster) > 0 && !s.ClusterVerification(v.cluster).Policy.Off
-	return hasWork && s.Moving() == nil && svc.CannotWork(&cl) == nil && s.Supports(fsm.TakeLock{}) == nil
+	return hasWork && s.Moving() == nil && svc.CannotWork(&cl) == nil
 }
 
 func (v *replicaVerifier) holdsLock(s *fsm.State) bool {
@@ -188,7 +188,7 @@ func (v *replicaVerifier) beginCall(ctx context.Context) bool {
 	r := job.replica
 	call := verifyCall{scheduledCall: scheduled, id: r.id, epoch: v.epoch, request: driverhost.VerifyRequest{
 		Target: r.id.site, Offset: job.pass.Offset, MaxBytes: scheduled.maxBytes,
-		Full: job.kind == fullPass, Quick: job.kind == changesPass && v.schedule.quick,
+		Full: job.kind == fullPass, Quick: job.kind == changesPass,
 	}}
 	if call.request.Quick && r.verifiedAt == 0 {
 		call.request.SkipBefore = r.status.Since.Time()

@@ -19,7 +19,7 @@ func (n verifying) changesAge(id string) time.Duration {
 func TestChangesAreComparedBeforeTheFirstFullPassHasEnded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.answerWith(func(_ driverhost.VerifyRequest, r *driverhost.VerifyResult) { r.AtRisk = true })
 		n.add("v", 50)
 		calls, _ := n.comparer.during(10 * time.Minute)
@@ -42,7 +42,7 @@ func TestChangesAreComparedBeforeTheFirstFullPassHasEnded(t *testing.T) {
 func TestOnlyTheReplicaThatCannotBeComparedBecomesLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.answerWith(func(_ driverhost.VerifyRequest, r *driverhost.VerifyResult) { r.AtRisk = true })
 		n.add("sound", 1)
 		n.add("busy", 1)
@@ -69,7 +69,7 @@ func TestOnlyTheReplicaThatCannotBeComparedBecomesLate(t *testing.T) {
 func TestACallThatHangsDelaysNoOtherVolume(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		first := make(chan struct{}, 1)
 		first <- struct{}{}
 		n.on("verify", func(ctx context.Context) error {
@@ -92,7 +92,7 @@ func TestACallThatHangsDelaysNoOtherVolume(t *testing.T) {
 func TestG17_ASnapshotCountsOnlyOnceTheDriverHasComparedIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		uncompared := func() []string { return n.Applied().UncomparedSnapshots(new(n.volume("v")), "site-b") }
 		n.comparer.answerWith(func(req driverhost.VerifyRequest, r *driverhost.VerifyResult) {
 			r.AtRisk = true

@@ -11,7 +11,7 @@ import (
 type replicaID struct{ volume, site string }
 
 // trackedReplica is what the verifier knows about a replica. That is more than the log has: passes over
-// the changes are logged only in sum, and nothing is before log format 6.
+// the changes are logged only in sum.
 type trackedReplica struct {
 	id     replicaID
 	status fsm.VerificationStatus // from the last scan
@@ -35,7 +35,7 @@ type passKind int
 
 const (
 	fullPass     passKind = iota // every allocated byte
-	changesPass                  // the changes; it is quick from log format 7 on
+	changesPass                  // the changes, in a quick pass
 	snapshotPass                 // the changes, and the snapshots that have not been compared yet
 )
 

@@ -103,7 +103,7 @@ func (rs *verificationReports) addEqualSnapshots(job *verificationJob, inLastCal
 	}
 }
 
-// commitIfDue commits the pending reports, unless they are only recent progress. Before log format 6, it drops them.
+// commitIfDue commits the pending reports, unless they are only recent progress.
 func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 	if !rs.hasResult && time.Since(rs.committedAt) < progressInterval {
 		return rs.commitChangesIfDue(ctx)
@@ -127,9 +127,6 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 		delete(rs.equalSnapshots, site)
 	}
 
-	if !rs.supports(fsm.ReportVerification{}) {
-		clear(rs.pending)
-	}
 	for ids := range slices.Chunk(slices.Collect(maps.Keys(rs.pending)), fsm.MaxVerified) {
 		if err := rs.commit(ctx, ids); err != nil {
 			return err
@@ -146,7 +143,7 @@ func (rs *verificationReports) commitIfDue(ctx context.Context) error {
 // outage, the log's record ages by itself.
 func (rs *verificationReports) commitChangesIfDue(ctx context.Context) error {
 	isDue := time.Since(rs.changesReportedAt) >= min(progressInterval, rs.schedule.policy.Period/10)
-	if !rs.hasComparedChanges || !isDue || !rs.schedule.quick {
+	if !rs.hasComparedChanges || !isDue {
 		return nil
 	}
 	if err := rs.report(ctx, rs.comparedChanges()); err != nil {
@@ -194,10 +191,9 @@ func (rs *verificationReports) commit(ctx context.Context, ids []replicaID) erro
 	return nil
 }
 
-// reportChangedSnapshots commits what a driver has said about the replicas of snapshots at a site, if the
-// log format can hold that.
+// reportChangedSnapshots commits what a driver has said about the replicas of snapshots at a site.
 func reportChangedSnapshots(ctx context.Context, m *member, epoch uint64, site string, ids []string) error {
-	if len(ids) == 0 || !m.supports(fsm.ReportChangedSnapshots{}) {
+	if len(ids) == 0 {
 		return nil
 	}
 	s := m.cfg.State.Applied()

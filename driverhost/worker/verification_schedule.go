@@ -57,7 +57,6 @@ type verificationSchedule struct {
 	// These are from the last scan.
 	policy fsm.VerificationPolicy
 	load   fsm.VerificationLoad
-	quick  bool // passes over the changes are; the driver may then store what an earlier release would not remove
 
 	replicas map[replicaID]*trackedReplica
 	scans    uint64
@@ -98,7 +97,6 @@ func (sc *verificationSchedule) changeInterval(r *trackedReplica) time.Duration 
 func (sc *verificationSchedule) scan(s *fsm.State, cluster string) {
 	sc.measureLoad()
 	sc.policy = s.VerificationPolicyFor(cluster, sc.load)
-	sc.quick = s.Supports(fsm.ReportComparedChanges{}) == nil
 	sc.scans++
 
 	for v, statuses := range s.ClusterVerifications(cluster) {
@@ -171,8 +169,6 @@ func (r *trackedReplica) fullLane(v *fsm.Volume, interval time.Duration) passLan
 func (sc *verificationSchedule) changeLane(r *trackedReplica) passLane {
 	age := min(time.Since(r.changesAt), time.Since(r.changes.beganAt))
 	switch {
-	case !sc.quick && r.endedPass == 0:
-		return noLane // all data count as changed, and the first full pass compares them
 	case r.changes.inProgress():
 		return backlogLane
 	case age < sc.changeInterval(r)*9/10: // the rest is for the wait in the lane

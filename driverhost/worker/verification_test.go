@@ -92,11 +92,11 @@ func startVerifying(w *world) verifying {
 	return verifying{n, d}
 }
 
-// verifyingIn returns a member of a cluster with a log format, and without volumes.
-func verifyingIn(t *testing.T, format uint8) verifying {
+// verifyingMember returns a member of a cluster without volumes.
+func verifyingMember(t *testing.T) verifying {
 	t.Helper()
 	n := startVerifying(newWorld(t))
-	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b"}}, fsm.FinalizeFormat{Format: format})
+	n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b"}}, fsm.FinalizeFormat{Format: fsm.Format})
 	time.Sleep(2 * time.Minute)
 	return n
 }
@@ -114,7 +114,7 @@ func TestEveryReplicaIsVerifiedWithinEachPeriodAtTheRate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const period = 2 * time.Hour
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.must(fsm.SetVerification{Cluster: clusterName, Period: period})
 		n.add("huge", 60)
 		n.add("small", 1)
@@ -147,7 +147,7 @@ func TestEveryReplicaIsVerifiedWithinEachPeriodAtTheRate(t *testing.T) {
 func TestAFullPassContinuesAfterARestart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.add("v", 100)
 		before, _ := n.comparer.during(20 * time.Minute)
 		n.stop()
@@ -162,7 +162,7 @@ func TestAFullPassContinuesAfterARestart(t *testing.T) {
 func TestOnlyTheHolderOfTheLockVerifies(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.must(fsm.TakeLock{Host: otherHost, Name: "lockstep:verification", Ticket: 1})
 		n.add("v", 100)
 		if calls, _ := n.comparer.during(5 * time.Minute); len(calls) > 0 {
@@ -183,7 +183,7 @@ func TestOnlyTheHolderOfTheLockVerifies(t *testing.T) {
 func TestChangesAtRiskAreComparedOftenAndShareLogEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.answerWith(func(req driverhost.VerifyRequest, r *driverhost.VerifyResult) { r.AtRisk = req.Volume.ID == "risky" })
 		n.add("risky", 1)
 		n.add("safe", 1)
@@ -223,7 +223,7 @@ func TestChangesAtRiskAreComparedOftenAndShareLogEntries(t *testing.T) {
 func TestResultsOfManyVolumesShareLogEntries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.answerWith(func(_ driverhost.VerifyRequest, r *driverhost.VerifyResult) { *r = driverhost.VerifyResult{Done: true} })
 		for i := range 300 {
 			n.add(fmt.Sprint("v", i), 1)
@@ -243,7 +243,7 @@ func TestResultsOfManyVolumesShareLogEntries(t *testing.T) {
 func TestADifferenceIsAFindingUntilItIsRepaired(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.add("v", 1)
 		n.must(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s", VolumeID: "v"}})
 		n.comparer.answerWith(func(req driverhost.VerifyRequest, r *driverhost.VerifyResult) {
@@ -282,7 +282,7 @@ func TestAnErrorIsNeitherADifferenceNorAVerification(t *testing.T) {
 		},
 	} {
 		bubble(t, name, func(t *testing.T) {
-			n := verifyingIn(t, fsm.Format)
+			n := verifyingMember(t)
 			spoil(n)
 			n.add("v", 1)
 			n.must(fsm.RequestVerification{Cluster: clusterName})
@@ -302,7 +302,7 @@ func TestAFailoverOrARewriteCancelsAComparison(t *testing.T) {
 		"deletion": fsm.DeleteVolume{ID: "v"},
 	} {
 		bubble(t, name, func(t *testing.T) {
-			n := verifyingIn(t, fsm.Format)
+			n := verifyingMember(t)
 			cancelled := make(chan struct{}, 1)
 			n.on("delete", untilCancelled)
 			n.on("verify", func(ctx context.Context) error {
@@ -327,7 +327,7 @@ func TestAFailoverOrARewriteCancelsAComparison(t *testing.T) {
 func TestG17_AVolumeFromAFaultyReplicaRepairsNothing(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.answerWith(func(_ driverhost.VerifyRequest, r *driverhost.VerifyResult) { r.Problem = "differs" })
 		n.add("v", 1)
 		time.Sleep(5 * time.Minute)
@@ -343,25 +343,10 @@ func TestG17_AVolumeFromAFaultyReplicaRepairsNothing(t *testing.T) {
 	})
 }
 
-func TestReplicasAreRepairedBeforeTheLogFormatIsFinalized(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, 5)
-		n.add("v", 1)
-		calls, work := n.comparer.during(3 * time.Hour)
-		if slices.ContainsFunc(calls, func(req driverhost.VerifyRequest) bool { return req.Quick }) {
-			t.Error("a quick pass may leave something in the storage that the earlier release would not remove")
-		}
-		if work != gibibyte || !calls[0].Repair || n.proposed("ReportVerification") > 0 {
-			t.Errorf("compared %d bytes, with %d entries", work, n.proposed("ReportVerification"))
-		}
-	})
-}
-
 func TestAFailoverRecordsTheSnapshotsThatItsDriverFoundChanged(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.add("v", 1)
 		n.must(fsm.CreateSnapshot{Snapshot: fsm.Snapshot{ID: "s", VolumeID: "v"}})
 		synctest.Wait()
@@ -376,7 +361,7 @@ func TestAFailoverRecordsTheSnapshotsThatItsDriverFoundChanged(t *testing.T) {
 func TestTheLogLearnsWhichVolumesAreAtRisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.answerWith(func(req driverhost.VerifyRequest, r *driverhost.VerifyResult) { r.AtRisk = req.Volume.ID == "risky" })
 		n.add("risky", 1)
 		n.add("safe", 1)
@@ -391,7 +376,7 @@ func TestTheLogLearnsWhichVolumesAreAtRisk(t *testing.T) {
 func TestANewVolumeIsNotBlamedForItsMissingReplica(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		n := verifyingIn(t, fsm.Format)
+		n := verifyingMember(t)
 		n.comparer.on("verify", func(context.Context) error { return errors.New("image not found") })
 		n.add("v", 1)
 		n.must(fsm.RequestVerification{Cluster: clusterName})

@@ -18,8 +18,7 @@ func (d keeper) ChangeGroup(ctx context.Context, req driverhost.ChangeGroupReque
 	return driverhost.ChangedGroup{ProviderData: new("pool"), Replicating: true}, d.call(ctx, "group", fmt.Sprint(req.Change, " ", req.Group.Type.Name))
 }
 
-// The member has reported before the log's format could say that its driver keeps groups.
-func TestGroupsReachTheDriverOnceTheUpgradeIsFinalized(t *testing.T) {
+func TestGroupsReachADriverThatKeepsThem(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		d := keeper{&vendor{driver: newDriver()}}

@@ -140,7 +140,7 @@ func (c *imageCopy) streamer() (ImageStreamer, bool) {
 	if c.encrypted() {
 		return service, true // drivers get no keys
 	}
-	return service, service.Streams(c.image) && c.driver.Capabilities().Drafts && c.supports(fsm.ReportJob{})
+	return service, service.Streams(c.image) && c.driver.Capabilities().Drafts
 }
 
 func (c *imageCopy) encrypted() bool { return c.op.Formats || c.op.Image.Encrypted }

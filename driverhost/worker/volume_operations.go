@@ -139,10 +139,8 @@ func (r *operationRunner) endOperation(ctx context.Context, op fsm.Operation, di
 	end.Replicating = did.replicating
 	end.Restored = did.restored
 	if did.failure == nil && did.HasReplica != nil {
-		r.state.View(func(s *fsm.State) {
-			end.HasReplica = replicaAnswer(s, did.VolumeUpdate)
-			did.failure = checkCopyHasReplica(s, op.VolumeID, did.VolumeUpdate)
-		})
+		end.HasReplica = did.HasReplica
+		r.state.View(func(s *fsm.State) { did.failure = checkCopyHasReplica(s, op.VolumeID, did.VolumeUpdate) })
 	}
 	if len(did.snapshots) > 0 {
 		end.Snapshots = &did.snapshots
@@ -150,7 +148,7 @@ func (r *operationRunner) endOperation(ctx context.Context, op fsm.Operation, di
 
 	if did.failure != nil {
 		end.Error = sanitizeText(did.failure.Error())
-		end.Cause = r.causeForLog(&op, did.failure)
+		end.Cause = causeIn(&op, did.failure)
 		r.logger.Warn("volume operation failed",
 			"operation", op.ID, "volume", op.VolumeID, "group", op.GroupID, "error", did.failure)
 	}

@@ -27,8 +27,8 @@ type recordSaver struct {
 // save implements [driverhost.OpenRequest.Save]. It passes no gate: its call has, and the storage has the
 // change even if that call is cancelled.
 func (rs *recordSaver) save(ctx context.Context, change driverhost.Save) (driverhost.Saved, error) {
-	if rs.cfg.Sealer == nil || !rs.supports(fsm.SaveRecord{}) {
-		return driverhost.Saved{}, fmt.Errorf("the log's format cannot hold it: finalize the upgrade: %w", errors.ErrUnsupported)
+	if rs.cfg.Sealer == nil {
+		return driverhost.Saved{}, fmt.Errorf("this host has no keys for the secrets of drivers: %w", errors.ErrUnsupported)
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()

@@ -26,10 +26,8 @@ type recordConverter struct {
 	*member
 }
 
-// keepsSecrets reports whether this node can seal, and the log's format can hold the result.
-func (rc *recordConverter) keepsSecrets() bool {
-	return rc.cfg.Sealer != nil && rc.supports(fsm.KeepExport{})
-}
+// keepsSecrets reports whether this node can seal.
+func (rc *recordConverter) keepsSecrets() bool { return rc.cfg.Sealer != nil }
 
 // seal leaves an empty text empty, as does unseal. So a backend without secrets needs no key.
 func (rc *recordConverter) seal(ctx context.Context, secret string) (string, error) {
@@ -78,7 +76,7 @@ func (rc *recordConverter) updateOf(ctx context.Context, u driverhost.VolumeUpda
 	set(&out.ReplicationExtendedStatus, u.ReplicationExtendedStatus, fsm.FieldReplicationExtendedStatus)
 	set(&out.ReplicationDriverData, u.ReplicationDriverData, fsm.FieldReplicationDriverData)
 
-	// The remaining fields are stored only if this node can seal secrets and the log format can hold them.
+	// The remaining fields are stored only if this node can seal secrets.
 	if (u.ProviderAuth == nil && u.ProviderData == nil) || !rc.keepsSecrets() {
 		return out, nil
 	}
@@ -86,19 +84,6 @@ func (rc *recordConverter) updateOf(ctx context.Context, u driverhost.VolumeUpda
 	set(&out.ProviderAuth, u.ProviderAuth, fsm.FieldProviderAuth)
 	out.ProviderAuth, err = rc.seal(ctx, out.ProviderAuth) //mutant:credentials-in-the-log
 	return out, err
-}
-
-// keepsReplicaAnswers reports whether the log's format can hold [driverhost.VolumeUpdate].HasReplica.
-func keepsReplicaAnswers(s *fsm.State) bool {
-	return s.Supports(fsm.EndOperation{HasReplica: new(true)}) == nil
-}
-
-// replicaAnswer returns a driver's answer for the log. Until an upgrade is finalized, the volume type decides.
-func replicaAnswer(s *fsm.State, u driverhost.VolumeUpdate) *bool {
-	if !keepsReplicaAnswers(s) {
-		return nil
-	}
-	return u.HasReplica
 }
 
 // checkCopyHasReplica fails the destination of a migration if the driver has not given it the requested replica.

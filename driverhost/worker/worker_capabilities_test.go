@@ -94,7 +94,7 @@ func TestUndeclaredCallsAreNeverMade(t *testing.T) {
 			n := start(newWorld(t), d, func(_ *worker.Config, svc *worker.Service) {
 				svc.Targets = nil // a service with targets does not start without failover
 			})
-			n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}}, fsm.FinalizeFormat{Format: 2})
+			n.must(fsm.RegisterService{Host: otherHost, Node: "n2", Cluster: clusterName, Targets: []string{"site-b", "site-c"}})
 			n.lease.grant()
 			synctest.Wait()
 			n.create("v")

@@ -13,11 +13,7 @@ import (
 // [conditionReporter.run] commits the commands.
 func (cr *conditionReporter) acquireLock(ctx context.Context, name string) (unlock func(), err error) {
 	take := fsm.TakeLock{Host: cr.svc.Host, Name: name, Ticket: rand.Uint64()}
-	err = fsm.Check(fsm.Meta{}, take)
-	if err == nil {
-		cr.state.View(func(s *fsm.State) { err = s.Supports(take) })
-	}
-	if err != nil {
+	if err := fsm.Check(fsm.Meta{}, take); err != nil {
 		return nil, fmt.Errorf("lock %q: %w", name, err)
 	}
 

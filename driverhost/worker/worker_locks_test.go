@@ -66,10 +66,9 @@ func (l *locker) holds(want string) {
 
 func TestLocks(t *testing.T) {
 	t.Parallel()
-	format := fsm.FinalizeFormat{Format: 2}
 	ofOther := fsm.TakeLock{Host: otherHost, Name: "array", Ticket: 1}
 	bubble(t, "a call waits for another member", func(t *testing.T) {
-		l := startLocker(t, nil, format, ofOther)
+		l := startLocker(t, nil, ofOther)
 		granted := l.want(t.Context())
 		if len(granted) > 0 {
 			t.Error("two members hold the lock")
@@ -80,7 +79,7 @@ func TestLocks(t *testing.T) {
 		l.holds("")
 	})
 	bubble(t, "a call waits for another call of its member", func(t *testing.T) {
-		l := startLocker(t, nil, format)
+		l := startLocker(t, nil)
 		first, second := l.want(t.Context()), l.want(t.Context())
 		if len(second) > 0 {
 			t.Error("two calls hold the lock")
@@ -90,7 +89,7 @@ func TestLocks(t *testing.T) {
 		l.holds("")
 	})
 	bubble(t, "a lock that commits after its call has given up is released", func(t *testing.T) {
-		l := startLocker(t, nil, format)
+		l := startLocker(t, nil)
 		late := make(chan fsm.Command, 1)
 		l.loseCommands(func(cmd fsm.Command) error {
 			if _, takes := cmd.(fsm.TakeLock); takes && len(late) == 0 {
@@ -108,17 +107,13 @@ func TestLocks(t *testing.T) {
 	})
 	bubble(t, "the locks of an earlier agent stay while its driver may run", func(t *testing.T) {
 		open := make(chan struct{})
-		l := startLocker(t, open, format, fsm.TakeLock{Host: hostName, Name: "array", Ticket: 1})
+		l := startLocker(t, open, fsm.TakeLock{Host: hostName, Name: "array", Ticket: 1})
 		l.holds(hostName)
 		close(open)
 		l.holds("")
 	})
 	bubble(t, "a lock that the log cannot hold is refused", func(t *testing.T) {
 		l := startLocker(t, nil)
-		if _, err := l.lock(t.Context(), "array"); !errors.Is(err, fsm.ErrNotFinalized) {
-			t.Errorf("before the upgrade is finalized: %v", err)
-		}
-		l.must(format)
 		if _, err := l.lock(t.Context(), strings.Repeat("x", 256)); !errors.Is(err, fsm.ErrInvalid) {
 			t.Errorf("a long name: %v", err)
 		}

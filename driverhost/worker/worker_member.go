@@ -59,8 +59,8 @@ func (m *member) role() (role fsm.Role) {
 
 // allowsStandbys reports whether an exclusive driver may move between the members. A backend
 // without replication targets may keep its volumes on the node itself, as LVM does.
-func (m *member) allowsStandbys(s *fsm.State) bool {
-	return m.svc.Cluster != "" && len(m.svc.Targets) > 0 && s.Supports(fsm.ReportDriverMode{}) == nil
+func (m *member) allowsStandbys() bool {
+	return m.svc.Cluster != "" && len(m.svc.Targets) > 0
 }
 
 // sharedCluster returns the cluster as the driver must see it, which is empty if no other member opens

@@ -80,7 +80,7 @@ func (w *worker) waitAsStandby(ctx context.Context) {
 // refusesCluster reports whether a driver has failed to open because it is exclusive.
 func (w *worker) refusesCluster(req driverhost.OpenRequest, err error) bool {
 	refused := req.Cluster != "" && errors.Is(err, errors.ErrUnsupported)
-	return refused && errors.Is(err, driverhost.ErrNothingLeft) && w.allowsStandbys(w.cfg.State.Applied())
+	return refused && errors.Is(err, driverhost.ErrNothingLeft) && w.allowsStandbys()
 }
 
 // needsOtherRole reports whether the capabilities of an open driver contradict the member's role.
@@ -89,7 +89,7 @@ func (w *worker) needsOtherRole(role fsm.Role, has driverhost.Capabilities) bool
 		return has.ActiveActive
 	}
 	s := w.cfg.State.Applied()
-	return has.Failover && !has.ActiveActive && w.sharedCluster(s) != "" && w.allowsStandbys(s)
+	return has.Failover && !has.ActiveActive && w.sharedCluster(s) != "" && w.allowsStandbys()
 }
 
 // leaveRole reports that the driver does not fit a role, and returns [errRoleChanged] on success.

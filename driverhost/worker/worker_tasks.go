@@ -102,8 +102,7 @@ func (tr *taskRunner) freezeOrThaw(ctx context.Context, driver driverhost.Driver
 	return tr.report(ctx, fsm.FreezeReported{Cluster: task.Cluster, Host: tr.svc.Host, Frozen: frozen})
 }
 
-// taskWatcher tells which task is due. That depends on the state, on the epoch that the driver was told, and
-// on the driver's capabilities.
+// taskWatcher tells which task is due. That depends on the state, and on the epoch that the driver was told.
 type taskWatcher struct {
 	*member
 
@@ -113,12 +112,7 @@ type taskWatcher struct {
 // nextTask returns the task that is due now.
 func (tw *taskWatcher) nextTask() (task fsm.Task, due bool, changed <-chan struct{}) {
 	told := tw.gate.lastTold()
-	changed = tw.state.View(func(s *fsm.State) {
-		if svc, _ := s.Service(tw.svc.Host); !svc.Reported.KeepsGroups && tw.reportsGroups(s) {
-			told = 0 // it has reported before the upgrade was finalized
-		}
-		task, due = s.Todo(tw.svc.Host, told)
-	})
+	changed = tw.state.View(func(s *fsm.State) { task, due = s.Todo(tw.svc.Host, told) })
 	return task, due, changed
 }
 
@@ -151,11 +145,6 @@ func (tw *taskWatcher) lastCapabilities() driverhost.Capabilities {
 		return *has
 	}
 	return driverhost.Capabilities{}
-}
-
-// reportsGroups reports whether the driver keeps groups, and the log's format can say so.
-func (tw *taskWatcher) reportsGroups(s *fsm.State) bool {
-	return tw.lastCapabilities().KeepsGroups && s.Supports(fsm.MemberSwitched{KeepsGroups: true}) == nil
 }
 
 // setCapabilities records the capabilities of a driver that has just been opened.

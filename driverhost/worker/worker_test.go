@@ -78,10 +78,9 @@ func TestServiceThatCannotFollowAFailoverIsRefused(t *testing.T) {
 			cluster: clusterName, targets: []string{"site-b"},
 			want: []string{clusterName, `"site-b"`, "failover and failover_completed", "remove the targets", "out of the cluster"},
 		},
-		"in a cluster, with failover only": {
+		"in a cluster, with failover only, as an exclusive driver": {
 			has:     driverhost.Capabilities{Failover: true},
 			cluster: clusterName, targets: []string{"site-b"},
-			want: []string{"failover and failover_completed"},
 		},
 		"outside clusters, without failover": {
 			targets: []string{"site-b"},

@@ -98,9 +98,8 @@ func ReplicatesTo(state *fsm.State, cluster, site string) bool {
 
 // Drillable reports whether the state would admit a drill of a site, and has a volume for it.
 func Drillable(state *fsm.State, cluster, site string) bool {
-	request := fsm.RequestDrill{ID: "any", Cluster: cluster, Target: site}
-	_, err := state.AdmitDrill(request)
-	return err == nil && state.Supports(request) == nil && ReplicatesTo(state, cluster, site)
+	_, err := state.AdmitDrill(fsm.RequestDrill{ID: "any", Cluster: cluster, Target: site})
+	return err == nil && ReplicatesTo(state, cluster, site)
 }
 
 // TracksCompliance reports whether a cluster has an RPO target, a drill schedule or a drill.

@@ -35,7 +35,7 @@ func (s subject) checkConsistency() Finding {
 		return nil
 	}
 
-	found.Tears = s.Mode == fsm.Forced && HasPoints(s.state) && slices.ContainsFunc(s.state.PointSets(s.Cluster), s.lacksPoint)
+	found.Tears = s.Mode == fsm.Forced && slices.ContainsFunc(s.state.PointSets(s.Cluster), s.lacksPoint)
 
 	// A disk that its instance's point lacks stays as new as it is.
 	if points := s.forecastPoints(); points.Partial > 0 {

@@ -95,6 +95,8 @@ func TestARetypedVolumeIsProtectedOnlyAfterASync(t *testing.T) {
 	s.do(fsm.EndOperation{Operation: s.state.Owed(hosts[0], 1)[0].ID, Host: hosts[0], Epoch: 1})
 	s.wantCover("v", "(unsynced)")
 	s.aMinuteLater()
+	s.wantCover("v", "(unsynced)")
+	s.do(fsm.ConfirmReplicas{Host: hosts[0], Epoch: 1, Site: "site-b", BeganIn: s.state.Index(), Volumes: []string{"v"}})
 	s.wantCover("v", "() site-b")
 }
 

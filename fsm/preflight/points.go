@@ -24,10 +24,6 @@ func PointGaps() []fsm.PointGap {
 	return []fsm.PointGap{fsm.GapDriver, fsm.GapSplit, fsm.GapTooMany, fsm.GapNoPoint, fsm.GapPartial, GapOverdue}
 }
 
-// HasPoints reports whether the log format has recovery points. Before that, an operator could neither close
-// a gap nor accept it, so none is shown.
-func HasPoints(state *fsm.State) bool { return state.Supports(fsm.BeginPoints{}) == nil }
-
 // OverduePointAge returns the age from which a usable point shows that points have stopped. A healthy one is
 // up to an interval old when the next is taken, and that one then has to replicate.
 func OverduePointAge(state *fsm.State, cluster string) time.Duration {

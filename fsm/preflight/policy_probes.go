@@ -26,8 +26,7 @@ const (
 // durations end at the member's last probe and use its own clock, so clocks need not agree. Nodes of
 // different releases exchange the JSON, so its keys never change.
 //
-// A node report has only Node and Age, and says when that node last responded to a voter. Release 0.4.0
-// ignores it, because it names no member.
+// A node report has only Node and Age, and says when that node last responded to a voter.
 type ProbeReport struct {
 	Node      string        `json:"node,omitempty"`
 	Host      string        `json:"host"`

@@ -87,7 +87,7 @@ func (c *policyCluster) checkNoOpposingFence() CheckResult {
 // checkFenceScope passes if an operator has accepted what the fence stops. If the whole site is
 // unreachable, it passes too: a cluster that was added later must not prevent the recovery of the others.
 func (c *policyCluster) checkFenceScope() CheckResult {
-	if c.policy.Terms.Mode != fsm.AutoOn || len(c.respondingNodes()) == 0 || !StoresFenceScope(c.state) {
+	if c.policy.Terms.Mode != fsm.AutoOn || len(c.respondingNodes()) == 0 {
 		return CheckResult{}
 	}
 	for other := range c.state.AutoPolicies() {
@@ -99,11 +99,6 @@ func (c *policyCluster) checkFenceScope() CheckResult {
 		return CheckResult{Fault: StopsOtherClusters, Who: strings.Join(unaccepted, ", ")}
 	}
 	return CheckResult{}
-}
-
-// StoresFenceScope reports whether the log format holds a policy's site, consent and tolerance.
-func StoresFenceScope(state *fsm.State) bool {
-	return state.Supports(fsm.SetAuto{Terms: fsm.AutoTerms{Site: "any"}}) == nil
 }
 
 // StoppedClusters returns the clusters outside a policy whose instances its fence may stop, by name.

@@ -30,11 +30,8 @@ func Try(private *fsm.State, cmd fsm.RequestFailover) Request {
 	_, repeated := private.Failover(cmd.ID)
 	_, opened := private.Run(cmd.ID)
 
-	after := private.Clone() //nolint:forbidigo // the state is not shared
-	r.Refused = after.Screen(cmd)
-	if r.Refused == nil {
-		r.Refused = after.Apply(fsm.Meta{Index: after.Index() + 1}, cmd) //nolint:forbidigo // nor is its copy
-	}
+	after := private.Clone()                                         //nolint:forbidigo // the state is not shared
+	r.Refused = after.Apply(fsm.Meta{Index: after.Index() + 1}, cmd) //nolint:forbidigo // nor is its copy
 
 	// Read the outcome from the records that the command has made.
 	f, _ := after.Failover(cmd.ID)
@@ -70,13 +67,12 @@ func (r Request) NeedsAnswers() bool {
 	return r.Mode == fsm.Planned //mutant:planned-without-preflight
 }
 
-// Command returns the command to propose. It records the last contact with the active site,
-// unless the log's format cannot hold that. Members do not measure a group's site.
-func (r Request) Command(state *fsm.State, e Evidence) fsm.RequestFailover {
+// Command returns the command to propose. It records the last contact with the active site.
+// Members do not measure a group's site.
+func (r Request) Command(e Evidence) fsm.RequestFailover {
 	cmd := r.RequestFailover
-	cmd.Contact = r.relevant(e).contact(r.To)
-	if !r.Starts() || r.Group != "" || state.Supports(cmd) != nil {
-		return r.RequestFailover
+	if r.Starts() && r.Group == "" {
+		cmd.Contact = r.relevant(e).contact(r.To)
 	}
 	return cmd
 }

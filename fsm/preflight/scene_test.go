@@ -30,6 +30,7 @@ func newScene(t *testing.T) *scene {
 		s.report(host, "")
 		s.Live[host] = true
 	}
+	s.do(fsm.FinalizeFormat{Format: fsm.PreviousFormat})
 	for _, site := range []string{"default", "site-b", "site-c"} {
 		s.Nodes = append(s.Nodes, preflight.Node{ID: site, Site: site, Voter: true, Alive: true, LastIndex: 9})
 	}

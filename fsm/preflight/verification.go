@@ -15,7 +15,6 @@ const (
 	VerificationOn          VerificationState = "on"
 	VerificationOff         VerificationState = "off"
 	VerificationUnsupported VerificationState = "unsupported" // by the driver
-	VerificationUnrecorded  VerificationState = "unrecorded"  // the log format cannot hold results yet
 )
 
 // VerificationResult is what the background verification says about a replica. The API shows these values.
@@ -52,8 +51,6 @@ func NewVerification(state *fsm.State, cluster string, now time.Time) *Verificat
 	v := &Verification{ClusterVerification: state.ClusterVerification(cluster), state: state, now: fsm.TimeOf(now)}
 	can, _ := state.Abilities(cluster)
 	switch {
-	case state.Supports(fsm.ReportVerification{}) != nil:
-		v.State = VerificationUnrecorded
 	case !can.Verify:
 		v.State = VerificationUnsupported
 	case v.Policy.Off:

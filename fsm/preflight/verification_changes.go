@@ -44,14 +44,6 @@ func (v *Verification) Load() (load fsm.VerificationLoad) {
 	return load
 }
 
-// ChangesState is State, but unrecorded while the log format cannot hold the passes over the changes.
-func (v *Verification) ChangesState() VerificationState {
-	if v.State == VerificationOn && v.state.Supports(fsm.ReportComparedChanges{}) != nil {
-		return VerificationUnrecorded
-	}
-	return v.State
-}
-
 // lateAfter leaves room for two passes that fail, and for a change of the member that verifies.
 func (v *Verification) lateAfter(interval time.Duration) time.Duration {
 	return max(3*interval, min(10*time.Minute, v.Policy.Period))
@@ -63,7 +55,7 @@ func (v *Verification) isLate(comparedAt, since fsm.Time, interval time.Duration
 	if comparedAt == 0 {
 		limit = max(limit, min(3*time.Hour, v.Policy.Period))
 	}
-	return v.ChangesState() == VerificationOn && v.now.Sub(max(comparedAt, since)) > limit
+	return v.State == VerificationOn && v.now.Sub(max(comparedAt, since)) > limit
 }
 
 // Changes looks at every replicated volume of the cluster, and counts the users' volumes that it should include.
@@ -88,7 +80,7 @@ func (v *Verification) Changes(load fsm.VerificationLoad, include func(*fsm.Volu
 			if len(sum.LateReplicas) < maxVerificationProblems {
 				sum.LateReplicas = append(sum.LateReplicas, LateReplica{VolumeID: volume.ID, Site: oldest.Site, ComparedAt: comparedAt})
 			}
-		case comparedAt == 0 || v.ChangesState() != VerificationOn:
+		case comparedAt == 0 || v.State != VerificationOn:
 			sum.Pending++
 		default:
 			sum.Compared++

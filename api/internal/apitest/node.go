@@ -43,7 +43,7 @@ type Node struct {
 }
 
 // NewNode returns a node whose deployment has three services in one cluster, and
-// one outside clusters.
+// one outside clusters. It has been upgraded to the log format of the previous release.
 func NewNode(t testing.TB) *Node {
 	t.Helper()
 	n := &Node{State: fsm.NewState(), Changed: make(chan struct{}), Up: map[string]api.Presence{}}
@@ -52,6 +52,7 @@ func NewNode(t testing.TB) *Node {
 		n.Do(t, fsm.RegisterService{Host: host, Node: host[:4], Cluster: ClusterAA, Targets: []string{"site-b", "site-c"}})
 	}
 	n.Do(t, fsm.RegisterService{Host: "solo@bb", Node: "solo", Targets: []string{"site-b"}})
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.PreviousFormat})
 	return n
 }
 
@@ -181,9 +182,6 @@ func (n *Node) Propose(ctx context.Context, request string, cmd fsm.Command) (ui
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if err := n.State.Screen(cmd); err != nil {
-		return 0, err
-	}
 	n.Index++
 	n.proposed++
 	n.shared = nil
@@ -290,9 +288,12 @@ func (n *Node) ConfiguredAutopilot(ctx context.Context) (string, fsm.Autopilot, 
 func (n *Node) Upgrade(context.Context) (api.Upgrade, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	u := api.Upgrade{Finalized: n.State.Format(), Next: 2, Nodes: []api.NodeFormat{{ID: "vol1", Version: "v2", Format: 2, Alive: true}, {ID: "vol2", Version: "v2", Format: 2, Alive: true}}}
+	u := api.Upgrade{Finalized: n.State.Format(), Next: fsm.Format, Nodes: []api.NodeFormat{
+		{ID: "vol1", Version: "v2", Format: fsm.Format, Alive: true},
+		{ID: "vol2", Version: "v2", Format: fsm.Format, Alive: true},
+	}}
 	if n.Previous {
-		u.Nodes[1] = api.NodeFormat{ID: "vol2", Version: "v1", Format: 1, Alive: true, Problem: "install the new release"}
+		u.Nodes[1] = api.NodeFormat{ID: "vol2", Version: "v1", Format: fsm.PreviousFormat, Alive: true, Problem: "install the new release"}
 	} else if u.Finalized < u.Next {
 		u.Due = time.Hour
 	}

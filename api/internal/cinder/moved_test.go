@@ -36,7 +36,7 @@ func importing(t *testing.T) (*apitest.Node, *apitest.Client, []fsm.Record) {
 	}
 	fsm.Arrange(records)
 	n := &apitest.Node{State: fsm.NewState(), Changed: make(chan struct{}), Up: map[string]api.Presence{}}
-	n.Do(t, fsm.FinalizeFormat{Format: 3},
+	n.Do(t, fsm.FinalizeFormat{Format: fsm.PreviousFormat},
 		fsm.RegisterService{Host: movedHost, Node: "vol1", Cluster: apitest.ClusterAA, AwaitImport: true},
 		fsm.ImportRecords{Put: records, Source: fsm.ImportSource{Cloud: movedID, At: 1}})
 	return n, apitest.NewClient(t, apitest.NewServer(t, n)).With("OpenStack-API-Version", "volume 3.70"), records

@@ -92,10 +92,7 @@ func addPace(status *client.PointStatus, state *fsm.State, cl *fsm.Cluster, sets
 
 func whyNoPoints(state *fsm.State, cluster string) string {
 	can, _ := state.Abilities(cluster)
-	switch {
-	case !preflight.HasPoints(state):
-		return "the upgrade is not finalized; type: lockstep upgrade status"
-	case !state.TakesPoints(cluster):
+	if !state.TakesPoints(cluster) {
 		return cmp.Or(can.NoPoints, "its driver has no recovery points")
 	}
 	return ""
@@ -184,7 +181,7 @@ func (c *Census) setsOf(cluster string) *clusterSets {
 
 	found := &clusterSets{byInstance: map[string]*fsm.PointSet{}}
 	switch {
-	case c.WithoutDrivers || !preflight.HasPoints(c.State):
+	case c.WithoutDrivers:
 	case c.around != nil:
 		found.all = c.State.PointSetsAround(cluster, c.around)
 	default:

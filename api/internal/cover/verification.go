@@ -90,7 +90,7 @@ func comparedChanges(state *fsm.State, v *preflight.Verification, load fsm.Verif
 	}
 
 	view := &client.ComparedChanges{
-		State: string(v.ChangesState()), Compared: sum.Compared, Pending: sum.Pending, Late: sum.Late,
+		State: string(v.State), Compared: sum.Compared, Pending: sum.Pending, Late: sum.Late,
 		ComparedAt: sum.OldestAt.Time(), Age: ageOf(sum.OldestAt), Interval: v.Policy.ChangeInterval(load).String(),
 		AtRisk: sum.AtRisk, AtRiskAge: ageOf(sum.OldestAtRiskAt),
 		UncomparedSnapshots: sum.UncomparedSnapshots, LateSnapshots: sum.LateSnapshots,

@@ -155,7 +155,7 @@ func proposeCompletion(ctx context.Context, c *client.Client, t advice.Task) (pr
 		asked.Reason = s.Text("reason")
 		asked.Situation = plan.Situation
 		f, err := s.api.RequestRun(ctx, asked, s.Key)
-		s.mayHaveBegun(s.x)
+		s.mayHaveBegun()
 		s.Back = root + "/failovers/" + url.PathEscape(f.ID)
 		if f.Run != "" {
 			s.Back = root + "/runs/" + url.PathEscape(f.Run)

@@ -35,7 +35,9 @@ func TestAnEmptiedNodeHasNoVote(t *testing.T) {
 	b := newBrowser(t, apitest.NewServer(t, n).Handler())
 	for _, path := range []string{"/ui", "/ui/nodes", "/ui/clusters/" + apitest.ClusterAA} {
 		page := b.open(path, nil)
-		wantFacts(t, page, map[string]string{"quorum": "1 of 3 voters can vote", "command": "lockstep state recover CONFIG"})
+		wantFacts(t, page, map[string]string{
+			"quorum": "1 of 3 voters can vote", "command": "lockstep state recover CONFIG | lockstep volume type default --replicated",
+		})
 		wantText(t, page, "There is no leader:", "its data directory was emptied", "Start the agent of vol3")
 	}
 	wantFacts(t, b.open("/ui/nodes", nil), map[string]string{"node vol2": "lost its data", "without vol3": "no leader: 1 of 3 voters left, 2 needed"})

@@ -218,7 +218,7 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 	case err == nil:
 		return redirect(x, root+"/failovers/"+url.PathEscape(f.ID))
 	}
-	r.mayHaveBegun(x)
+	r.mayHaveBegun()
 	return r.reopen(x, err, func(status int) error { return h.askRequest(x, r, status) })
 }
 

@@ -79,10 +79,8 @@ func outdatedObjection(format string, args ...any) error {
 }
 
 // mayHaveBegun notes that the request which has just ended can begin a failover or a run (G20).
-func (s *sending) mayHaveBegun(x *web.Exchange) {
-	if left, expires := x.Expiry(); expires {
-		s.expires = time.Now().Add(left)
-	}
+func (s *sending) mayHaveBegun() {
+	s.expires = time.Now().Add(web.RequestExpiry)
 }
 
 // reopen answers a request that has failed with its form, which ask shows. Without a leader the request

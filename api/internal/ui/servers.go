@@ -161,6 +161,6 @@ func (h *Handlers) sendFollow(x *web.Exchange, form url.Values) error {
 	if err == nil {
 		return redirect(x, root+"/runs/"+url.PathEscape(r.ID))
 	}
-	f.mayHaveBegun(x)
+	f.mayHaveBegun()
 	return f.reopen(x, err, func(status int) error { return h.askFollow(x, f, status) })
 }

@@ -163,7 +163,7 @@ func (h *Handlers) setAuto(x *web.Exchange) error {
 	}
 
 	cmd := fsm.SetAuto{Name: x.Param("name"), By: x.User, Terms: terms}
-	if err := cmp.Or(x.State.Supports(cmd), x.State.CheckAuto(cmd)); err != nil {
+	if err := x.State.CheckAuto(cmd); err != nil {
 		return err
 	}
 	p := &fsm.AutoPolicy{Name: cmd.Name, Terms: terms}
@@ -178,7 +178,7 @@ func (h *Handlers) scopeFailures(x *web.Exchange, p *fsm.AutoPolicy, asked *clie
 		return nil
 	}
 	var causes []string
-	if x.State.SiteToFence(&p.Terms) == "" && preflight.StoresFenceScope(x.State) {
+	if x.State.SiteToFence(&p.Terms) == "" {
 		ambiguous := preflight.CheckResult{Fault: preflight.SiteAmbiguous, Cluster: first.Name}
 		causes = append(causes, explain.PolicyCheck(p, ambiguous, web.NamingOf(x.State, first.Name)))
 	}

@@ -50,9 +50,6 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 
 	t.UndrilledClusters = undrilledClusters(state, &old.Terms, asked)
 
-	// Until an upgrade is finalized, the log format may be too old to hold a site, a consent or a tolerance.
-	formatHoldsScope := preflight.StoresFenceScope(state)
-
 	// Store a site that differs from the inferred one. Store an inferred site too, because its nodes
 	// may be removed during an outage, unless the first cluster is already active at the target.
 	firstCluster, _ := state.Cluster(t.Clusters[0])
@@ -60,19 +57,19 @@ func autoTerms(state *fsm.State, name string, asked *client.AutoTerms) (fsm.Auto
 	site := cmp.Or(asked.Site, inferredSite)
 	overridesSite := site != inferredSite
 	activeAtTarget := firstCluster.ActiveBackendID == t.Target
-	pinsSite := formatHoldsScope && site != "" && !activeAtTarget
+	pinsSite := site != "" && !activeAtTarget
 	if overridesSite || pinsSite {
 		t.Site = site
 		t.SiteBackendID = firstCluster.ActiveBackendID
 	}
 
 	// The consent covers the clusters outside the policy that its fence may stop, as of now.
-	if formatHoldsScope && asked.AcceptDowntime {
+	if asked.AcceptDowntime {
 		t.AcceptedClusters = preflight.StoppedClusters(state, &t)
 	}
 
 	// Only a new policy gets the default tolerance.
-	if formatHoldsScope && !exists {
+	if !exists {
 		t.ToleratePercent = defaultToleratedPercent
 	}
 	if asked.Tolerate != "" {
@@ -124,9 +121,7 @@ func (h *Handlers) unacceptedDowntime(x *web.Exchange, p *fsm.AutoPolicy) string
 	sameScope := old.Terms.Mode == t.Mode && old.Terms.Target == t.Target && old.Terms.Servers == t.Servers &&
 		slices.Equal(old.Terms.Clusters, t.Clusters) && x.State.SiteToFence(&old.Terms) == x.State.SiteToFence(t)
 	clusters := preflight.UnacceptedClusters(x.State, t)
-	formatHoldsScope := preflight.StoresFenceScope(x.State) // an older log format cannot record a consent
-	clustersNeedConsent := len(clusters) > 0 && formatHoldsScope
-	if sameScope && !clustersNeedConsent {
+	if sameScope && len(clusters) == 0 {
 		return ""
 	}
 

@@ -236,7 +236,7 @@ func (h *Handlers) commitFallback(r *backupRescue, id string) error {
 	}
 
 	v := likeOriginal(r.x, &f.Volume, cmp.Or(f.Volume.Name, f.Volume.ID))
-	sourceOfBackup(f.Volume.ID, f.Backup.ID).recordIn(r.x.State, &v)
+	sourceOfBackup(f.Volume.ID, f.Backup.ID).recordIn(&v)
 	v.ID = id
 	v.Cluster = r.destination()
 	if r.Type == "" {

@@ -78,9 +78,6 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 		Every: every, Offset: time.Duration(at.Hour()*60+at.Minute()) * time.Minute, Keep: asked.Keep, FullEvery: asked.FullEvery,
 	}
 	cmd := fsm.SetBackupSchedule{Schedule: schedule, ExpireOrphaned: asked.ExpireOrphaned, RequestedBy: x.Requester()}
-	if x.State.Supports(cmd) != nil && asked.ExpireOrphaned != nil && !*asked.ExpireOrphaned {
-		cmd.ExpireOrphaned = nil // they never expire in an older log format
-	}
 	if err := x.Commit(schedule.Name, cmd); err != nil {
 		return err
 	}

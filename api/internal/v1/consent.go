@@ -73,9 +73,9 @@ func (h *Handlers) refuseLeavingWorkingSite(x *web.Exchange, before *web.Preflig
 }
 
 // consentEpoch returns the epoch in which [Handlers.checkConsent] judges a request. It is zero if the request
-// names no situation, or if the log's format cannot hold an epoch.
+// names no situation.
 func consentEpoch(x *web.Exchange, cluster string) uint64 {
-	if x.Request.Header.Get(client.HeaderSituation) == "" || x.State.Supports(fsm.ReprotectSite{Epoch: 1}) != nil {
+	if x.Request.Header.Get(client.HeaderSituation) == "" {
 		return 0
 	}
 	cl, _ := x.State.Cluster(cluster)

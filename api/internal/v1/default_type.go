@@ -56,7 +56,7 @@ func defaultTypeCommand(x *web.Exchange, asked client.DefaultTypeRequest) (fsm.C
 // unreplicatedDefault returns the name of a default type that an operator can and should replace, or "".
 func unreplicatedDefault(state *fsm.State) string {
 	t, isUnreplicated := state.UnreplicatedDefault()
-	if !isUnreplicated || state.Moving() != nil || state.Supports(fsm.ReplicateDefaultType{}) != nil {
+	if !isUnreplicated || state.Moving() != nil {
 		return ""
 	}
 	return t.Name

@@ -37,7 +37,7 @@ func (h *Handlers) bootOf(x *web.Exchange, cmd fsm.RequestDrill, asked *client.D
 		return nil, err
 	}
 	target, err := x.State.AdmitDrill(cmd)
-	if err = cmp.Or(x.State.Supports(cmd), err); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("drill %s: %w", cmd.Cluster, err)
 	}
 
@@ -97,9 +97,6 @@ func (c twinChoice) add(ctx context.Context, name string) error {
 	twin, err := c.nova.TwinOf(ctx, id)
 	if err != nil {
 		return undescribed(name, err)
-	}
-	if c.state.Supports(fsm.RequestDrill{Boot: &fsm.Boot{Twins: []fsm.Twin{twin}}}) != nil { // the upgrade is not finalized
-		twin.Image = nil
 	}
 
 	twin.Disks = c.withNovaDisks(id, twin.Disks)

@@ -56,8 +56,8 @@ func (h *Handlers) requestDrill(x *web.Exchange) error {
 		Options: fsm.DrillOptions{Project: asked.Project, Group: asked.Group, Sample: asked.Sample, Keep: keep, Before: before},
 	}
 
-	// Record the user's name only if the log format can store it, and if it is valid text.
-	if x.State.Supports(fsm.RequestDrill{Operator: x.UserName}) == nil && fsm.CheckText("", x.UserName) == nil {
+	// Record the user's name only if it is valid text.
+	if fsm.CheckText("", x.UserName) == nil {
 		cmd.Operator = x.UserName
 	}
 

@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
 const (
@@ -120,7 +119,7 @@ func (r *failoverRequest) mode() fsm.Mode {
 }
 
 // command validates a request and returns its command. It also changes the request: BackendID becomes
-// the ID of the site, and With is dropped if the log format cannot hold it.
+// the ID of the site.
 func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) {
 	if err := x.EnsureFresh(); err != nil {
 		return fsm.RequestFailover{}, err
@@ -146,22 +145,13 @@ func (r *failoverRequest) command(x *web.Exchange) (fsm.RequestFailover, error) 
 			return fsm.RequestFailover{}, noCluster(x.State, "with", name)
 		}
 	}
-	formatHoldsWith := x.State.Supports(fsm.FollowServers{Options: fsm.RunOptions{With: r.With}}) == nil
-	if !formatHoldsWith {
-		r.With = nil // a site must fail over during an upgrade too
-	}
 
 	cmd := fsm.RequestFailover{
 		Cluster: cluster, Group: r.Group, Target: r.BackendID, Mode: r.mode(), Reason: r.Reason, Attached: r.AllowAttached,
 		Moment: moment,
 	}
-
-	// A plain request gets no run options, because it must fit older log formats.
 	if r.hasRunOptions() {
 		cmd.Run = new(fsm.RunOptions(r.RunOptions))
-		if err := x.State.Supports(cmd); err != nil { // or a dry run would call it possible
-			return fsm.RequestFailover{}, err
-		}
 	}
 
 	if err := r.authorize(x); err != nil {
@@ -182,8 +172,7 @@ func (r *failoverRequest) checkGroup(state *fsm.State, cluster string) error {
 	return nil
 }
 
-// recoveryMoment returns which recovery points the request selects, or an error if its time is
-// invalid or the log format cannot hold the selection.
+// recoveryMoment returns which recovery points the request selects, or an error if its time is invalid.
 func (r *failoverRequest) recoveryMoment(state *fsm.State) (fsm.RecoveryMoment, error) {
 	before, err := momentOf(r.Point)
 	if err != nil {
@@ -192,11 +181,7 @@ func (r *failoverRequest) recoveryMoment(state *fsm.State) (fsm.RecoveryMoment, 
 
 	moment := fsm.RecoveryMoment{Choice: fsm.RecoveryChoice(r.Recovery), Before: before}
 	moment.AllowGap = r.AllowGap && before != 0 && state.Supports(fsm.DiscardHistory{}) == nil // an older log format knows no gaps
-	wantsNewest := moment == fsm.RecoveryMoment{Choice: fsm.RecoverNewest}
-	if wantsNewest && !preflight.HasPoints(state) {
-		moment = fsm.RecoveryMoment{} // an older log format does just that
-	}
-	return moment, state.Supports(fsm.RequestFailover{Moment: moment})
+	return moment, nil
 }
 
 // hasRunOptions reports whether the request sets an option for the run around the failover.

@@ -306,7 +306,7 @@ func rescuedVolume(x *web.Exchange, asked client.RescueRequest, found LostCopy) 
 	v.Size = lost.Size
 	v.Name = cmp.Or(asked.Name, v.Name)
 	replicateRescued(x.State, &v)
-	sourceOfCopy(x, lost).recordIn(x.State, &v)
+	sourceOfCopy(x, lost).recordIn(&v)
 	return v, nil
 }
 

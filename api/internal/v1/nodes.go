@@ -45,13 +45,11 @@ func (h *Handlers) showStatus(x *web.Exchange) error {
 	for range state.Services() {
 		answer.Services++
 	}
+	answer.RequestsExpireIn = web.RequestExpiry.String()
 
 	// The remaining fields appear only where they apply.
 	if st.NotStarted != "" {
 		answer.AwaitedNodes = &st.AwaitedNodes
-	}
-	if left, expires := x.Expiry(); expires {
-		answer.RequestsExpireIn = left.String()
 	}
 	if !st.LastContact.IsZero() {
 		answer.LastContact = max(time.Since(st.LastContact), 0).Round(time.Millisecond).String()

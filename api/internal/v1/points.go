@@ -208,7 +208,7 @@ func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) 
 		description: fmt.Sprintf("%.100s at the recovery point of %s", d.VolumeID, explain.Clock(p.At.Time())),
 	}
 	replicateRescued(x.State, &v)
-	source.recordIn(x.State, &v)
+	source.recordIn(&v)
 	return v, nil
 }
 

@@ -21,11 +21,9 @@ type rescueSource struct {
 }
 
 // recordIn marks a new volume as the rescue of the source.
-func (s rescueSource) recordIn(state *fsm.State, v *fsm.Volume) {
+func (s rescueSource) recordIn(v *fsm.Volume) {
 	v.Description = s.description
-	if state.Supports(fsm.RescueVolume{Volume: fsm.Volume{RescuedFrom: s.id}}) == nil {
-		v.RescuedFrom = s.id
-	}
+	v.RescuedFrom = s.id
 }
 
 // rescueIndex finds volumes by the source of their rescue.

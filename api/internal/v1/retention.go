@@ -80,15 +80,6 @@ func (h *Handlers) setRetention(x *web.Exchange) error {
 		return err
 	}
 
-	// A program may send back what it has read. An older log format cannot even store these defaults.
-	if asked.Limit != client.RetainWithinPool && x.State.Supports(cmd) != nil {
-		cmd.WithinPool = nil
-	}
-	isDefault := cmp.Or(asked.Limit, client.RetainUnlimited) == client.RetainUnlimited &&
-		cmp.Or(asked.Lock, client.RetentionUnlocked) == client.RetentionUnlocked
-	if isDefault && x.State.Supports(cmd) != nil {
-		cmd = fsm.SetRetention{Policy: cmd.Policy}
-	}
 	cmd.RequestedBy = x.Requester()
 	if err := x.Commit("the retention policy", cmd); err != nil {
 		return err

@@ -108,13 +108,13 @@ func TestOwnerSeesTheProtectionOfOnlyItsOwnVolumes(t *testing.T) {
 
 func TestAProgramMaySendBackThePolicyThatItHasRead(t *testing.T) {
 	t.Parallel()
-	for _, first := range []fsm.FinalizeFormat{{Format: 5}, fsm.FirstCommand(fsm.Format)} {
+	for _, isFounding := range []bool{false, true} {
 		n := apitest.NewNode(t)
-		n.Do(t, first)
+		n.Do(t, fsm.FinalizeFormat{Format: fsm.Format, Founding: isFounding})
 		c := goClient(t, apitest.NewServer(t, n))
 		read := must(c.Retention(t.Context()))
 		if got := must(c.SetRetention(t.Context(), read)); got != read {
-			t.Errorf("format %d: sent %+v, and got %+v", first.Format, read, got)
+			t.Errorf("sent %+v, and got %+v", read, got)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func amendment(state *fsm.State, cluster string, o fsm.RunOptions) (fsm.AmendRun
 	cmd := fsm.AmendRun{ID: open.ID, LostHosts: o.LostHosts, HostsOff: o.HostsOff, OldDisksRemoved: o.OldDisksRemoved}
 	declaresNothing := fsm.RunOptions{}.Declares(o)
 	leavesMore := slices.ContainsFunc(o.Leave, func(name string) bool { return !slices.Contains(open.Options.Leave, name) })
-	return cmd, ok && !declaresNothing && !leavesMore && state.Supports(cmd) == nil
+	return cmd, ok && !declaresNothing && !leavesMore
 }
 
 // repeatedRun returns the id of the run that an earlier copy of a request has opened, or else amended.

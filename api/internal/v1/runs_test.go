@@ -160,15 +160,6 @@ func TestEventsShowEachServerThatChanges(t *testing.T) {
 	})
 }
 
-func TestRunsNeedTheNewFormat(t *testing.T) {
-	t.Parallel()
-	c := apitest.NewClient(t, apitest.NewServer(t, apitest.NewNode(t)))
-	if got := c.Do(http.MethodPost, "/v1/failovers?dry_run=true", obj{"host": "solo", "enable": true}); got.At(t, "code") != "not_finalized" {
-		t.Errorf("got %s, want not_finalized", got.Body)
-	}
-	apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/failovers", obj{"host": "solo", "enable": false, "leave": []string{}}), http.StatusAccepted)
-}
-
 func TestLostHostsAreAddedToARunThatIsStillAtWork(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)

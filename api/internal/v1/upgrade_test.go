@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 func TestUpgradeIsFinalizedOnceAllNodesReadIt(t *testing.T) {
@@ -13,10 +14,10 @@ func TestUpgradeIsFinalizedOnceAllNodesReadIt(t *testing.T) {
 	n.Previous = true
 	c := apitest.NewClient(t, apitest.NewServer(t, n))
 	got := c.Do(http.MethodGet, "/v1/upgrade", nil)
-	if got.At(t, "finalized") != 1.0 || got.At(t, "next") != 2.0 || got.At(t, "can_finalize") != false || got.At(t, "nodes", 1, "problem") != "install the new release" {
+	if got.At(t, "finalized") != float64(fsm.PreviousFormat) || got.At(t, "next") != float64(fsm.Format) || got.At(t, "can_finalize") != false || got.At(t, "nodes", 1, "problem") != "install the new release" {
 		t.Errorf("during the upgrade: %s", got.Body)
 	}
-	got = c.Do(http.MethodPost, "/v1/upgrade/finalize", obj{"format": 2})
+	got = c.Do(http.MethodPost, "/v1/upgrade/finalize", obj{"format": fsm.Format})
 	apitest.WantStatus(t, got, http.StatusConflict)
 	if got.At(t, "value") != "vol2" {
 		t.Errorf("the refusal names no node: %s", got.Body)
@@ -28,9 +29,9 @@ func TestUpgradeIsFinalizedOnceAllNodesReadIt(t *testing.T) {
 	for _, body := range []obj{{}, {"format": 0}, {"format": "2"}, {"format": 256}} {
 		apitest.WantStatus(t, c.Do(http.MethodPost, "/v1/upgrade/finalize", body), http.StatusBadRequest)
 	}
-	got = c.Do(http.MethodPost, "/v1/upgrade/finalize", obj{"format": 2})
+	got = c.Do(http.MethodPost, "/v1/upgrade/finalize", obj{"format": fsm.Format})
 	apitest.WantStatus(t, got, http.StatusOK)
-	if got.At(t, "finalized") != 2.0 || got.At(t, "can_finalize") != false || got.At(t, "automatic_in") != "" {
+	if got.At(t, "finalized") != float64(fsm.Format) || got.At(t, "can_finalize") != false || got.At(t, "automatic_in") != "" {
 		t.Errorf("after it was finalized: %s", got.Body)
 	}
 }

@@ -130,14 +130,8 @@ func (x *Exchange) userName() string {
 	return noted(x.User)
 }
 
-// Requester returns the user to record with a change that the retention lock may delay. It is empty while
-// the log format has no lock, and cannot store that user.
-func (x *Exchange) Requester() string {
-	if x.Known().Supports(fsm.CancelDelayedChanges{}) != nil {
-		return ""
-	}
-	return fmt.Sprintf("%.*s", maxNoted, x.userName())
-}
+// Requester returns the user to record with a change that the retention lock may delay.
+func (x *Exchange) Requester() string { return fmt.Sprintf("%.*s", maxNoted, x.userName()) }
 
 func (x *Exchange) roleNames() []string {
 	if x.known && x.rights == nil { // every caller may do everything

@@ -14,12 +14,9 @@ import (
 // MayBegin notes that the request can begin a failover or a run, see [Exchange.Fault].
 func (x *Exchange) MayBegin() { x.begins = true }
 
-// Expiry returns how long a failover or run may still begin after its caller has given up. It adds a
-// second, because times are shown without fractions. Before log format 4, no request expires.
-func (x *Exchange) Expiry() (left time.Duration, expires bool) {
-	_, expires = x.Known().Expiring(fsm.RequestFailover{ID: x.ID})
-	return fsm.RequestLifetime + time.Second, expires
-}
+// RequestExpiry is how long a failover or run may still begin after its caller has given up. It adds a
+// second, because times are shown without fractions.
+const RequestExpiry = fsm.RequestLifetime + time.Second
 
 // Fault is like [FaultOf], with the names of [Exchange.Naming]. If a failover or run may begin although its request
 // got no answer from a leader, the fault says until when.
@@ -30,13 +27,10 @@ func (x *Exchange) Fault(err error) Fault {
 	}
 
 	// The command may still commit, so tell the caller how long to expect that.
-	when := "whenever a majority returns, because requests expire only from log format 4 on"
-	if left, expires := x.Expiry(); expires {
-		f.ExpiresIn = left.String()
-		when = "until " + time.Now().Add(left).UTC().Format(time.RFC3339) + ", and then the request expires"
-	}
-	f.Message = fmt.Sprintf(MsgNoLeader+" The failover or run may still begin %s. "+
-		"Look with 'lockstep status', or repeat the request with the same Idempotency-Key.", when)
+	f.ExpiresIn = RequestExpiry.String()
+	until := time.Now().Add(RequestExpiry).UTC().Format(time.RFC3339)
+	f.Message = fmt.Sprintf(MsgNoLeader+" The failover or run may still begin until %s, and then the request expires. "+
+		"Look with 'lockstep status', or repeat the request with the same Idempotency-Key.", until)
 	return f
 }
 

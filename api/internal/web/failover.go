@@ -102,7 +102,7 @@ func (p *Preflight) Commit(on string) error {
 		}
 		p.prepare()
 	}
-	return p.x.Commit(on, p.request.Command(p.state, p.evidence))
+	return p.x.Commit(on, p.request.Command(p.evidence))
 }
 
 // prepareWithin bounds the preflight of a planned failover with its preparation. A Go client of an

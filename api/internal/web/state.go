@@ -109,9 +109,9 @@ func (x *Exchange) CommitShared(change string, dueIn *fsm.State, cmd fsm.Command
 }
 
 // Record makes the log remember the key of a request that has succeeded without a command.
-// A repeat could otherwise find something to do. Format 1 cannot record a key.
+// A repeat could otherwise find something to do.
 func (x *Exchange) Record() error {
-	if x.ids.key == "" || x.Known().Format() == 1 { //mutant:success-not-recorded
+	if x.ids.key == "" { //mutant:success-not-recorded
 		return nil
 	}
 	return x.Commit("the key", fsm.RecordRequest{})

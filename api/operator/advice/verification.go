@@ -18,8 +18,6 @@ func Verification(v client.Verification) Sentence {
 		return say(Warn, "%s: replicas are not verified, because the driver cannot compare them", v.Cluster)
 	case preflight.VerificationOff:
 		return say(Warn, "%s: replicas are not verified, because verification is turned off", v.Cluster)
-	case preflight.VerificationUnrecorded:
-		return say(Warn, "%s: the results of replica verification are not recorded until the upgrade is finalized", v.Cluster)
 	case preflight.VerificationOn:
 	}
 

@@ -31,7 +31,7 @@ func (f Fence) listRunning(ctx context.Context, task fsm.StepTask) *runningList 
 	l := &runningList{fence: f, task: task, listed: make(chan struct{}), cancel: cancel}
 	l.routines.Go(func() {
 		defer close(l.listed)
-		if f.Running == nil || f.Log.Applied().Format() < formatWithGuardDetails {
+		if f.Running == nil {
 			return
 		}
 		var err error

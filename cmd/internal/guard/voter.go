@@ -28,9 +28,6 @@ const (
 	// recordInterval also bounds how often one guard can cause a log entry.
 	recordInterval = 2 * time.Second
 	commitTimeout  = time.Minute
-
-	// formatWithGuardDetails has [fsm.ReportGuardProblem] and [fsm.RecordRunningServers].
-	formatWithGuardDetails = 6
 )
 
 // Log is the replicated log, as a node sees it.
@@ -225,7 +222,7 @@ func (v *Voter) recordReports(ctx context.Context, reports map[string]lease.Repo
 func commandFor(state *fsm.State, host string, report lease.Report, exempt []string, disks bool) fsm.Command {
 	g, _ := state.Guard(host)
 	problem := fmt.Sprintf("%.255s", visible.Text(report.Problem))
-	stopsDisks := report.Disks && g.Disks                                             // an older log format lacks the field
+	stopsDisks := report.Disks && g.Disks
 	if report.Obeyed == (lease.Version{Lineage: state.Lineage(), Index: g.Version}) { //mutant:report-of-another-lineage
 		cmd := fsm.ReportGuard{
 			Host: host, Version: g.Version, Enforcing: report.Enforcing, StopsDisks: stopsDisks, Problem: problem, Exempt: exempt, Disks: disks,
@@ -238,7 +235,7 @@ func commandFor(state *fsm.State, host string, report lease.Report, exempt []str
 
 	// Without a problem, the guard has only just got its order, or has just started.
 	cmd := fsm.ReportGuardProblem{Host: host, Version: g.Version, Enforcing: report.Enforcing, StopsDisks: stopsDisks, Problem: problem}
-	if problem != "" && state.Format() >= formatWithGuardDetails && cmd.Changes(state) {
+	if problem != "" && cmd.Changes(state) {
 		return cmd
 	}
 	return nil

@@ -59,14 +59,14 @@ func TestInstancesBeyondTheLimitOfARunAreForecastAndHoldUpNoOther(t *testing.T) 
 		t.Skip("it recovers 10,002 instances")
 	}
 	cloud := cloudOf(10_002, 100)
-	cloud.format = 6
+	cloud.format = 6 // its limit is 10,000 instances, which a test can exceed quickly
 	inSite(t, cloud, func(s *site) {
 		q := instances.Question{Cluster: cluster, Target: "site-b", Forced: true}
 		plan, err := instances.Look(s.t.Context(), s.mover.Compute, s.Applied(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if plan.Count(instances.Blocked) != 2 || !strings.Contains(plan.Refusal().Error(), "finalize the upgrade") {
+		if plan.Count(instances.Blocked) != 2 || !strings.Contains(plan.Refusal().Error(), "more clusters") {
 			t.Errorf("the forecast blocks %d instances: %v", plan.Count(instances.Blocked), plan.Refusal())
 		}
 

@@ -12,9 +12,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// formatWithForce is the log format from which every node and member knows a forced detach.
-const formatWithForce = 3
-
 // deleteAttachment answers DELETE attachments/{id} with the volume's remaining
 // attachments.
 func deleteAttachment(x *kit.Exchange) error {
@@ -51,12 +48,12 @@ func detachVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 // forceDetach answers os-force_detach. It also ends connections that no attachment records:
 // that of the connector, or without one all, unless another attachment stays.
 func forceDetach(x *kit.Exchange, v *fsm.Volume, args web.Object) (err error) {
-	cmd := fsm.DeleteAttachments{VolumeID: v.ID, ID: args.Text("attachment_id"), Force: x.State.Format() >= formatWithForce}
+	cmd := fsm.DeleteAttachments{VolumeID: v.ID, ID: args.Text("attachment_id"), Force: true}
 	switch ending, valid := endedBy(x.State, cmd); {
 	case !valid: // the state refuses, so the storage must not change
 	case len(args.Sub("connector")) > 0:
 		err = terminate(x, v, kit.Connection{Connector: args["connector"]})
-	case cmd.Force && len(ending) == len(x.State.Attachments(v.ID)):
+	case len(ending) == len(x.State.Attachments(v.ID)):
 		err = terminate(x, v, kit.Connection{All: true})
 	}
 	if err != nil {

@@ -15,7 +15,7 @@ const novaPatience = 3 * time.Second
 // one. Nova has its own copy of each, which only Nova replaces. In doubt, the server stays listed.
 func staysStale(x *kit.Exchange, a *fsm.Attachment) bool {
 	_, stale := x.State.Stale(a)
-	if !stale || a.Instance == "" || x.NovaAttachment == nil || x.ByService() || x.State.Supports(fsm.UpdateAttachment{KeepSite: true}) != nil {
+	if !stale || a.Instance == "" || x.NovaAttachment == nil || x.ByService() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), novaPatience)

@@ -15,21 +15,19 @@ func TestAServerOfNovaStaysStaleUntilNovaConnectsIt(t *testing.T) {
 	t.Parallel()
 	const volume, id = "00000000-0000-4000-8000-00000000000a", "00000000-0000-4000-8000-00000000000b"
 	for name, tt := range map[string]struct {
-		format uint8
-		used   string
-		err    error
-		stale  bool
+		used  string
+		err   error
+		stale bool
 	}{
-		"Nova uses it":     {fsm.Format, id, nil, true},
-		"Nova is down":     {fsm.Format, "", errors.New("no answer"), true},
-		"another consumer": {fsm.Format, "", nil, false},
-		"an older format":  {2, id, nil, false},
+		"Nova uses it":     {id, nil, true},
+		"Nova is down":     {"", errors.New("no answer"), true},
+		"another consumer": {"", nil, false},
 	} {
 		n := apitest.NewNode(t)
 		c := apitest.NewClient(t, apitest.NewServer(t, n, func(cfg *api.Config) {
 			cfg.NovaAttachment = func(context.Context, string, string, string) (string, error) { return tt.used, tt.err }
 		}))
-		n.Do(t, fsm.FinalizeFormat{Format: tt.format},
+		n.Do(t, fsm.FinalizeFormat{Format: fsm.Format},
 			fsm.CreateVolume{Volume: fsm.Volume{ID: volume, ProjectID: apitest.Project, Size: 1, Cluster: apitest.ClusterAA, Host: "vol1@aa", Replicated: true}})
 		n.Locate(t)
 		n.Do(t, fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: volume, Instance: guest}})

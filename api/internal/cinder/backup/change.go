@@ -64,7 +64,7 @@ func acceptDeletion(x *kit.Exchange, cmd fsm.DeleteVolumeBackup) error {
 	if err := x.EnsureFresh(); err != nil {
 		return err
 	}
-	cmd.Retain = !x.Admin && x.State.Supports(fsm.DeleteVolumeBackup{Retain: true}) == nil //mutant:member-destroys-a-scheduled-backup
+	cmd.Retain = !x.Admin //mutant:member-destroys-a-scheduled-backup
 	return accept(x, cmd)
 }
 

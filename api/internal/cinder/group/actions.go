@@ -38,7 +38,7 @@ func deleteGroup(x *kit.Exchange, g *fsm.Group, args web.Object) error {
 	if err != nil {
 		return err
 	}
-	cmd := fsm.DeleteGroup{ID: g.ID, Volumes: volumes, Host: x.Local(g.Cluster), Others: volumes && x.MayDeleteForOthers()}
+	cmd := fsm.DeleteGroup{ID: g.ID, Volumes: volumes, Host: x.Local(g.Cluster), Others: volumes && x.Admin}
 	return x.DeleteWithKeys(g.ID, x.State.GroupVolumes(g.ID), func() error { return actedOnGroup(x, g, cmd) })
 }
 

@@ -25,12 +25,6 @@ func Find[V any](x *Exchange, id string, get func(*fsm.State, string) (V, bool),
 	return v, nil
 }
 
-// MayDeleteForOthers reports whether a deletion may take the records of other projects along. The
-// log carries that consent from format 4 on.
-func (x *Exchange) MayDeleteForOthers() bool {
-	return x.Admin && x.State.Supports(fsm.DeleteVolume{Others: true}) == nil
-}
-
 // Backup returns a backup of a volume if the caller may see it.
 func (x *Exchange) Backup(id string) (fsm.VolumeBackup, error) {
 	return Find(x, id, (*fsm.State).VisibleBackup, func(b fsm.VolumeBackup) string { return b.ProjectID }, NoBackup)

@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/internal/cinder/kit"
@@ -62,8 +61,8 @@ func snapshotManager(x *kit.Exchange, volume string) (host string, err error) {
 		return "", err
 	}
 	if able, _ := x.State.Abilities(placement.OfVolume(x.State, &v).Cluster); !able.ManageSnapshots {
-		return "", cmp.Or[error](x.State.Supports(fsm.ManageSnapshot{}), web.BadRequest(
-			"Invalid volume: The driver of volume %s does not offer to manage snapshots. Copy the snapshot into a volume, and manage or unmanage that.", v.ID))
+		return "", web.BadRequest(
+			"Invalid volume: The driver of volume %s does not offer to manage snapshots. Copy the snapshot into a volume, and manage or unmanage that.", v.ID)
 	}
 	return x.LocalFor(&v), nil
 }

@@ -19,7 +19,6 @@ const driverSaid = "no space on array-7.internal"
 func problems(t *testing.T) (n *apitest.Node, admin, alice, bob *apitest.Client) {
 	t.Helper()
 	n = apitest.NewNode(t)
-	n.Do(t, fsm.FinalizeFormat{Format: 2})
 	admin = apitest.NewClient(t, apitest.NewServer(t, n, apitest.OnlyAdmin))
 	return n, admin, admin.With("X-Auth-Token", "alice:ours"), admin.With("X-Auth-Token", "bob:theirs")
 }
@@ -130,7 +129,6 @@ func TestEachFailedOperationHasItsMessage(t *testing.T) {
 func TestADeletedMessageLeavesTheReasonForOperators(t *testing.T) {
 	t.Parallel()
 	n, admin, alice, bob := problems(t)
-	n.Do(t, fsm.FinalizeFormat{Format: 3})
 	id := apitest.CreateVolume(t, alice, obj{"size": 1})
 	n.End(t, fsm.EndOperation{Error: driverSaid})
 	path := fmt.Sprint("/v3/messages/", alice.Do(http.MethodGet, "/v3/messages", nil).At(t, "messages", 0, "id"))

@@ -16,7 +16,6 @@ const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, htt
 func TestKeysAndAssociations(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
-	n.Do(t, fsm.FinalizeFormat{Format: 3})
 	admin := apitest.NewClient(t, apitest.NewServer(t, n, apitest.OnlyAdmin))
 	const all = "/v3/qos-specs"
 	create := func(fields obj) apitest.Answer { return admin.Do(post, all, obj{"qos_specs": fields}) }

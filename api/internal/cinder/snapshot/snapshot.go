@@ -75,11 +75,7 @@ func deleteWith(x *kit.Exchange, force bool) error {
 	if err != nil {
 		return err
 	}
-	cmd := fsm.DeleteSnapshot{ID: sn.ID, Host: x.LocalFor(&v), Force: force}
-	if x.State.Supports(cmd) != nil { // an older log format can still delete what needs no force
-		cmd.Force = false
-	}
-	return Remove(x, sn.ID, cmd)
+	return Remove(x, sn.ID, fsm.DeleteSnapshot{ID: sn.ID, Host: x.LocalFor(&v), Force: force})
 }
 
 // Remove commits a command that deletes or releases a snapshot, and answers the request.

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
-	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 type obj = map[string]any
@@ -19,7 +18,6 @@ func TestOnlyTheKeyTakesAVolume(t *testing.T) {
 	t.Parallel()
 	for _, all := range []string{"/v3/os-volume-transfer", "/v3/volume-transfers"} {
 		n := apitest.NewNode(t)
-		n.Do(t, fsm.FinalizeFormat{Format: 3})
 		admin := apitest.NewClient(t, apitest.NewServer(t, n, apitest.OnlyAdmin))
 		alice, bob := admin.With("X-Auth-Token", "alice:ours"), admin.With("X-Auth-Token", "bob:theirs")
 		id := apitest.CreateVolume(t, alice, obj{"size": 1})
@@ -56,7 +54,6 @@ func TestOnlyTheKeyTakesAVolume(t *testing.T) {
 func TestSnapshotsStayBehindFrom355(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
-	n.Do(t, fsm.FinalizeFormat{Format: 3})
 	admin := apitest.NewClient(t, apitest.NewServer(t, n, apitest.OnlyAdmin))
 	offer := obj{"transfer": obj{"volume_id": apitest.CreateVolume(t, admin, obj{"size": 1}), "no_snapshots": "yes"}}
 	n.Work(t)

@@ -14,7 +14,6 @@ const get, put, post, del = http.MethodGet, http.MethodPut, http.MethodPost, htt
 func TestAPrivateTypeIsOpenToItsProjects(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
-	n.Do(t, fsm.FinalizeFormat{Format: 3})
 	admin := apitest.NewClient(t, apitest.NewServer(t, n, apitest.OnlyAdmin))
 	alice, bob := admin.With("X-Auth-Token", "alice:ours"), admin.With("X-Auth-Token", "bob:theirs")
 	made := admin.Do(post, "/v3/types", obj{"volume_type": obj{"name": "gold", "os-volume-type-access:is_public": false}})
@@ -38,7 +37,6 @@ func TestAPrivateTypeIsOpenToItsProjects(t *testing.T) {
 func TestAProjectHasItsOwnDefaultType(t *testing.T) {
 	t.Parallel()
 	n := apitest.NewNode(t)
-	n.Do(t, fsm.FinalizeFormat{Format: 3})
 	admin := apitest.NewClient(t, apitest.NewServer(t, n, apitest.OnlyAdmin))
 	alice, bob := admin.With("X-Auth-Token", "alice:ours"), admin.With("X-Auth-Token", "bob:theirs")
 	gold := fmt.Sprint("/v3/types/", admin.Do(post, "/v3/types", obj{"volume_type": obj{"name": "gold"}}).At(t, "volume_type", "id"))

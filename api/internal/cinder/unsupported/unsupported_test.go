@@ -7,7 +7,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 )
 
-// Horizon's lists must also work before an upgrade is finalized.
 func TestListsAreEmptyAndCreationsSayWhy(t *testing.T) {
 	t.Parallel()
 	const get, post = http.MethodGet, http.MethodPost

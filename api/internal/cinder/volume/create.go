@@ -82,22 +82,18 @@ func (o *order) resolveImage(x *kit.Exchange) error {
 	if err := cmp.Or(checkImage(&img, o.Size), x.EnsureFresh()); err != nil {
 		return err
 	}
-	if o.facts, o.ImageMetadata, err = prepareImageCopy(x, &img); err != nil {
-		return err
-	}
-	return x.State.Supports(o.command(x)) // placement would blame the drivers
+	o.facts, o.ImageMetadata, err = prepareImageCopy(x, &img)
+	return err
 }
 
 func (o *order) command(x *kit.Exchange) fsm.Command {
 	cmd := fsm.CreateVolume{Volume: o.Volume, Image: o.facts, Choices: o.choices, BackupID: o.backupID}
-	if o.image.ID != "" && x.State.Supports(fsm.ClearImageCache{}) == nil {
+	if o.image.ID != "" {
 		cmd.CacheID = x.NewID("cache")
 	}
-	if x.State.Supports(fsm.SetRetention{}) == nil { // the same log format has added these fields
-		cmd.Volume.RequestedZone = o.zone
-		cmd.Volume.InitialStatus = o.initialStatus()
-	}
-	cmd.Untyped = o.untyped && o.Replicated && x.State.Supports(fsm.CreateVolume{Untyped: true}) == nil
+	cmd.Volume.RequestedZone = o.zone
+	cmd.Volume.InitialStatus = o.initialStatus()
+	cmd.Untyped = o.untyped && o.Replicated
 	return cmd
 }
 
@@ -194,11 +190,7 @@ func recordUnmet(x *kit.Exchange, v *fsm.Volume, refused error) error {
 	if !ok {
 		return refused
 	}
-	cmd := fsm.RecordUnplaced{Volume: *v, Why: web.Cut(unmet.Reasons)}
-	if x.State.Supports(cmd) != nil {
-		return refused
-	}
-	return x.Create(v.ID, cmd)
+	return x.Create(v.ID, fsm.RecordUnplaced{Volume: *v, Why: web.Cut(unmet.Reasons)})
 }
 
 // asBegun returns a new volume without the results of its driver's call. That call may end

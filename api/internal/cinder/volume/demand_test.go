@@ -83,15 +83,6 @@ func TestEveryWayOntoABackendObeysTheType(t *testing.T) {
 	})
 }
 
-func TestTypesKeepWorkingUntilDriversCanReport(t *testing.T) {
-	t.Parallel()
-	c := &cloud{node: apitest.NewNode(t)}
-	c.Client = apitest.NewClient(t, apitest.NewServer(t, c.node, func(cfg *api.Config) { cfg.DefaultZone = "east" }))
-	c.admin = c.Client
-	kind := c.typed(obj{"RESKEY:availability_zones": "east", "capabilities:volume_backend_name": "array", "storage_protocol": "iSCSI"})
-	c.want(c.volume(obj{"source_volid": c.volume(obj{"size": 1, "volume_type": kind})}), "available", "status")
-}
-
 func TestATypeThatOnlySeemsReplicatedIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)

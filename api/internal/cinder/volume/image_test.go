@@ -86,7 +86,7 @@ func TestGlancesPoliciesForImageDataApplyToTheUser(t *testing.T) {
 	}
 }
 
-func TestImagesNeedGlanceTheFormatAndADriver(t *testing.T) {
+func TestImagesNeedGlanceAndADriver(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)
 	id, image := c.volume(obj{"size": 1}), c.image("debian")
@@ -105,11 +105,6 @@ func TestImagesNeedGlanceTheFormatAndADriver(t *testing.T) {
 
 	c.Handler = apitest.NewServer(t, c.node, func(cfg *api.Config) { cfg.Glance = nil }).Handler()
 	refused(400, "set openstack.glance")
-
-	c.node = apitest.NewNode(t)
-	c.Handler = apitest.NewServer(t, c.node, c.glance.Serves).Handler()
-	id = c.volume(obj{"size": 1})
-	refused(409, "format 3")
 }
 
 func TestAnImageOfNovaStandsForItsBootSnapshot(t *testing.T) {

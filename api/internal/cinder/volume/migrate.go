@@ -151,7 +151,7 @@ func destination(x *kit.Exchange, host, cluster string) (placement.Place, error)
 func migrate(x *kit.Exchange, v *fsm.Volume, t *fsm.VolumeType, to placement.Place) error {
 	cmd := fsm.MigrateVolume{ID: v.ID, CopyID: copyID(x, v), Type: t.Name}
 	up, err := x.FreshPresence()
-	if err := cmp.Or(err, x.State.Supports(cmd), x.State.CheckMigration(v, t.Name)); err != nil {
+	if err := cmp.Or(err, x.State.CheckMigration(v, t.Name)); err != nil {
 		return err
 	}
 	if v.Status == fsm.StatusInUse && x.NovaAttachment == nil {

@@ -25,7 +25,7 @@ func reimageVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	}
 
 	cmd := fsm.ReimageVolume{ID: v.ID, Host: x.LocalFor(v), Reserved: reserved}
-	if err := checkCopies(x, v, cmd); err != nil {
+	if err := checkCopies(x, v); err != nil {
 		return err
 	}
 	if len(x.State.Attachments(v.ID)) > 1 {
@@ -67,14 +67,11 @@ func reimage(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.ReimageVolu
 	return statusFault(x.Keys().Settle(x.ActOnVolume(v, cmd), v.ID, cmd.KeyID), v)
 }
 
-// checkCopies refuses a command that copies between a volume and an image, unless the log, this
-// node and the volume's driver can all do that.
-func checkCopies(x *kit.Exchange, v *fsm.Volume, cmd fsm.Command) error {
+// checkCopies refuses a copy between a volume and an image, unless both this node and the volume's
+// driver can make it.
+func checkCopies(x *kit.Exchange, v *fsm.Volume) error {
 	if x.Glance == nil {
 		return web.BadRequest(msgNoGlance)
-	}
-	if err := x.State.Supports(cmd); err != nil {
-		return err
 	}
 	if v.Host == "" {
 		return web.BadRequest("Invalid volume: Volume %s is on no backend. Delete it, and create another.", v.ID)
@@ -99,9 +96,6 @@ func revertVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 	}
 	if _, err := x.Snapshot(cmd.SnapshotID); err != nil || cmd.SnapshotID != latest {
 		return web.BadRequest("Specified snapshot %s is not the latest one of volume %s.", cmd.SnapshotID, v.ID)
-	}
-	if err := x.State.Supports(cmd); err != nil {
-		return err
 	}
 	if able, _ := x.State.Abilities(placement.OfVolume(x.State, v).Cluster); !able.Revert {
 		return web.BadRequest("Invalid volume: The driver of volume %s does not offer to revert. Create a volume from the snapshot instead.", v.ID)

@@ -55,7 +55,7 @@ func uploadVolume(x *kit.Exchange, v *fsm.Volume, args web.Object) error {
 
 // beginUpload creates the image and commits its upload. If the log refuses, it deletes the image.
 func beginUpload(x *kit.Exchange, v *fsm.Volume, img *kit.Image, cmd fsm.UploadVolume) error {
-	if err := cmp.Or(checkCopies(x, v, cmd), cmd.Check(x.State)); err != nil {
+	if err := cmp.Or(checkCopies(x, v), cmd.Check(x.State)); err != nil {
 		return err
 	}
 	if v.KeyID != "" && (img.DiskFormat != "raw" || img.ContainerFormat != "bare") {

@@ -66,7 +66,7 @@ func deleteVolume(x *kit.Exchange) error {
 	if err := refuseStuckMigration(x.State, &v); err != nil {
 		return err
 	}
-	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force, Others: cascade && x.MayDeleteForOthers()}
+	cmd := fsm.DeleteVolume{ID: v.ID, Host: x.LocalFor(&v), Cascade: cascade, Force: force, Others: cascade && x.Admin}
 	outcome := x.DeleteWithKeys(v.ID, []string{v.ID}, func() error { return x.Commit(v.ID, cmd) })
 	if err := DeletionFault(x, outcome, &v, busy); err != nil {
 		return err

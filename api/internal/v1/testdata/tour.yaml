@@ -1,6 +1,6 @@
 # Requests that show each described answer: see api/tour_test.go.
 - {request: "GET /v1/upgrade"}
-- {request: "POST /v1/upgrade/finalize", body: '{"format": 2}'}
+- {request: "POST /v1/upgrade/finalize", body: '{"format": 8}'}
 - {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: broken, then: fail}
 - {request: "GET /v1/volumes/{broken}"}
 - {request: "PUT /v3/os-services/failover", body: '{"cluster": "mycluster@aa", "backend_id": "site-b"}', then: finish}

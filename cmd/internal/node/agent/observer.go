@@ -56,10 +56,6 @@ func (o *observer) Run(ctx context.Context) error {
 
 // look reports every change that the previous check has also found.
 func (o *observer) look(ctx context.Context) {
-	if o.process.Applied().Format() < 2 {
-		return // the log cannot have reports yet
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, observeEvery)
 	defer cancel()
 

@@ -99,10 +99,6 @@ func newCommand(state *fsm.State, p *fsm.AutoPolicy, e preflight.Evaluation, run
 
 // clockReadings returns the time on the members' clocks, by which a later leader tells how much has passed.
 func clockReadings(state *fsm.State, p *fsm.AutoPolicy, reports []preflight.ProbeReport) []fsm.ClockReading {
-	const formatWithClocks = 5
-	if state.Format() < formatWithClocks {
-		return nil
-	}
 	fencingCluster := p.Terms.Clusters[0]
 	if state.AutoStage(p.Name) != fsm.AutoIdle {
 		fenceRun, _ := state.Run(p.Run)

@@ -50,7 +50,7 @@ func (c *ReportCache) Add(state *fsm.State, from string, requestedAt time.Time, 
 	}
 	c.respondedAt[from] = requestedAt
 	c.markSeen(from, requestedAt)
-	if isCollecting(state, from, reports) {
+	if isCollecting(from, reports) {
 		c.markCollecting(from, requestedAt)
 	}
 
@@ -85,10 +85,9 @@ func (c *ReportCache) markSeen(node string, at time.Time) {
 }
 
 // isCollecting reports whether a node's answer shows that it knows of a policy: it then also asks itself.
-// Until the upgrade is finalized, a node may run a release that sends no node reports.
-func isCollecting(state *fsm.State, node string, reports []preflight.ProbeReport) bool {
+func isCollecting(node string, reports []preflight.ProbeReport) bool {
 	asksItself := func(r preflight.ProbeReport) bool { return r.Node == node && r.Age <= maxCollectionGap }
-	return slices.ContainsFunc(reports, asksItself) || !preflight.StoresFenceScope(state) //mutant:unaware-voter-counts
+	return slices.ContainsFunc(reports, asksItself) //mutant:unaware-voter-counts
 }
 
 func (c *ReportCache) markCollecting(node string, at time.Time) {

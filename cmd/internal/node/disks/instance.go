@@ -115,17 +115,14 @@ func (in *instance) owner(stage fsm.DiskStage, problem string) fsm.DiskOwner {
 	s := &in.server
 	return fsm.DiskOwner{
 		ID: s.ID, Name: s.Name, Project: s.Project, Host: s.Host,
-		Stage: stage, Problem: truncated(problem), Recovery: in.recoveryOf(s), Deselected: in.isDeselected,
+		Stage: stage, Problem: truncated(problem), Recovery: recoveryOf(s), Deselected: in.isDeselected,
 	}
 }
 
-// recoveryOf returns the valid choice of an instance's owner, if the log format can hold one.
-func (r *round) recoveryOf(s *instances.Server) fsm.RecoveryChoice {
+// recoveryOf returns the valid choice of an instance's owner, or none.
+func recoveryOf(s *instances.Server) fsm.RecoveryChoice {
 	choice := fsm.RecoveryChoice(s.Metadata[fsm.RecoveryKey])
 	if !slices.Contains(fsm.RecoveryChoices(), choice) {
-		return ""
-	}
-	if r.state.Supports(fsm.RecordDisks{Owner: fsm.DiskOwner{Recovery: choice}}) != nil {
 		return ""
 	}
 	return choice

@@ -194,7 +194,7 @@ func (r *round) inputsOf(id string, state *fsm.State) string {
 	inputs := []any{
 		s.Revision, s.UpdatedAt, s.LaunchedAt, s.State, s.Task, s.Host, r.siteOf[s.Host], r.cluster.Disks.Selects(s.Project, s.Metadata),
 		r.listed[id], r.problem, r.cluster.Epoch, r.cluster.Disks == nil, r.state.IsReprotected(r.Cluster), r.flattener.outcomeOf(id),
-		r.recoveryOf(&s),
+		recoveryOf(&s),
 	}
 	for _, v := range state.DisksOf(id) {
 		inputs = append(inputs, v.ID, v.Replicated, v.BackendID, v.PendingAt, *v.Disk)

@@ -15,9 +15,6 @@ import (
 // wrong record is safe: a guard does not count for a fence while it spares an instance with recorded disks.
 func (r *round) recordUnselected(ctx context.Context) error {
 	state := r.Log.Applied()
-	if state.Supports(fsm.RecordUnselected{}) != nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 

@@ -52,15 +52,10 @@ func (a *attempt) copyAll(ctx context.Context) error {
 	return nil
 }
 
-// drillable counts what a drill of the whole cluster would test. It is zero if the log format has no place for that.
+// drillable counts what a drill of the whole cluster would test.
 func (a *attempt) drillable() fsm.DrillableCount {
-	state := a.Log.Applied()
-	coverage := preflight.CoverageOf(state, &a.run)
-	count := fsm.DrillableCount{Total: coverage.Replicated, Disks: coverage.Disks}
-	if state.Supports(fsm.ReportDrill{Drillable: count}) != nil {
-		return fsm.DrillableCount{}
-	}
-	return count
+	coverage := preflight.CoverageOf(a.Log.Applied(), &a.run)
+	return fsm.DrillableCount{Total: coverage.Replicated, Disks: coverage.Disks}
 }
 
 // due returns the volumes that are still to be copied. Those of test instances come first, whatever the scope.

@@ -31,7 +31,7 @@ type outlook struct {
 }
 
 // forecast is a dry run of the loss of the active site with its compute hosts. It reports what would stay behind.
-func (a *attempt) forecast(ctx context.Context) (message string, err error) {
+func (a *attempt) forecast(ctx context.Context) error {
 	state := a.Log.Applied()
 
 	// Find the volumes that would stay behind, except those that have opted out.
@@ -71,19 +71,8 @@ func (a *attempt) forecast(ctx context.Context) (message string, err error) {
 		}
 	}
 
-	// Log format 3 has no fields for warnings or unknown instances, so both go into the message.
-	supportsWarnings := state.Supports(fsm.ReportDrill{Warnings: []string{""}}) == nil
-	if !supportsWarnings {
-		if len(o.unknown) > 0 {
-			o.warnings = append(o.warnings, "the readiness of "+explain.Count(len(o.unknown), "instance")+" is unknown: see lockstep instances list")
-		}
-		message = strings.Join(o.warnings, "; ")
-		o.warnings = nil
-		o.unknown = nil
-	}
-
 	reportErr := a.reportOutlook(ctx, o)
-	return message, cmp.Or(reportErr, ctx.Err())
+	return cmp.Or(reportErr, ctx.Err())
 }
 
 // addMissingKeys counts a volume as staying if its key would be unavailable at the target. It repeats the request

@@ -13,23 +13,18 @@ import (
 
 func TestForecastWarnsOfAnUnaskedNovaAndOfStepsThatCannotStart(t *testing.T) {
 	t.Parallel()
-	for _, format := range []uint8{3, fsm.Format} {
-		inWorldOf(t, format, 1, func(w *world) {
-			warned := func() string {
-				r := w.drill(fsm.DrillOptions{})
-				return strings.Join(r.Drill.Warnings, "; ") + r.Steps[1].Message
-			}
-			if got := warned(); got != "" {
-				w.Errorf("without servers and steps: %q", got)
-			}
-			w.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "v0", Instance: "db"}},
-				fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence, Missing: true}, {Name: "dns", Kind: fsm.StepAfter}}}})
-			got := warned()
-			if !strings.Contains(got, "Nova could not be asked about 1 instance") || !strings.Contains(got, "fence hook power cannot start on n1") || strings.Contains(got, "dns") {
-				w.Errorf("format %d: got %q", format, got)
-			}
-		})
-	}
+	inWorld(t, 1, func(w *world) {
+		warned := func() string { return strings.Join(w.drill(fsm.DrillOptions{}).Drill.Warnings, "; ") }
+		if got := warned(); got != "" {
+			w.Errorf("without servers and steps: %q", got)
+		}
+		w.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: "a", VolumeID: "v0", Instance: "db"}},
+			fsm.AnnounceSteps{Host: member, Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "power", Kind: fsm.StepFence, Missing: true}, {Name: "dns", Kind: fsm.StepAfter}}}})
+		got := warned()
+		if !strings.Contains(got, "Nova could not be asked about 1 instance") || !strings.Contains(got, "fence hook power cannot start on n1") || strings.Contains(got, "dns") {
+			w.Errorf("got %q", got)
+		}
+	})
 }
 
 func perSite(home, target string) []fsm.KeyValue {

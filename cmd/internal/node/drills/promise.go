@@ -13,10 +13,6 @@ import (
 // Due returns what a member should commit for the RPO target and drill schedule of its cluster. That is each breach
 // that has begun or ended, and the drill that has been due for longest, if it could begin.
 func Due(state *fsm.State, host string, cl *fsm.Cluster, e preflight.Evidence) (cmds []fsm.Command) {
-	if state.Supports(fsm.ReportPromise{}) != nil {
-		return nil
-	}
-
 	targets := preflight.CheckCompliance(state, cl, e)
 	if !slices.Contains(state.Standbys(cl), cl.ActiveBackendID) {
 		// A failover to a site ends its breaches, so the active site gets a result without any.

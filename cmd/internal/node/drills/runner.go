@@ -115,8 +115,7 @@ func (a *attempt) test(ctx context.Context) (result steps.Result, err error) {
 		result.Message, err = a.restoreAll(ctx)
 		return result, err
 	}
-	result.Message, err = a.forecast(ctx)
-	return result, err
+	return result, a.forecast(ctx)
 }
 
 func (a *attempt) call(volumes []string, within time.Duration) worker.Drill {

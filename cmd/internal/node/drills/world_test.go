@@ -41,18 +41,13 @@ type world struct {
 // inWorld begins with the replicated volumes v0, v1 and so on.
 func inWorld(t *testing.T, volumes int, test func(*world)) {
 	t.Helper()
-	inWorldOf(t, fsm.Format, volumes, test)
-}
-
-func inWorldOf(t *testing.T, format uint8, volumes int, test func(*world)) {
-	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{T: t, state: fsm.NewState(), spoil: map[string]func(*driverhost.DrillCopy){}}
 		w.runner = drills.Runner{Log: w, Storage: w, Program: func(_ context.Context, _ fsm.StepTask, all []drills.Copy) (steps.Result, error) {
 			w.given = all
 			return steps.Result{}, nil
 		}}
-		w.do(fsm.FinalizeFormat{Format: format},
+		w.do(fsm.FinalizeFormat{Format: fsm.Format},
 			fsm.RegisterService{Host: member, Node: "n1", Cluster: cluster, Targets: []string{"site-b"}},
 			fsm.MemberSwitched{Host: member, Epoch: 1, ActiveBackendID: "default"},
 			fsm.ReportAbilities{Host: member, Abilities: fsm.Abilities{Drill: true}})

@@ -214,11 +214,7 @@ func (s *Sender) publish(ctx context.Context, messages []message) error {
 	return err
 }
 
-func (s *Sender) commit(ctx context.Context, cmd fsm.Command) (err error) {
-	s.log.View(func(state *fsm.State) { err = state.Supports(cmd) })
-	if err != nil {
-		return errors.New("notifications need log format 4: run 'lockstep upgrade finalize' once all nodes have this release")
-	}
+func (s *Sender) commit(ctx context.Context, cmd fsm.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	if _, err := s.log.Propose(ctx, "", cmd); err != nil {

@@ -47,7 +47,7 @@ func assigned(t *testing.T, test func(*world)) {
 		member := steps.Member{Host: host, Log: w, Lease: w, Offer: w.offer, Program: w.program, Logger: hclog.NewNullLogger()}
 		go member.Run(ctx)
 		w.do(fsm.RegisterService{Host: host, Node: "n1", Cluster: "c@aa", Targets: []string{"b"}})
-		w.do(fsm.FinalizeFormat{Format: 3})
+		w.do(fsm.FinalizeFormat{Format: fsm.Format})
 		w.do(fsm.RequestFailover{ID: runID, Cluster: "c@aa", Target: "b", Mode: fsm.Forced})
 		task := fsm.StepTask{Run: runID, Step: fence(w.expect(fsm.StepDue, 0)), Kind: fsm.StepFence, Name: "power"}
 		w.do(fsm.AssignStep{Task: task, State: fsm.StepDue, Term: 1, To: host})

@@ -55,7 +55,7 @@ const host, failover = "n1@aa", "0e5a4cf2-7a0f-4a0a-9d6c-1f0f9b6c2b11"
 func newLeader(t *testing.T) *leader {
 	t.Helper()
 	l := &leader{T: t, state: fsm.NewState()}
-	l.do(fsm.FinalizeFormat{Format: 2}, fsm.RegisterService{Host: host, Node: "n1", Cluster: "c@aa", Targets: []string{"b"}})
+	l.do(fsm.FinalizeFormat{Format: fsm.Format}, fsm.RegisterService{Host: host, Node: "n1", Cluster: "c@aa", Targets: []string{"b"}})
 	return l
 }
 

@@ -21,7 +21,6 @@ func TestAFailedStepIsAnErrorThatNamesIt(t *testing.T) {
 		task := due
 		task.Host, task.Attempt = "n1@aa", 1
 		d.do(
-			fsm.FinalizeFormat{Format: 3},
 			fsm.AnnounceSteps{Host: task.Host, Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: task.Name, Kind: task.Kind}}}},
 			fsm.RequestFailover{ID: task.Run, Cluster: "c@aa", Target: "b", Mode: fsm.Planned},
 			fsm.AssignStep{Task: due, State: fsm.StepDue, Term: 1, To: task.Host},
@@ -42,7 +41,7 @@ func TestAFailedDrillAndABrokenPromiseAreTold(t *testing.T) {
 		task := due
 		task.Host, task.Attempt = "n1@aa", 1
 		d.do(
-			fsm.FinalizeFormat{Format: 3}, fsm.ReportAbilities{Host: task.Host, Abilities: fsm.Abilities{Drill: true}},
+			fsm.ReportAbilities{Host: task.Host, Abilities: fsm.Abilities{Drill: true}},
 			fsm.RequestDrill{ID: task.Run, Cluster: "c@aa", Target: "b"},
 			fsm.AssignStep{Task: due, State: fsm.StepDue, Term: 1, To: task.Host}, fsm.ClaimStep{Task: task},
 			fsm.ReportDrill{Task: task, Chosen: 1, Volumes: []fsm.DrilledVolume{{ID: "v", Problem: "damaged"}}}, fsm.EndStep{Task: task},

@@ -181,14 +181,7 @@ func (w *webhook) note(err error) {
 // deliver sends the next events, one after the other, and records how far it got.
 func (w *webhook) deliver(ctx context.Context) error {
 	var next batch
-	var format uint8
-	w.log.View(func(s *fsm.State) {
-		next = w.next(s)
-		format = s.Format()
-	})
-	if format < 2 { // there are no events before the upgrade is finalized
-		return nil
-	}
+	w.log.View(func(s *fsm.State) { next = w.next(s) })
 
 	// A new webhook first records where it begins.
 	if !next.known {

@@ -47,7 +47,7 @@ func newDeployment(t *testing.T, hooks map[string]config.Webhook) *deployment {
 		hooks[name] = hook
 	}
 	d := &deployment{T: t, state: fsm.NewState(), cfg: config.Config{Deployment: "east", Webhooks: hooks}}
-	d.do(fsm.FinalizeFormat{Format: 2}, fsm.RegisterService{Host: "n1@aa", Node: "n1", Cluster: "c@aa", Targets: []string{"b"}})
+	d.do(fsm.FinalizeFormat{Format: fsm.Format}, fsm.RegisterService{Host: "n1@aa", Node: "n1", Cluster: "c@aa", Targets: []string{"b"}})
 	return d
 }
 

@@ -17,11 +17,14 @@ func (c *Cluster) earlier(o *oracle, format uint8) string {
 	return ""
 }
 
-// readByAll checks that no entry is newer than the log format that is finalized, and that a
-// format is finalized only when every member reads it.
+// readByAll checks that no entry is newer than the log format that is finalized, that no deployment
+// works in an outdated format, and that a format is finalized only when every member reads it.
 func (o *oracle) readByAll(s *step, e *raft.Log) {
 	finalizes, is := s.cmd.(fsm.FinalizeFormat)
 	if !is {
+		if s.before.Format() < fsm.PreviousFormat {
+			o.violate("upgrade: entry %d (%T) is applied in log format %d", e.Index, s.cmd, s.before.Format())
+		}
 		if e.Data[0] > s.before.Format() {
 			o.violate("upgrade: entry %d (%T) is of log format %d, and format %d is finalized", e.Index, s.cmd, e.Data[0], s.before.Format())
 		}

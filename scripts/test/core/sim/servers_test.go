@@ -162,20 +162,18 @@ func (s *story) insist(c caller, cmd fsm.Command) error {
 		all := s.c.members()
 		m := all[c.who%len(all)]
 		c.who++
-		node, up := s.c.node(m.ID)
-		if !up {
+		if _, up := s.c.node(m.ID); !up {
 			continue
 		}
-		p, screens := s.c.process(m), node.Applied().Format() == 1
+		p := s.c.process(m)
 		err := s.c.ask(p, c.within, request, cmd)
-		logged, _ := node.Applied().Repeated(request)
 		switch {
 		case answerOf(err).Unknown:
 			continue
 		case c.again && lost == nil:
-			lost = &lostAnswer{err, p.in, err != nil && screens && !logged}
+			lost = &lostAnswer{err, p.in}
 			continue
-		case lost != nil && lost.in == p.in && !lost.unlogged && (lost.err == nil) != (err == nil):
+		case lost != nil && lost.in == p.in && (lost.err == nil) != (err == nil):
 			s.t.Errorf("G7: the same request (%+v) is answered with %v, and then with %v", cmd, lost.err, err)
 		}
 		return err
@@ -188,9 +186,6 @@ func (s *story) insist(c caller, cmd fsm.Command) error {
 type lostAnswer struct {
 	err error
 	in  *incarnation
-	// unlogged marks a refusal that format 1 keeps out of the log. It had no effect, so the
-	// repeat is decided anew.
-	unlogged bool
 }
 
 // agreeOnAttachments checks that the state has exactly the attachments that the servers know

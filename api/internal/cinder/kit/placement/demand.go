@@ -61,7 +61,7 @@ func Check(x *kit.Exchange, p Place, d Demand) error {
 
 // Fitting is like [Check], and returns the pools that meet the demand.
 func Fitting(x *kit.Exchange, p Place, d Demand) ([]*Pool, error) {
-	d, err := d.decidable(x.State).zoneChecked(x, p)
+	d, err := d.zoneChecked(x, p)
 	if err != nil {
 		return nil, err
 	}
@@ -74,26 +74,6 @@ func Fitting(x *kit.Exchange, p Place, d Demand) ([]*Pool, error) {
 		return nil, noBackend(strings.Join(reasons, "; "))
 	}
 	return passed, nil
-}
-
-// takesReports reports whether the log's format can hold capabilities and zones.
-func takesReports(state *fsm.State) bool { return state.Supports(fsm.ReportAbilities{}) == nil }
-
-// decidable returns the part of a demand that the log can judge. During an upgrade it has no
-// reports, and a type that its backend does satisfy must keep working.
-func (d Demand) decidable(state *fsm.State) Demand {
-	if takesReports(state) {
-		return d
-	}
-	part := d
-	part.Types, part.Group = nil, nil
-	for _, t := range d.Types {
-		specs := slices.DeleteFunc(slices.Clone(t.ExtraSpecs), func(kv fsm.KeyValue) bool {
-			return kv.Key != backendName && (kv.Key != replication || !t.Replicated())
-		})
-		part.Types = append(part.Types, &fsm.VolumeType{Name: t.Name, ExtraSpecs: specs})
-	}
-	return part
 }
 
 // misplaced returns why a place is the wrong one, apart from its zone and the filters of its pools, or "".

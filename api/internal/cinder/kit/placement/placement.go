@@ -33,10 +33,8 @@ func Volume(x *kit.Exchange, v *fsm.Volume, near Place, up map[string]web.Presen
 	v.Host = choices[0].Host
 	v.Pool = choices[0].Room.Pool
 
-	// The log needs no choices if the only pool has no limit, and an older log format cannot hold them.
-	nothingToChoose := len(choices) == 1 && choices[0].Room.Limit == 0
-	formatHoldsChoices := x.State.Supports(fsm.CreateVolume{Choices: choices}) == nil
-	if nothingToChoose || !formatHoldsChoices {
+	// The log needs no choices if the only pool has no limit.
+	if len(choices) == 1 && choices[0].Room.Limit == 0 {
 		choices = nil
 	}
 	return choices, RefuseBroken(x, v.Host)
@@ -69,7 +67,7 @@ func Choose(x *kit.Exchange, up map[string]web.Presence, d Demand) (string, erro
 
 // choose returns at least one pool of a cluster that can work now, the best first.
 func choose(x *kit.Exchange, up map[string]web.Presence, d Demand) ([]fsm.Choice, error) {
-	d, err := d.decidable(x.State).zoneChecked(x)
+	d, err := d.zoneChecked(x)
 	if err != nil {
 		return nil, err
 	}

@@ -123,7 +123,7 @@ func (d Demand) outOfZone(x *kit.Exchange, p Place) string {
 	switch {
 	case !x.Placement.Has(scheduler.ZoneFilter):
 		return ""
-	case !d.zoned() && !p.servesByDefault(x.State, x.DefaultZone):
+	case !d.zoned() && !p.servesByDefault(x.DefaultZone):
 		return fmt.Sprintf("is in availability zone %q, which is not the default", p.Zone)
 	}
 	return d.outside(p)
@@ -131,6 +131,6 @@ func (d Demand) outOfZone(x *kit.Exchange, p Place) string {
 
 // servesByDefault reports whether a place belongs to the default zone. A cluster that has failed
 // over from there still does, or requests without a zone would find no backend.
-func (p Place) servesByDefault(state *fsm.State, zone string) bool {
-	return zone == "" || !takesReports(state) || p.answersTo(zone)
+func (p Place) servesByDefault(zone string) bool {
+	return zone == "" || p.answersTo(zone)
 }

@@ -1,5 +1,4 @@
 # Requests that show each described answer: see api/tour_test.go.
-- {request: "POST /v1/upgrade/finalize", body: '{"format": 3}'}
 - {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: broken, then: fail}
 - {request: "GET /v3/messages", version: "3.3"}
 - {request: "GET /v3/messages?limit=1", makes: message}

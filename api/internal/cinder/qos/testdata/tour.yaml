@@ -1,5 +1,4 @@
 # Requests that show each described answer: see api/tour_test.go.
-- {request: "POST /v1/upgrade/finalize", body: '{"format": 3}'}
 - {request: "POST /v3/types", body: '{"volume_type": {"name": "t"}}', makes: t}
 - {request: "POST /v3/qos-specs", body: '{"qos_specs": {"name": "q", "consumer": "both", "a": "1"}}', makes: q}
 - {request: "GET /v3/qos-specs?limit=1"}

@@ -1,5 +1,4 @@
 # Requests that show each described answer: see api/tour_test.go.
-- {request: "POST /v1/upgrade/finalize", body: '{"format": 3}'}
 - {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: v, then: work}
 - {request: "POST /v3/volume-transfers", body: '{"transfer": {"volume_id": "{v}"}}', makes: t}
 - {request: "GET /v3/volume-transfers?limit=1"}

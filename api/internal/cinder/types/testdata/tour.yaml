@@ -20,7 +20,6 @@
 - {request: "GET /v3/group_types/{gt}/group_specs/a"}
 - {request: "DELETE /v3/group_types/{gt}/group_specs/a"}
 - {request: "DELETE /v3/group_types/{gt}"}
-- {request: "POST /v1/upgrade/finalize", body: '{"format": 3}'}
 - {request: "POST /v3/types", body: '{"volume_type": {"name": "t", "os-volume-type-access:is_public": false}}', makes: t}
 - {request: "POST /v3/types/{t}/action", body: '{"addProjectAccess": {"project": "{project}"}}'}
 - {request: "GET /v3/types/{t}/os-volume-type-access"}

@@ -422,7 +422,7 @@
 - name: lapse-fails-the-attempt
   guarantee: G5
   rule: a promotion that has lost only its lease says so
-  new: '_ = leaseEndedCall'
+  new: 'out.leaseLost = false'
   tests: [./driverhost/worker LapseDoesNot]
 
 - name: twin-connected-to-the-volume

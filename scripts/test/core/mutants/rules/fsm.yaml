@@ -895,12 +895,6 @@
   new: 'if f.awaitsMember(o) {'
   tests: [./fsm EndsAtOnce]
 
-- name: refusal-not-remembered
-  guarantee: G7
-  rule: the log remembers a refusal that depends on the state, so a repeat gets the same one
-  new: 'if c, ok := cmd.(screened); ok {'
-  tests: [./raftnode TestG7_RepeatIsAnsweredAlikeAfterItsTypeChanged]
-
 - name: unreplicated-volume-of-a-replicated-type
   guarantee: G14
   rule: a new volume is replicated if its type has become so meanwhile
@@ -912,12 +906,6 @@
   rule: the extra specs of a type stay if a volume has got it meanwhile
   new: 'if t, ok := s.volumeTypes.Get(c.ID); ok && s.TypeUsed(t.Name) && false {'
   tests: [./api/internal/cinder/volume TestATypeBecomesReplicated]
-
-- name: screened-refusal-is-final
-  guarantee: G7
-  rule: a refusal by the rules of a newer format may pass, like a full disk
-  new: 'return slices.Contains([]Reason{}, r.Reason)'
-  tests: [./fsm NoVolumeWithADeleted]
 
 - name: foreign-member-binds
   guarantee: G10
