@@ -145,12 +145,6 @@ func (n *Node) checkFormatSupports(ctx context.Context, cmd fsm.Command) (err er
 func (n *Node) FinalizeFormat(ctx context.Context, format uint8) error {
 	var done indexResponse
 	err := n.retry(ctx, func() (err error) {
-		if leader, ok := n.leaderID(); ok && leader != n.cfg.ID {
-			n.probeNow(ctx, leader)
-			if err := n.checkReadsFormat(leader, format); err != nil {
-				return err // its release does not know the question either
-			}
-		}
 		done, err = askLeader[indexResponse](ctx, n, methodFinalize, format)
 		return err
 	})
