@@ -267,7 +267,7 @@ var needed = []string{
 	"fault: the kernel holds a driver", "driver: stuck", "failover: failed for a stuck driver",
 	"driver: volume call fails", "driver: volume call hangs", "driver: waits for an orphan",
 	"recovery: from a copy", "recovery: from a backup", "recovery: beside a running majority", "recovery: old nodes are refused",
-	"recovery: all nodes are back", "upgrade: a member is upgraded", "upgrade: a new field is refused", "upgrade: finalized amid faults",
+	"recovery: all nodes are back", "upgrade: a member is upgraded", "upgrade: a new command is refused", "upgrade: finalized amid faults",
 	"checked: requests committed twice", "disk: snapshot installed", "operation: moved from a lost member",
 	"member: to be removed without a stop", "member: removed among the last", "member: kept for the majority",
 	"server: attached", "server: attachment refused", "server: detached", "checked: attachments",

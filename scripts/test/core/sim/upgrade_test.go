@@ -10,7 +10,7 @@ import (
 
 // upgrade continues the upgrade of a deployment that began with the previous release. At
 // random moments a member starts with the new release, an operator finalizes the new log
-// format, and another one uses a field that only the new format has.
+// format, and another one proposes a command that only the new format has.
 func (s *story) upgrade() {
 	what, who, within := s.rnd.IntN(16), s.rnd.IntN(1000), s.within()
 	if !s.c.opts.Earlier || what > 2 {
@@ -34,11 +34,11 @@ func (s *story) upgrade() {
 			s.note("operator: finalizes log format %d at %s: %v", fsm.Format, m.ID, node.FinalizeFormat(ctx, fsm.Format))
 			return
 		}
-		err := node.SetVote(ctx, "", fsm.SetVote{Node: m.ID, Reason: "as before"})
+		_, err := node.Propose(ctx, "", fsm.RevokeTokens{IDs: []string{"0123456789ab"}})
 		if fsm.CodeOf(err) == fsm.ErrNotFinalized {
-			s.stats.Add("upgrade: a new field is refused", 1)
+			s.stats.Add("upgrade: a new command is refused", 1)
 		}
-		s.note("operator: gives a reason for the vote of %s: %v", m.ID, err)
+		s.note("operator: revokes a token at %s: %v", m.ID, err)
 	})
 }
 
