@@ -144,7 +144,6 @@ func proposeRemoval(ctx context.Context, c *client.Client, t advice.Task) (propo
 		Question: "Remove node " + t.ID + " for good?",
 		Stakes: []string{
 			"Make sure that its machine is powered off. To add it again, generate new files for it, and empty its data directory.",
-			"During an upgrade that is not finalized, its certificate may stay valid. Then revoke it afterwards, with: lockstep node revoke",
 		},
 		Confirm: t.ID,
 		Verb:    "Remove",

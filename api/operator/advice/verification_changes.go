@@ -18,8 +18,6 @@ func Changes(c client.ComparedChanges) Sentence {
 		return Sentence{Level: Warn, Text: "off", More: "a forced failover would put " + explain.Count(c.UncomparedSnapshots, "snapshot") + " into error"}
 	case isOff:
 		return Sentence{Level: Unknown, Text: "off", More: "changes are not compared"}
-	case c.State != string(preflight.VerificationOn):
-		return Sentence{Level: Unknown, Text: "age unknown", More: "passes over the changes are not recorded until the upgrade is finalized"}
 	}
 
 	s := Sentence{Level: Good, Text: "changes compared " + c.Age + " ago"}

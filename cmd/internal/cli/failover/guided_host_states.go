@@ -3,10 +3,8 @@ package failover
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -29,8 +27,6 @@ type hostWait struct {
 
 // hostProgress is what the command has seen of one host.
 type hostProgress struct {
-	lacksStartOrder bool // the log cannot hold that order before an upgrade is finalized
-
 	isWatched  bool
 	updatedAt  time.Time // as Nova last showed it
 	heartbeats int
@@ -85,13 +81,8 @@ func (r *hostReturn) startCompute(ctx context.Context, h absentHost) (hostWait, 
 	}
 
 	starting := hostWait{host: h.name, reason: "its guard has yet to start nova-compute", endsSoon: true}
-	if !guard.StartsCompute && !progress.lacksStartOrder && !r.queuedOn[h.name] {
-		err := r.client.StartCompute(ctx, h.name)
-		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "not_finalized" {
-			progress.lacksStartOrder = true
-			err = nil
-		}
-		return starting, err
+	if !guard.StartsCompute && !r.queuedOn[h.name] {
+		return starting, r.client.StartCompute(ctx, h.name)
 	}
 	if !guard.Confirmed {
 		return starting, nil

@@ -112,37 +112,17 @@ func nodeRemoveCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NODE", Short: "Permanently remove a node from the deployment", Args: term.Arguments("NODE"),
 		Long: `Permanently remove a node from the deployment, and revoke its certificate. On a terminal, the
-command asks for confirmation. A script needs --yes only if the node is still reachable.
-
-Until log format 7 is finalized, the command cannot revoke the certificate, and says so.`,
+command asks for confirmation. A script needs --yes only if the node is still reachable.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := args[0]
 			if err := confirmPeerRemoval(a, cmd, ok, id); err != nil {
 				return err
-			}
-			if cannotRevoke(a, cmd) {
-				a.Err.Say(fmt.Sprintf("warning: the certificate of %[1]s stays valid, because the upgrade is not finalized. Keep a copy of it, "+
-					"and after 'lockstep upgrade finalize' type: lockstep node revoke %[1]s --cert FILE", id))
 			}
 			return a.Changing("removed %s", (*client.Client).RemovePeer)(cmd, args)
 		},
 	}
 	ok.Register(cmd)
 	return a.TakesReason(cmd)
-}
-
-// revocationFormat is the first log format that records revoked certificates.
-const revocationFormat = 7
-
-// cannotRevoke reports whether the deployment is known to use an older log format. The removal reports any error.
-func cannotRevoke(a *term.App, cmd *cobra.Command) bool {
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return false
-	}
-	defer cancel()
-	upgrade, _ := c.Upgrade(ctx)
-	return upgrade.Finalized > 0 && upgrade.Finalized < revocationFormat
 }
 
 // confirmPeerRemoval lets a script remove a node that is down without --yes.

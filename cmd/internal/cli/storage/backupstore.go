@@ -103,7 +103,7 @@ func storeStatus(s client.BackupStore) string {
 	switch {
 	case len(s.Outages) > 0:
 		return "unavailable"
-	case s.Location == "": // members report neither locations nor outages until the upgrade is finalized
+	case s.Location == "": // no member has reported it yet
 		return "unknown"
 	default:
 		return "available"
