@@ -200,19 +200,19 @@ func (c *snapshotCollector) clusters(out chan<- prometheus.Metric, state *fsm.St
 		c.lastRun(out, state, cl.Name)
 		c.promise(out, state, &cl)
 
-		counts := map[preflight.Condition]int{}
+		counts := map[preflight.MemberStatus]int{}
 		for svc := range state.Members(cl.Name) {
 			if svc.Node == c.node && svc.Reported.ActiveBackendID != "" {
 				gauge(out, "lockstep_member_site", "Always 1; the site that the driver of this node's member was last told is a label.", 1,
 					"cluster", cl.Name, "host", svc.Host, "backend_id", svc.Reported.ActiveBackendID)
 			}
-			counts[preflight.ConditionOf(state, &cl, &svc, c.live)]++
+			counts[preflight.StatusOf(state, &cl, &svc, c.live)]++
 		}
 
 		if c.live == nil {
 			continue // only a leader knows which services are up
 		}
-		for _, m := range []preflight.Condition{preflight.Current, preflight.Behind, preflight.Failing, preflight.Down, preflight.Stuck} {
+		for _, m := range []preflight.MemberStatus{preflight.Current, preflight.Behind, preflight.Failing, preflight.Down, preflight.Stuck} {
 			gauge(out, "lockstep_cluster_members", "Members of a cluster by state.", float64(counts[m]), "cluster", cl.Name, "state", string(m))
 		}
 		// Standby members have their own metric, because installed alert rules would treat one more state of the

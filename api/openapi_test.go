@@ -245,7 +245,7 @@ func TestTheWordsAreThoseOfTheStateMachine(t *testing.T) {
 		"Mode":              "/components/schemas/mode",
 		"MemberState":       "/components/schemas/member_progress",
 		"AttemptEnd":        "/components/schemas/failover_attempt/properties/end",
-		"Condition":         "/components/schemas/member_state",
+		"MemberStatus":      "/components/schemas/member_state",
 		"SiteState":         "/components/schemas/site_outlook/properties/state",
 		"Code":              "/components/schemas/problem_code",
 	} {

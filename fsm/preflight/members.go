@@ -8,23 +8,23 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// Condition compares a member with the committed site of its cluster.
-type Condition string
+// MemberStatus compares a member with the committed site of its cluster.
+type MemberStatus string
 
-// Values of Condition.
+// Values of MemberStatus.
 const (
-	Current Condition = "current" // its driver knows the committed site
-	Behind  Condition = "behind"  // up, but its driver does not know the committed site yet
-	Failing Condition = "error"   // its driver fails to open or rejects the committed site
-	Down    Condition = "down"    // it has no lease
-	Unknown Condition = "unknown" // no leader can say whether it has a lease
-	Stuck   Condition = "stuck"   // its driver's processes cannot be killed
-	Standby Condition = "standby" // up, and opens its driver only if the active member fails
+	Current MemberStatus = "current" // its driver knows the committed site
+	Behind  MemberStatus = "behind"  // up, but its driver does not know the committed site yet
+	Failing MemberStatus = "error"   // its driver fails to open or rejects the committed site
+	Down    MemberStatus = "down"    // it has no lease
+	Unknown MemberStatus = "unknown" // no leader can say whether it has a lease
+	Stuck   MemberStatus = "stuck"   // its driver's processes cannot be killed
+	Standby MemberStatus = "standby" // up, and opens its driver only if the active member fails
 )
 
-// ConditionOf returns the condition of a member. Live is as in [Evidence]. Without a leader the
+// StatusOf returns the status of a member. Live is as in [Evidence]. Without a leader the
 // state may be old, so no member counts as current.
-func ConditionOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service, live map[string]bool) Condition {
+func StatusOf(state *fsm.State, cl *fsm.Cluster, svc *fsm.Service, live map[string]bool) MemberStatus {
 	switch {
 	case svc.Stuck:
 		return Stuck
@@ -72,8 +72,8 @@ type Members struct {
 
 // Absentee is a member that would not switch to the target.
 type Absentee struct {
-	Host      string
-	Condition Condition
+	Host         string
+	MemberStatus MemberStatus
 }
 
 // Absentees are sorted by host.
@@ -83,7 +83,7 @@ type Absentees []Absentee
 func (all Absentees) String() string {
 	list := make([]string, len(all))
 	for i, a := range all {
-		list[i] = fmt.Sprintf("%s (%s)", a.Host, a.Condition)
+		list[i] = fmt.Sprintf("%s (%s)", a.Host, a.MemberStatus)
 	}
 	return strings.Join(list, ", ")
 }
@@ -98,7 +98,7 @@ func (s subject) checkMembers() Finding {
 	var found Members
 	for svc := range s.state.Members(s.Cluster) {
 		found.All++
-		is := ConditionOf(s.state, &cl, &svc, s.Live)
+		is := StatusOf(s.state, &cl, &svc, s.Live)
 		recovers := is == Failing && s.To != cl.ActiveBackendID && hasWorkingDriver(s.state, &svc)
 		if is != Current && is != Standby && !recovers {
 			found.Absent = append(found.Absent, Absentee{svc.Host, is})

@@ -97,7 +97,7 @@ func TestAPausedDeploymentIsNeitherLostNorReady(t *testing.T) {
 	}
 	cl, _ := s.state.Cluster(cluster)
 	svc, _ := s.state.Service(hosts[0])
-	if got := preflight.ConditionOf(s.state, &cl, &svc, s.Live); got != preflight.Current {
+	if got := preflight.StatusOf(s.state, &cl, &svc, s.Live); got != preflight.Current {
 		t.Errorf("a resting member is %s", got)
 	}
 }

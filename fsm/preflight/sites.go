@@ -57,7 +57,7 @@ func (e Evidence) IsClusterLost(state *fsm.State, cl *fsm.Cluster) bool {
 		return true
 	}
 	for svc := range state.Members(cl.Name) {
-		if c := ConditionOf(state, cl, &svc, e.Live); e.Live == nil || c == Current || c == Behind {
+		if c := StatusOf(state, cl, &svc, e.Live); e.Live == nil || c == Current || c == Behind {
 			return false
 		}
 	}

@@ -32,7 +32,7 @@ func (t viewContext) member(cl *fsm.Cluster, svc *fsm.Service) client.ClusterMem
 			Epoch: svc.Reported.Epoch, ActiveBackendID: svc.Reported.ActiveBackendID,
 			Error: svc.Reported.Error, At: svc.Reported.At.Time(),
 		},
-		State: string(preflight.ConditionOf(t.State, cl, svc, t.live)),
+		State: string(preflight.StatusOf(t.State, cl, svc, t.live)),
 		Error: explain.NamedRefusal(preflight.ProblemOf(t.State, cl, svc), web.NamingOf(t.State, cl.Name)),
 	}
 	if svc.Reported.At != 0 {
