@@ -127,6 +127,10 @@ func pageButton(t advice.Task) *button {
 		advice.TaskGuide:             {"Failback guide for " + t.Cluster, clusterPath(t.Cluster) + "/failback"},
 		advice.TaskShowCluster:       {"Show " + t.Cluster, clusterPath(t.Cluster)},
 		advice.TaskListFailovers:     {"Show the records", root + "/failovers"},
+		advice.TaskListPoints:        {"Show the copies", copiesPath(t.ID)},
+		advice.TaskListVolumePoints:  {"Show the copies", copiesPath(t.ID)},
+		advice.TaskUndelete:          {"Show the copies", copiesPath(t.ID)},
+		advice.TaskShowPoints:        {"Show the kept writes", keptWritesPath(t.Cluster)},
 		advice.TaskShowAllProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{})},
 		advice.TaskShowCause:         {"Show the volumes", linkTo("volumes", client.ProtectionQuery{Cluster: t.Cluster, Cause: t.ID})},
 		advice.TaskShowDrill:         {"Show the drill", drillPath(t.ID)},
@@ -143,7 +147,7 @@ func pageButton(t advice.Task) *button {
 		advice.TaskWatchRun:      {"Show the run", root + "/runs/" + id},
 	}[t.Kind]
 
-	if !found {
+	if !found || (t.ID == "" && page.link == copiesPath("")) { // the page of each instance has the list
 		return nil
 	}
 	return &button{Label: page.label, URL: page.link, Page: true}

@@ -90,7 +90,6 @@ func instanceSheet(in client.InstanceReport, copies section) sheet {
 	}}
 	s.Inner = copies.buttons()
 	for _, remedy := range advice.InstanceSteps(in) {
-
 		s.Next = append(s.Next, step{Step: remedy})
 	}
 	return s

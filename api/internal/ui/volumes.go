@@ -85,6 +85,9 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 			return err
 		})
 		if fault, ok := errors.AsType[*web.Fault](err); ok && fault.Status == http.StatusNotFound {
+			if _, err := l.listCopies(x, x.Param("id")); err == nil { // it is deleted, and something is retained
+				return redirect(x, copiesPath(x.Param("id")))
+			}
 			return web.NewFault(http.StatusNotFound, "There is no volume %s that you may see. Search the list of volumes.", web.Cut(x.Param("id")))
 		}
 		if err != nil {
@@ -94,7 +97,12 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 		if found.Instance != "" {
 			return redirect(x, instancePath(found.Instance))
 		}
-		return h.renderReport(x, l, "volume", volumeSheet(found, l.copiesOf(x, found.ID)))
+
+		s := volumeSheet(found, l.copiesOf(x, found.ID))
+		if verify := l.taskButton(advice.TaskVerify.For(found.ID)); found.Verification != "" && verify.Denied == "" {
+			s.Buttons = append(s.Buttons, *verify)
+		}
+		return h.renderReport(x, l, "volume", s)
 	})
 }
 

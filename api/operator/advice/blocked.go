@@ -27,7 +27,7 @@ func Blocked(cl client.Cluster) (steps []Step) {
 		}
 		if explain.OnlyRollback(v.Causes) { // the loss of a part of the log has interrupted it
 			step.Action = "restore that point again, or accept the volume"
-			step.Task = taskListVolumePoints.For(v.ID)
+			step.Task = TaskListVolumePoints.For(v.ID)
 		}
 		if slices.Contains(v.Causes, "superseded") {
 			step.Action = "only it has the writes from after its last backup, so accept it, and compare it with the rescued volume"

@@ -17,8 +17,8 @@ type conditionAdvice struct {
 	action string
 	task   TaskKind
 
-	byOwner bool // the volume's owner can do it
-onlyShows bool // so it also suits a condition that ends alone
+	byOwner   bool // the volume's owner can do it
+	onlyShows bool // so it also suits a condition that ends alone
 }
 
 // adviceOn also serves a condition of a newer release.
@@ -34,13 +34,13 @@ func adviceOn(c fsm.Condition) conditionAdvice {
 			level: Bad, task: TaskForget,
 			action: "fail over to that site when it works, or restore backups with 'lockstep volume backup rescue'; if the site will not return",
 		},
-		fsm.ConditionRollingBack:      {action: "if this lasts, see why", task: taskListVolumePoints, onlyShows: true},
+		fsm.ConditionRollingBack:      {action: "if this lasts, see why", task: TaskListVolumePoints, onlyShows: true},
 		fsm.ConditionBlocked:          {level: Bad, action: "delete the volume, or see what accepting it does", task: TaskAccept},
 		fsm.ConditionSwitched:         {level: Bad, action: "undo that", task: TaskSettle},
 		fsm.ConditionUnsurveyed:       {action: "if this lasts, check the members", task: TaskShowCluster, onlyShows: true},
 		fsm.ConditionUnconfirmedOwner: confirm,
 		fsm.ConditionUnconfirmedUse:   confirm,
-		fsm.ConditionRetained:         {action: "if its data are needed", task: taskUndelete},
+		fsm.ConditionRetained:         {action: "if its data are needed", task: TaskUndelete},
 		fsm.ConditionMigrating:        job,
 		fsm.ConditionUntransferred:    {level: Bad, action: "fix the driver's error, and the call is repeated; or give up", task: TaskAccept},
 		fsm.ConditionMaintenance:      {action: "when the maintenance is over", task: taskResetStatus},

@@ -42,14 +42,14 @@ func KeptWrites(cl client.Cluster) []Step {
 		Code:    "writes_kept",
 		Summary: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(cl.Coverage.Points.Kept.Count, "rollback")),
 		Action:  "rescue or discard them",
-		Task:    taskShowPoints.In(cl.Name),
+		Task:    TaskShowPoints.In(cl.Name),
 	}}
 }
 
 // rollbackSteps names the first open rollbacks, those that are stuck before the others.
 func rollbackSteps(open []client.Rollback) (steps []Step) {
 	for _, r := range open {
-		step := Step{Level: Busy, Code: "rolling_back", Summary: RollbackProgress(r), headline: "an instance has yet to return to its recovery point", Action: "wait, or see how far it is", Task: taskListPoints.For(r.Set)}
+		step := Step{Level: Busy, Code: "rolling_back", Summary: RollbackProgress(r), headline: "an instance has yet to return to its recovery point", Action: "wait, or see how far it is", Task: TaskListPoints.For(r.Set)}
 		if r.Problem == "" {
 			steps = append(steps, step)
 			continue
@@ -97,7 +97,7 @@ func pointGapRemedy(gap fsm.PointGap, cluster, instance string) Step {
 		return Step{Action: "use fewer disks, or accept the risk", Task: Task{Kind: taskAcceptNewest}}
 	case fsm.GapNoPoint, fsm.GapPartial:
 	}
-	return Step{Action: "repair replication or what the driver reports, and check", Task: taskListPoints.For(instance)}
+	return Step{Action: "repair replication or what the driver reports, and check", Task: TaskListPoints.For(instance)}
 }
 
 // PointLimitSteps returns a step for each limit that keeps a cluster from following its policy.

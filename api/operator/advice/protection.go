@@ -209,7 +209,7 @@ func volumeRemedy(c client.Cause) Step {
 			Action: "check the link to " + c.SiteName(c.Site) + " and the load of both sites, and watch the lag",
 			Task:   show,
 		},
-		preflight.PointLagging: {Action: "see what delays the points", Task: taskShowPoints.In(c.Cluster)},
+		preflight.PointLagging: {Action: "see what delays the points", Task: TaskShowPoints.In(c.Cluster)},
 
 		preflight.SourceLost:       failOver,
 		preflight.SourceLostUnsure: failOver,
@@ -240,8 +240,8 @@ func serverRemedy(c client.Cause) Step {
 		client.CausePointsSplit:        pointGapRemedy(fsm.GapSplit, c.Cluster, ""),
 		client.CausePointsTooManyDisks: pointGapRemedy(fsm.GapTooMany, c.Cluster, ""),
 		client.CausePointsNoPoint:      pointGapRemedy(fsm.GapNoPoint, c.Cluster, ""),
-		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Task: taskShowPoints.In(c.Cluster)},
-		client.CausePointsWaiting:      {Action: "wait for the recovery point", Task: Task{Kind: taskListPoints}},
+		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Task: TaskShowPoints.In(c.Cluster)},
+		client.CausePointsWaiting:      {Action: "wait for the recovery point", Task: Task{Kind: TaskListPoints}},
 		client.CausePointsPartial:      pointGapRemedy(fsm.GapPartial, c.Cluster, ""),
 
 		client.CauseImageNotCopied: {

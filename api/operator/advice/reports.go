@@ -3,12 +3,9 @@ package advice
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // The sentences of this file are for the reports on single volumes and instances. In those for a row of a list,
@@ -148,37 +145,6 @@ func Attachment(n client.Naming, a client.DiskAttachment) Sentence {
 		return Sentence{Text: a.Status, More: "not connected"}
 	}
 	return Sentence{Text: a.Status, More: "connected to " + n.SiteName(a.Site)}
-}
-
-// Backup is the row of a backup. Only one that would outlive the volume's site is Good.
-func Backup(b client.BackupSummary) Sentence {
-	store := "its store"
-	if b.Store != "" {
-		store = "store " + b.Store
-	}
-	switch {
-	case b.Restorable && b.OffSite:
-		return say(Good, "off-site").with(store + " would outlive the volume's site")
-	case b.Restorable:
-		return say(Warn, "on-site").with(store + " may be lost with the volume's site")
-	case b.Problem != "" || b.Status == string(fsm.StatusError):
-		return say(Bad, "not restorable").with(b.Problem)
-	}
-	return Sentence{Level: Busy, Text: b.Status}
-}
-
-// Point is the row of a recovery point of a history.
-func Point(h client.PointHistory, p client.Point) Sentence {
-	others := filter(p.Sites, func(site string) bool { return site != h.Site })
-	switch {
-	case p.Kept:
-		return Sentence{Text: "kept writes", More: "the data from before a rollback; they stay until you discard them"}
-	case len(others) == 0:
-		return say(Warn, "not replicated").with("no other site has all its data")
-	case len(p.Lacks) > 0:
-		return say(Warn, "partial").with("at " + strings.Join(h.SiteLabels(others), ", ") + ", but lacks " + explain.Count(len(p.Lacks), "present disk"))
-	}
-	return say(Good, "replicated").with(join("; ", "at "+strings.Join(h.SiteLabels(others), ", "), PointRenewal(p)))
 }
 
 // DrillFinding is the row of what one drill has found. It is Good only if that drill still vouches for its subject.

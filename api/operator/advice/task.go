@@ -62,10 +62,14 @@ const (
 	TaskVerify        TaskKind = "lockstep cluster verification start $cluster $volume --wait"
 )
 
-// The tasks that show what a page has too.
+// The tasks that lead to a page.
 const (
 	TaskAttachments       TaskKind = "lockstep volume attachment list --stale"
 	TaskListFailovers     TaskKind = "lockstep history failovers list --cluster $cluster"
+	TaskListPoints        TaskKind = "lockstep points list $instance"
+	TaskListVolumePoints  TaskKind = "lockstep points list $volume"
+	TaskShowPoints        TaskKind = "lockstep points status $cluster"
+	TaskUndelete          TaskKind = "lockstep volume undelete $volume"
 	TaskShowAllProtection TaskKind = "lockstep protection" // also of the instances that belong to no cluster
 	TaskShowCause         TaskKind = "lockstep protection $cluster --cause $cause"
 	TaskShowCluster       TaskKind = "lockstep cluster show $cluster"
@@ -108,13 +112,9 @@ const (
 	taskListDeleted      TaskKind = "lockstep volume deleted list"
 	taskListGuards       TaskKind = "lockstep guard list"
 	taskListJobs         TaskKind = "lockstep volume job list"
-	taskListPoints       TaskKind = "lockstep points list $instance"
 	taskListStores       TaskKind = "lockstep volume backup store list"
-	taskListVolumePoints TaskKind = "lockstep points list $volume"
 	taskPlanDisks        TaskKind = "lockstep instances protect --all --dry-run"
-	taskShowPoints       TaskKind = "lockstep points status $cluster"
 	taskShowVerification TaskKind = "lockstep cluster verification show $cluster"
-	taskUndelete         TaskKind = "lockstep volume undelete $volume"
 )
 
 // In returns the task for a cluster.
@@ -169,9 +169,9 @@ func (t Task) Where() string {
 	case taskAcceptNewest, taskResetStatus, taskListHosts, taskListProjects:
 		return "This needs a shell with OpenStack's client."
 	case TaskListConnections, taskCheckInstance, taskFollowDisks, taskForgetSite, taskListChanges, taskListDeleted, taskListGuards,
-		taskListJobs, taskListPoints, taskListStores, taskListVolumePoints, taskPlanDisks, taskShowPoints, taskShowVerification:
+		taskListJobs, taskListStores, taskPlanDisks, taskShowVerification:
 		return "Only the command line shows this."
-	case taskDelete, taskUndelete:
+	case taskDelete:
 		return "Only the command line does this."
 	}
 	return ""
