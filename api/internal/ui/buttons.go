@@ -130,7 +130,7 @@ func pageButton(t advice.Task) *button {
 		advice.TaskListPoints:        {"Show the copies", copiesPath(t.ID)},
 		advice.TaskListVolumePoints:  {"Show the copies", copiesPath(t.ID)},
 		advice.TaskUndelete:          {"Show the copies", copiesPath(t.ID)},
-		advice.TaskShowPoints:        {"Show the kept writes", keptWritesPath(t.Cluster)},
+		advice.TaskShowKeptWrites:    {"Show the kept writes", keptWritesPath(t.Cluster)},
 		advice.TaskShowAllProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{})},
 		advice.TaskShowCause:         {"Show the volumes", linkTo("volumes", client.ProtectionQuery{Cluster: t.Cluster, Cause: t.ID})},
 		advice.TaskShowDrill:         {"Show the drill", drillPath(t.ID)},

@@ -2,7 +2,6 @@ package v1
 
 import (
 	"cmp"
-	"net/http"
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -44,26 +43,10 @@ func deletedBackupOf(x *web.Exchange, b *fsm.VolumeBackup) client.DeletedBackup 
 
 // restoreDeletedBackup answers POST /v1/deleted-backups/{id}/restore.
 func restoreDeletedBackup(x *web.Exchange) error {
-	return commitOnDeletedBackup(x, fsm.UndeleteBackup{ID: x.Param("id")})
+	return commitOnRecord(x, fsm.UndeleteBackup{ID: x.Param("id")})
 }
 
 // purgeDeletedBackup answers DELETE /v1/deleted-backups/{id}.
 func purgeDeletedBackup(x *web.Exchange) error {
-	return commitOnDeletedBackup(x, fsm.PurgeBackup{ID: x.Param("id"), RequestedBy: x.Requester()})
-}
-
-// commitOnDeletedBackup hides other projects' backups, in case a policy file opens a route to tenants.
-func commitOnDeletedBackup(x *web.Exchange, cmd fsm.Command) error {
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	id := x.Param("id")
-	if b, _ := x.State.VolumeBackup(id); !x.Sees(b.ProjectID) {
-		return noBackup(id)
-	}
-	if err := x.Commit(id, cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitOnRecord(x, fsm.PurgeBackup{ID: x.Param("id"), RequestedBy: x.Requester()})
 }

@@ -119,6 +119,9 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 
 	found := client.PointHistories{Subject: id}
 	for _, key := range index.histories[id] {
+		if !x.Admin && !owns(x, projectsOfHistory(x.State, x.State.PointHistory(key.cluster, key.set))) {
+			return nil, noPointSubject(typed)
+		}
 		set := index.sets[key]
 		disks := append(presentDisks(x.State, set), h.unreplicatedDisks(x, set)...)
 		found.Histories = append(found.Histories, historyView(x.State, x.State.PointHistory(key.cluster, key.set), set, disks))
@@ -233,8 +236,7 @@ func (h *Handlers) findSubject(ctx context.Context, index *pointIndex, typed str
 	case slices.ContainsFunc(ids, meansOther):
 		return "", ambiguousSubject(typed, ids)
 	case len(ids) == 0 || len(index.histories[ids[0]]) == 0:
-		return "", notFound("subject", typed, fmt.Sprintf("%q has no recovery points, and names no instance or consistent group "+
-			"with replicated disks; type: lockstep points status", web.Cut(typed)))
+		return "", noPointSubject(typed)
 	}
 	return ids[0], nil
 }
@@ -306,4 +308,9 @@ func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet, present []clie
 		})
 	}
 	return view
+}
+
+func noPointSubject(typed string) error {
+	return notFound("subject", typed, fmt.Sprintf("%q has no recovery points, and names no instance or consistent group "+
+		"with replicated disks; type: lockstep points status", web.Cut(typed)))
 }

@@ -42,7 +42,7 @@ func KeptWrites(cl client.Cluster) []Step {
 		Code:    "writes_kept",
 		Summary: fmt.Sprintf("%s keeps the writes from before %s to a recovery point", cl.Name, explain.Count(cl.Coverage.Points.Kept.Count, "rollback")),
 		Action:  "rescue or discard them",
-		Task:    TaskShowPoints.In(cl.Name),
+		Task:    TaskShowKeptWrites.In(cl.Name),
 	}}
 }
 

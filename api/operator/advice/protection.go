@@ -209,7 +209,7 @@ func volumeRemedy(c client.Cause) Step {
 			Action: "check the link to " + c.SiteName(c.Site) + " and the load of both sites, and watch the lag",
 			Task:   show,
 		},
-		preflight.PointLagging: {Action: "see what delays the points", Task: TaskShowPoints.In(c.Cluster)},
+		preflight.PointLagging: {Action: "see what delays the points", Task: Task{Kind: taskShowPointStatus}},
 
 		preflight.SourceLost:       failOver,
 		preflight.SourceLostUnsure: failOver,
@@ -240,7 +240,7 @@ func serverRemedy(c client.Cause) Step {
 		client.CausePointsSplit:        pointGapRemedy(fsm.GapSplit, c.Cluster, ""),
 		client.CausePointsTooManyDisks: pointGapRemedy(fsm.GapTooMany, c.Cluster, ""),
 		client.CausePointsNoPoint:      pointGapRemedy(fsm.GapNoPoint, c.Cluster, ""),
-		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Task: TaskShowPoints.In(c.Cluster)},
+		client.CausePointsHistoryGap:   {Action: "see why the points have stopped", Task: Task{Kind: taskShowPointStatus}},
 		client.CausePointsWaiting:      {Action: "wait for the recovery point", Task: Task{Kind: TaskListPoints}},
 		client.CausePointsPartial:      pointGapRemedy(fsm.GapPartial, c.Cluster, ""),
 

@@ -68,7 +68,7 @@ const (
 	TaskListFailovers     TaskKind = "lockstep history failovers list --cluster $cluster"
 	TaskListPoints        TaskKind = "lockstep points list $instance"
 	TaskListVolumePoints  TaskKind = "lockstep points list $volume"
-	TaskShowPoints        TaskKind = "lockstep points status $cluster"
+	TaskShowKeptWrites    TaskKind = "lockstep points status $cluster"
 	TaskUndelete          TaskKind = "lockstep volume undelete $volume"
 	TaskShowAllProtection TaskKind = "lockstep protection" // also of the instances that belong to no cluster
 	TaskShowCause         TaskKind = "lockstep protection $cluster --cause $cause"
@@ -114,6 +114,7 @@ const (
 	taskListJobs         TaskKind = "lockstep volume job list"
 	taskListStores       TaskKind = "lockstep volume backup store list"
 	taskPlanDisks        TaskKind = "lockstep instances protect --all --dry-run"
+	taskShowPointStatus  TaskKind = "lockstep points status"
 	taskShowVerification TaskKind = "lockstep cluster verification show $cluster"
 )
 
@@ -169,7 +170,7 @@ func (t Task) Where() string {
 	case taskAcceptNewest, taskResetStatus, taskListHosts, taskListProjects:
 		return "This needs a shell with OpenStack's client."
 	case TaskListConnections, taskCheckInstance, taskFollowDisks, taskForgetSite, taskListChanges, taskListDeleted, taskListGuards,
-		taskListJobs, taskListStores, taskPlanDisks, taskShowVerification:
+		taskListJobs, taskListStores, taskPlanDisks, taskShowPointStatus, taskShowVerification:
 		return "Only the command line shows this."
 	case taskDelete:
 		return "Only the command line does this."
