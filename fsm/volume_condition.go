@@ -154,7 +154,7 @@ var conditionRules = [...]conditionRule{
 type VolumeCondition struct {
 	Condition Condition
 	Forbids   Use
-	EndsAlone bool // nobody needs to act
+	EndsAlone bool // it needs no remedy
 }
 
 func (r *conditionRule) endsAloneFor(v *judged) bool { return r.endsAlone != nil && r.endsAlone(v) }

@@ -13,7 +13,7 @@ import (
 // it proposes nothing for its callers, ends no linearizable read, and asks for no lease. So no caller
 // changes the state or the storage by the rules of an older format.
 //
-// Nobody has to finalize that format. A leader of this release does it before it leads, and a
+// No operator has to finalize that format. A leader of this release does it before it leads, and a
 // follower of the previous release's leader asks for it.
 
 // hasOldFormat reports whether the applied state has a log format that this release does not serve.

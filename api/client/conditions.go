@@ -9,10 +9,10 @@ type Condition struct {
 	Code      string   `json:"code" see:"all"`       // such as blocked; later releases may add codes
 	Cause     string   `json:"cause" see:"owner"`    // why this volume has it
 	Forbids   []string `json:"forbids" see:"all"`    // the uses that are refused, such as attach
-	EndsAlone bool     `json:"ends_alone" see:"all"` // nobody needs to act
+	EndsAlone bool     `json:"ends_alone" see:"all"` // it needs no remedy
 	Remedy    string   `json:"remedy" see:"owner"`   // what the caller can do
 
-	// The facts of the remedy. Only a caller who may see the clusters gets them.
+	// The facts of the remedy. They are empty unless the caller may see the clusters.
 	Cluster string `json:"cluster,omitempty" see:"all"`
 	Site    string `json:"site,omitempty" see:"all"`        // that has the volume's data, or could not promote them
 	Group   string `json:"group,omitempty" see:"reference"` // as in [Cause]

@@ -2165,9 +2165,9 @@ components:
       description: "A reason why a volume cannot be used as usual."
       record:
         cause: {"description":"Why this volume has it.","is":"text"}
-        cluster?: {"description":"The facts of the remedy. Only a caller who may see the clusters gets them.","is":"text"}
+        cluster?: {"description":"The facts of the remedy. They are empty unless the caller may see the clusters.","is":"text"}
         code: {"description":"Such as blocked; later releases may add codes.","is":"text"}
-        ends_alone: {"description":"Nobody needs to act.","is":"boolean"}
+        ends_alone: {"description":"It needs no remedy.","is":"boolean"}
         forbids: {"description":"The uses that are refused, such as attach.","items":{"is":"text"},"type":"array"}
         group?: {"description":"As in `protection_cause`.","is":"text"}
         primary_site_name?: {"description":"Empty until an operator has named the site.","is":"text"}

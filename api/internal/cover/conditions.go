@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Conditions returns those of a volume for the API. A caller who is no operator learns no cluster, and gets the
-// remedies that an owner has.
+// Conditions returns those of a volume for the API. For an owner they name no cluster, and have only
+// the remedies that she may carry out.
 func Conditions(state *fsm.State, v *fsm.Volume, switched fsm.Switched, isOperator bool) (all []client.Condition) {
 	cluster := v.ClusterName()
 	for found := range state.Conditions(v, switched) {

@@ -146,7 +146,10 @@ func describeLost(x *web.Exchange, c LostCopy) (client.LostCopy, fsm.Volume) {
 		view.Kind, view.Name, view.ProjectID, v.UserID = "snapshot", sn.Name, sn.ProjectID, sn.UserID
 		v.KeyID = sn.KeyID
 	} else if isVolume {
-		view.Kind, view.ID, view.Name, view.ProjectID = "volume", v.ID, explain.VolumeName(&v), v.ProjectID
+		view.Kind = "volume"
+		view.ID = v.ID
+		view.Name = explain.VolumeName(&v)
+		view.ProjectID = v.ProjectID
 		if v.KeyID != "" && c.StorageID != cmp.Or(v.NameID, v.ID) { // from before a migration, which may have encrypted it
 			v.KeyID, v.VolumeType = "", ""
 		}

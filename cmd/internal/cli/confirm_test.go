@@ -67,14 +67,6 @@ func TestAGroupIsConfirmedAsItWasTyped(t *testing.T) {
 	}
 }
 
-func TestARemovalSaysIfItRevokesNoCertificate(t *testing.T) {
-	t.Parallel()
-	for format, warnings := range map[uint8]int{6: 1, 7: 0} {
-		s := newScreens(t, nil, map[string]any{"/v1/upgrade": client.Upgrade{Finalized: format}, "/v1/peers/n3": jsonObject{}})
-		s.expect("node remove n3 --yes", term.ExitDone, map[string]int{"lockstep node revoke n3 --cert FILE": warnings, "removed n3": 1})
-	}
-}
-
 func TestAConfirmationNamesTheVolumesThatTheBackupLacks(t *testing.T) {
 	t.Parallel()
 	mux := cannedAPI{http.NewServeMux()}

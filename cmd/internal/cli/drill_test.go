@@ -37,7 +37,7 @@ func TestADrillShowsItsTwinsAndWarnings(t *testing.T) {
 	defer s.Close()
 	for line, wants := range map[string][]string{
 		"drill dev@files -y --wait --boot db,web --boot-network n --boot-expect a,b --boot-timeout 1m": {
-			"t1 db compute3 ready 4s 31s", "Warning: the fence cannot start: mend it", "2 of 435 volumes, but the fence cannot start.", "All test instances, copies",
+			"t1 db compute3 ready 4s 31s", "Warning: the fence cannot start: mend it", "2 of 435 volumes, but the fence cannot start: mend it.", "All test instances, copies",
 		},
 		"drill dev@files -y --boot-expect a":                          {"name one with --boot"},
 		"history drills export --cluster dev@files":                   {"# Drills of dev@files", "1 passed", "| passed with warnings | 2 of 435 |"},

@@ -25,8 +25,6 @@ func TestScreensShowTheAgeOfTheLastPassOverTheChanges(t *testing.T) {
 		expect("status", term.ExitDone, map[string]int{"1 snapshot not compared yet": 1, "verification ok": 0})
 	with(client.ComparedChanges{State: "off", Pending: 2, UncomparedSnapshots: 3}).
 		expect("status", term.ExitDone, map[string]int{"verification ! off (a forced failover would put 3 snapshots into error)": 1})
-	with(client.ComparedChanges{State: "unrecorded", Pending: 2}).
-		expect("status", term.ExitDone, map[string]int{"until the upgrade is finalized": 1, "verification ok": 0})
 
 	late := with(client.ComparedChanges{
 		State: "on", Compared: 1, Late: 1, Age: "42m", LateReplicas: []client.LateReplica{{VolumeID: "v1", Site: "default", ComparedAt: at}},

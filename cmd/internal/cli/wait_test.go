@@ -174,7 +174,7 @@ func TestAdoptionWarnsOfSitesThatNoMemberReaches(t *testing.T) {
 	}))
 	defer s.Close()
 	code, _, errs := run(t, s.URL, "cluster", "adopt", "dev@files", "--yes")
-	if code != 0 || !strings.Contains(errs, "warning: no live member has found site site-b") || !strings.Contains(errs, "a newer backup") {
+	if code != 0 || !strings.Contains(errs, "warning: no live member has found site-b") || !strings.Contains(errs, "a newer backup") {
 		t.Errorf("exit code %d\n%s", code, errs)
 	}
 }

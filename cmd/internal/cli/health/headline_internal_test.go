@@ -29,7 +29,7 @@ func TestTheHeadlineHasTheWorstLevel(t *testing.T) {
 		"only a tip":      {healthy, []advice.Step{{Action: "run a drill"}}, "OK: "},
 		"a warning":       {healthy, []advice.Step{{Level: advice.Warn}}, "WARNING: a@ceph is active at the primary site, but the deployment needs a look. See below for what needs attention."},
 		"an alarm":        {healthy, []advice.Step{{Level: advice.Bad}, {Level: advice.Warn}}, "CRITICAL: "},
-		"one of two held": {health{Membership: []client.Cluster{working, {Name: "b@ceph", Held: true}}}, nil, "CRITICAL: b@ceph is blocked"},
+		"one of two held": {health{Membership: []client.Cluster{working, {Name: "b@ceph", Held: true}}}, nil, "CRITICAL: b@ceph is held"},
 		"a failover":      {failingOver, nil, "IN PROGRESS: a@ceph is failing over to site-b."},
 		"a policy acts":   {fencing, []advice.Step{{Level: advice.Bad}}, "CRITICAL: a@ceph is active at the primary site, but the deployment needs urgent attention. Policy p is fencing"},
 		"no leader":       {health{Membership: healthy.Membership, without: &term.Leaderless{}}, nil, "CRITICAL: "},

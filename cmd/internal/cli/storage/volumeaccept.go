@@ -86,7 +86,7 @@ func findBlock(ctx context.Context, c *client.Client, name string) (client.Volum
 
 // notBlocked returns the error for a volume that has no block, after it has printed the conditions that it does have.
 func notBlocked(ctx context.Context, a *term.App, c *client.Client, id string) error {
-	p, _ := c.VolumeProblem(ctx, id) // a disk of Nova has none
+	p, _ := c.VolumeProblem(ctx, id) // this fails for a disk of Nova
 	health.PrintSteps(a.Err, advice.ConditionSteps(id, p.Conditions))
 	return term.Exit(term.ExitRefused, fmt.Errorf("volume %[1]s is not blocked; to see its status, type: lockstep volume show %[1]s", id))
 }

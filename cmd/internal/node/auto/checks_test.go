@@ -271,7 +271,7 @@ func TestG22_APolicyLeavesAClusterToItsOperator(t *testing.T) {
 	for says, story := range map[string]func(*world){
 		"c@first is failing over":            func(w *world) { w.do(byHand) },
 		"lockstep history runs show by-hand": func(w *world) { w.do(planned) },
-		"c@first is blocked": func(w *world) {
+		"c@first is held": func(w *world) {
 			w.do(byHand, fsm.Assign{Failover: byHand.ID, Executor: "b@first", Term: w.term}, fsm.Claim{Failover: byHand.ID, Attempt: 1, Host: "b@first"})
 			w.do(fsm.GiveUp{Failover: byHand.ID, Attempt: 1, ClaimIndex: w.state.Index(), Term: w.term})
 		},

@@ -81,7 +81,7 @@ export async function lost() {
   assert.ok(await raw.isVisible(), "an update has hidden the driver's text again");
 
   await page.getByRole("link", { name: "Fail over to site-c" }).click();
-  await page.getByRole("heading", { name: "default → site-c" }).waitFor();
+  await page.getByRole("heading", { name: "the primary site → site-c" }).waitFor();
   assert.ok(await page.getByRole("radio", { name: /^Forced/ }).isChecked(), "the form proposes a planned failover");
   await look(state, page.url(), "lost-3-request");
   await page.getByLabel("to confirm").fill(cluster);
@@ -132,7 +132,7 @@ export async function failover() {
 
   await page.getByRole("link", { name: "Fail over" }).click();
   await page.getByRole("radio", { name: "site-c" }).check();
-  await page.getByRole("heading", { name: "default → site-c" }).waitFor();
+  await page.getByRole("heading", { name: "the primary site → site-c" }).waitFor();
   await page.getByRole("radio", { name: "site-b" }).check();
   await page.getByRole("radio", { name: /^Forced/ }).check();
   await page.getByRole("button", { name: "Fail over" }).click();
