@@ -56,7 +56,7 @@ func (op *Operation) use() Use {
 		return UseCopy
 	}
 
-	switch op.Kind {
+	switch op.Kind { //nolint:exhaustive // all others change the volume
 	case OpDeleteVolume:
 		return UseDelete
 	case OpUnmanageVolume:

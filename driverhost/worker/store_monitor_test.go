@@ -108,7 +108,7 @@ func newShares() shares {
 }
 
 // start starts a member. Without catalogs, it writes neither markers nor entries, like a release before 0.5.0.
-func (s shares) start(w *world, hasCatalogs bool) *node {
+func (s shares) start(w *world, hasCatalogs bool) *node { //nolint:revive // one flag is plainer than two fixtures
 	n := start(w, s.driver.driver, func(cfg *worker.Config, svc *worker.Service) {
 		svc.Open = opener(s.driver.driver, s.driver)
 		cfg.Backups = worker.Backups{

@@ -82,7 +82,7 @@ func given(t *testing.T) map[fsm.Reason]int {
 		var body ast.Node = d // a table of rules
 		if function, ok := d.(*ast.FuncDecl); ok {
 			body = function.Body
-		} else if d.(*ast.GenDecl).Tok != token.VAR {
+		} else if general, _ := d.(*ast.GenDecl); general.Tok != token.VAR {
 			continue
 		}
 		var named []fsm.Reason // without arguments of their own: a variable holds the reason

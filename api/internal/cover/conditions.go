@@ -10,28 +10,36 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Conditions returns those of a volume for the API. For an owner they name no cluster, and have only
-// the remedies that she may carry out.
-func Conditions(state *fsm.State, v *fsm.Volume, switched fsm.Switched, isOperator bool) (all []client.Condition) {
-	cluster := v.ClusterName()
+// Conditions returns those of a volume for an operator.
+func Conditions(state *fsm.State, v *fsm.Volume, switched fsm.Switched) (all []client.Condition) {
 	for found := range state.Conditions(v, switched) {
+		cl, _ := state.Cluster(v.ClusterName())
+		lostAt, _ := state.LostAt(v.ID)
 		c := client.Condition{
 			Code: string(found.Condition), Forbids: found.Forbids.Names(), EndsAlone: found.EndsAlone,
-			Cause: explain.ConditionDetail(state, v, found.Condition, explain.NamingOf(state, cluster)),
+			Cause:   explain.ConditionDetail(state, v, found.Condition, explain.NamingOf(state, cl.Name)),
+			Cluster: cl.Name, Site: cmp.Or(v.PendingAt, lostAt, v.Site), PrimaryName: state.PrimaryName(cl.Name),
 		}
-		c.PrimaryName = state.PrimaryName(cluster)
-		if isOperator {
-			lostAt, _ := state.LostAt(v.ID)
-			c.Cluster = cluster
-			c.Site = cmp.Or(v.PendingAt, lostAt, v.Site)
-			if cl, _ := state.Cluster(cluster); v.PendingAt != "" && v.PendingAt != cl.ActiveBackendID {
-				c.Group = v.ReplicaGroup
-			}
+		if v.PendingAt != "" && v.PendingAt != cl.ActiveBackendID {
+			c.Group = v.ReplicaGroup
 		}
 		c.Remedy = advice.ConditionStep(v.ID, c).String()
 		all = append(all, c)
 	}
 	return all
+}
+
+// HideDeployment changes the conditions of a volume for its owner. They then name no cluster, and have only the
+// remedies that she may carry out.
+func HideDeployment(volume string, all []client.Condition) {
+	for i := range all {
+		c := &all[i]
+		c.Cluster = ""
+		c.Site = ""
+		c.Group = ""
+
+		c.Remedy = advice.ConditionStep(volume, *c).String()
+	}
 }
 
 func (c *Census) isSwitched(v *fsm.Volume) fsm.Switched {

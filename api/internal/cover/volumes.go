@@ -96,7 +96,7 @@ func (c *Census) row(v *fsm.Volume, e preflight.Exposure) client.VolumeProtectio
 	} else {
 		row.Cause = c.named(causeOf(c.State, row.Cluster, e))
 	}
-	row.Conditions = Conditions(c.State, v, c.isSwitched(v), !c.ForOwner)
+	row.Conditions = Conditions(c.State, v, c.isSwitched(v))
 	row.PrimaryName = c.State.PrimaryName(cl.Name)
 	return row
 }

@@ -24,13 +24,9 @@ func (s *shopCloud) history() fsm.PointHistory {
 	return s.Known().PointHistory(apitest.ClusterAA, shopID)
 }
 
-func (s *shopCloud) wantLocked(t *testing.T, want bool) {
-	t.Helper()
-	s.nova.Edit(shopID, func(g *novatest.Guest) {
-		if g.Locked != want {
-			t.Errorf("locked: got %t, want %t", g.Locked, want)
-		}
-	})
+func (s *shopCloud) isLocked() (locked bool) {
+	s.nova.Edit(shopID, func(g *novatest.Guest) { locked = g.Locked })
+	return locked
 }
 
 // restoreWith sends the form of a restore, and ends the next try of its rollback with a problem, which may be empty.
@@ -43,7 +39,9 @@ func (s *shopCloud) restoreWith(t *testing.T, b *browser, problem string) apites
 	if !s.history().Rollback.IsOpen() {
 		t.Fatalf("no rollback has begun: %s", (<-answers).Body)
 	}
-	s.wantLocked(t, true)
+	if !s.isLocked() {
+		t.Error("the instance is not locked")
+	}
 	s.TryRollback(t, problem)
 	return <-answers
 }
@@ -80,7 +78,9 @@ func TestAPageRestoresAPointAndDiscardsTheKeptWrites(t *testing.T) {
 		apitest.WantStatus(t, failed, http.StatusConflict)
 		wantText(t, failed, "the pool is full")
 		apitest.WantStatus(t, s.restoreWith(t, b, ""), http.StatusSeeOther)
-		s.wantLocked(t, false)
+		if s.isLocked() {
+			t.Error("the instance is still locked")
+		}
 
 		kept := s.history().Rollback.KeepAs
 		discard := shopCopies + "/discard_kept/" + kept

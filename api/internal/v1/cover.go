@@ -80,6 +80,7 @@ func (h *Handlers) listOwnProtection(x *web.Exchange, marker uint64) (any, error
 		v.Cluster = ""
 		v.Cause.Cluster = ""
 		v.Cause.Detail = ""
+		cover.HideDeployment(v.ID, v.Conditions)
 	}
 	return page, nil
 }
@@ -112,7 +113,7 @@ func (h *Handlers) census(x *web.Exchange, orders ...string) (*cover.Census, err
 		All: all, Limit: limit, Marker: x.Query.Get("marker"), Volume: x.Query.Get("volume_id"), Sort: order,
 	}
 	c, private := &cover.Census{State: t.State, Covers: map[string]*preflight.Cover{}, Query: q, Sees: x.Sees, Led: t.live != nil}, x.Private()
-	c.ForOwner = x.Allowed("lockstep:clusters:get") != nil
+
 	for cl := range t.Clusters() {
 		if q.Cluster == "" || q.Cluster == cl.Name {
 			c.Covers[cl.Name] = preflight.NewCover(t.State, private, &cl, x.Evidence(cl.Name, t.live))

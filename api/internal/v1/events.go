@@ -296,7 +296,7 @@ func serverEvents(r *fsm.Run, sent []fsm.RunServer) (fresh []event) {
 func encodeEvents(events []event) []byte {
 	var buf bytes.Buffer
 	for i, e := range events {
-		data, err := json.Marshal(wholeAnswer{e.data})
+		data, err := json.Marshal(wholeAnswer{e.data}) //nolint:staticcheck // it does not know json.MarshalerTo
 		if err != nil {
 			panic(err) // serve recovers: a view that does not encode is a bug
 		}

@@ -118,7 +118,7 @@ func Recorded(record []byte) ([]byte, error) {
 	if err := json.Unmarshal(record, &f); err != nil {
 		return nil, fmt.Errorf("record of a failover: %w", err)
 	}
-	return json.Marshal(wholeAnswer{viewContext{State: fsm.NewState()}.failover(&f)})
+	return json.Marshal(wholeAnswer{viewContext{State: fsm.NewState()}.failover(&f)}) //nolint:staticcheck // it does not know json.MarshalerTo
 }
 
 // Failover returns a failover of a state as GET /v1/failovers/{id} shows it, without a
@@ -132,5 +132,5 @@ func Failover(state *fsm.State, id string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(wholeAnswer{v})
+	return json.Marshal(wholeAnswer{v}) //nolint:staticcheck // it does not know json.MarshalerTo
 }

@@ -126,6 +126,7 @@ func (h *Handlers) showVolumeReport(x *web.Exchange) (any, error) {
 // hideDeployment removes what [Handlers.listOwnProtection] leaves out, and the names of stores.
 func hideDeployment(disk *client.DiskReport) {
 	disk.Cluster = ""
+	cover.HideDeployment(disk.ID, disk.Conditions)
 	causes := []*client.Cause{&disk.Cause}
 	for i := range disk.Replicas {
 		causes = append(causes, &disk.Replicas[i].Cause)

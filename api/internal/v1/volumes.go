@@ -34,7 +34,10 @@ func (h *Handlers) showVolume(x *web.Exchange) error {
 	view.Reason = tell(x, x.State.VolumeProblem(id), naming)
 	view.Doubts = doubts(x, &v, naming)
 	_, switched := x.Stray(&v)
-	view.Conditions = cover.Conditions(x.State, &v, fsm.Switched(switched), x.Allowed("lockstep:clusters:get") == nil)
+	view.Conditions = cover.Conditions(x.State, &v, fsm.Switched(switched))
+	if x.Allowed("lockstep:clusters:get") != nil {
+		cover.HideDeployment(id, view.Conditions)
+	}
 
 	for p := range x.State.SnapshotProblems(id) {
 		if len(view.Snapshots) == web.MaxLimit {

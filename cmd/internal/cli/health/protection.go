@@ -140,13 +140,13 @@ func explainEmptyList(w *term.Screen, p client.Protection, q client.ProtectionQu
 }
 
 func volumeProtectionRow(v client.VolumeProtection) []string {
-	cause := cmp.Or(v.Cause.Code, v.Verdict)
+	causes := []string{cmp.Or(v.Cause.Code, v.Verdict)}
 	for _, c := range v.Conditions {
 		if c.Code != v.Cause.Code {
-			cause += ", " + c.Code
+			causes = append(causes, c.Code)
 		}
 	}
-	return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, cause, v.Lag, backupAge(v), verifiedAge(v)}
+	return []string{cmp.Or(v.Name, v.ID), shortID(v.ID), v.Project, strings.Join(causes, ", "), v.Lag, backupAge(v), verifiedAge(v)}
 }
 
 func instanceProtectionRow(s client.ServerProtection) []string {
