@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -443,5 +444,32 @@ func TestADrillOfThePastChangesNoStanding(t *testing.T) {
 	cl, _ := state.Cluster(apitest.ClusterAA)
 	if standing := state.Standing(&cl, "site-b"); standing.Failed != "" || len(state.SuspectsOf("data")) > 0 {
 		t.Errorf("got %+v, and the findings %+v", standing, state.SuspectsOf("data"))
+	}
+}
+
+func TestARestoreThatIsRepeatedWithItsKeyHappensOnce(t *testing.T) {
+	t.Parallel()
+	c := newPointCloud(t)
+	c.node.TakePoint(t, "p1", time.Now())
+	restore := func() {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/clusters/"+apitest.ClusterAA+"/points/"+apitest.PointInstance+"/rollback",
+			strings.NewReader(`{"point": "p1", "volumes": ["data", "root"]}`))
+		r.Header.Set("X-Auth-Token", "admin:"+apitest.Project)
+		r.Header.Set("Content-Type", "application/json")
+		r.Header.Set("Idempotency-Key", "k1")
+		w := httptest.NewRecorder()
+		if c.server.Handler().ServeHTTP(w, r); w.Code != http.StatusAccepted {
+			t.Fatalf("%d %s", w.Code, w.Body)
+		}
+	}
+
+	restore()
+	c.node.TryRollback(t, "")
+	if err := c.UnlockRestored(t.Context(), c.history(t)); err != nil {
+		t.Fatal(err)
+	}
+	restore()
+	if c.node.Known().PointHistory(apitest.ClusterAA, apitest.PointInstance).Rollback.IsOpen() {
+		t.Error("the disks return a second time")
 	}
 }

@@ -115,7 +115,12 @@ func (x *Exchange) Serve(rt Route) error {
 	}
 
 	if rt.Waits {
-		return x.whileAllowed(policies, func() error { return rt.Handle(x) })
+		return x.whileAllowed(policies, func() error {
+			if x.reads() {
+				return rt.Handle(x)
+			}
+			return x.once(rt)
+		})
 	}
 	return x.Within(x.mw.Timeout, func() error {
 		if rt.OfNodes { //mutant:nodes-are-paced
