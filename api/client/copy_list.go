@@ -8,8 +8,8 @@ import (
 
 // CopyList has every copy of the data of an instance, a group or a volume.
 type CopyList struct {
-	Subject string `json:"subject" see:"owner"` // its full ID
-	Name    string `json:"name" see:"owner"`    // empty for an unnamed volume, or if Nova has not told it
+	Subject string `json:"subject" see:"all"` // its full ID
+	Name    string `json:"name" see:"owner"`  // empty for an unnamed volume, or if Nova has not told it
 	Project string `json:"project_id" see:"owner" owner:"project"`
 
 	// Copies has at most 1000. Kept writes, lost writes and deleted volumes come first, and then the newest data.

@@ -157,10 +157,19 @@ func proposeRestore(p copies.Choice, name string) proposal {
 		Fields:   fields,
 		Confirm:  name,
 		Verb:     "Restore",
+		unseen:   lastRollbackOf(p.History),
 		do: func(s submission) error {
 			return s.x.Outlast(restoreTime, func(func() bool) error { return restore(s.x.Context(), s, p) })
 		},
 	}
+}
+
+// lastRollbackOf changes when a rollback begins or ends. So an old form cannot undo what was written since.
+func lastRollbackOf(h client.PointHistory) string {
+	if h.Rollback == nil {
+		return ""
+	}
+	return fmt.Sprint(h.Rollback.KeptAs, len(h.Rollback.Remaining) > 0)
 }
 
 // restore begins a rollback or joins it, waits for its end, and releases Nova's locks.

@@ -74,6 +74,7 @@ func TestAPageRestoresAPointAndDiscardsTheKeptWrites(t *testing.T) {
 		})
 		apitest.WantStatus(t, b.open(restoreForm, b.fill(restoreForm, "")), http.StatusBadRequest)
 
+		inOtherTab := b.fill(restoreForm, "confirm=shop")
 		failed := s.restoreWith(t, b, "the pool is full")
 		apitest.WantStatus(t, failed, http.StatusConflict)
 		wantText(t, failed, "the pool is full")
@@ -81,6 +82,8 @@ func TestAPageRestoresAPointAndDiscardsTheKeptWrites(t *testing.T) {
 		if s.isLocked() {
 			t.Error("the instance is still locked")
 		}
+
+		wantText(t, b.open(restoreForm, inOtherTab), "The situation has changed")
 
 		kept := s.history().Rollback.KeepAs
 		discard := shopCopies + "/discard_kept/" + kept

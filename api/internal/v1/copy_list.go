@@ -172,7 +172,9 @@ func (r *reporter) volumeCopies(id string) []client.Copy {
 	}
 
 	// After a transfer, the backups from before have the data of another project.
-	backups := slices.DeleteFunc(r.x.State.BackupsProtecting(&v), func(b fsm.VolumeBackup) bool { return !r.x.State.HoldsOwnersData(&b, &v) })
+	backups := slices.DeleteFunc(r.x.State.BackupsProtecting(&v), func(b fsm.VolumeBackup) bool {
+		return !r.x.Admin && !r.x.State.HoldsOwnersData(&b, &v)
+	})
 	all := slices.Concat(r.snapshotCopies(&v), r.backupCopies(&v, backups))
 	if v.Retained() {
 		all = append(all, r.deletedCopy(&v))

@@ -89,13 +89,19 @@ func (h *Handlers) subjectWithID(x *web.Exchange, id string) (copySubject, bool)
 	server, isInNova := instances.RememberedServer(h.Compute, subject.id)
 	subject.name = h.instanceName(state, subject.id)
 	subject.project = server.Project
+
+	// Only Nova's own disks prove the project. Any user can attach her volume in the name of any instance.
+	var attachedBy string
 	for _, v := range volumesOfUser(state, subject.id) {
 		subject.volumes = append(subject.volumes, v.ID)
-		subject.project = cmp.Or(subject.project, v.OwningProject())
 		if v.Disk != nil {
 			subject.name = cmp.Or(subject.name, v.Disk.Owner.Name)
+			subject.project = cmp.Or(subject.project, v.OwningProject())
+		} else if x.Sees(v.ProjectID) {
+			attachedBy = cmp.Or(attachedBy, v.ProjectID)
 		}
 	}
+	subject.project = cmp.Or(subject.project, attachedBy)
 
 	// The history of a deleted instance is all that is left of it if its volumes have survived.
 	for cl := range state.Clusters() {

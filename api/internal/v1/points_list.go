@@ -303,9 +303,11 @@ func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet, present []clie
 
 	for _, v := range state.StoredVolumes(p) {
 		d, _ := p.Disk(v.ID)
-		view.Disks = append(view.Disks, client.PointDisk{
-			VolumeID: v.ID, Name: explain.VolumeName(&v), ProjectID: d.ProjectID, Size: d.Size, Retained: v.Retained(),
-		})
+		disk := client.PointDisk{VolumeID: v.ID, ProjectID: d.ProjectID, Size: d.Size, Retained: v.Retained()}
+		if v.OwningProject() == d.ProjectID { // otherwise a later owner has chosen the name
+			disk.Name = explain.VolumeName(&v)
+		}
+		view.Disks = append(view.Disks, disk)
 	}
 	return view
 }

@@ -34,8 +34,11 @@ func adviceOn(c fsm.Condition) conditionAdvice {
 			level: Bad, task: TaskForget,
 			action: "fail over to that site when it works, or restore backups with 'lockstep volume backup rescue'; if the site will not return",
 		},
-		fsm.ConditionRollingBack:      {action: "if this lasts, see why", task: TaskListVolumePoints, onlyShows: true},
-		fsm.ConditionBlocked:          {level: Bad, action: "delete the volume, or see what accepting it does", task: TaskAccept},
+		fsm.ConditionRollingBack: {action: "if this lasts, see why", task: TaskListVolumePoints, onlyShows: true},
+		fsm.ConditionBlocked: {
+			level:  Bad,
+			action: "delete its transfer if it has an open one; otherwise delete the volume, or see what accepting it does", task: TaskAccept,
+		},
 		fsm.ConditionSwitched:         {level: Bad, action: "undo that", task: TaskSettle},
 		fsm.ConditionUnsurveyed:       {action: "if this lasts, check the members", task: TaskShowCluster, onlyShows: true},
 		fsm.ConditionUnconfirmedOwner: confirm,
@@ -45,7 +48,7 @@ func adviceOn(c fsm.Condition) conditionAdvice {
 		fsm.ConditionUntransferred:    {level: Bad, action: "fix the driver's error, and the call is repeated; or give up", task: TaskAccept},
 		fsm.ConditionMaintenance:      {action: "when the maintenance is over", task: taskResetStatus},
 		fsm.ConditionUncreated:        {action: "create another volume, and delete this one", task: taskDelete, byOwner: true},
-		fsm.ConditionIncomplete:       {action: "repeat the restore or the reimage, or delete the volume", task: taskDelete, byOwner: true},
+		fsm.ConditionIncomplete:       {action: "reimage or delete the volume, or have its status reset and restore a backup again", byOwner: true},
 		fsm.ConditionBeingCopied:      job,
 		fsm.ConditionStranded:         {level: Warn, action: "before the failback, give the volume a replicated type", task: TaskRetype, byOwner: true},
 		fsm.ConditionSuspect:          {level: Warn, action: "see the details, and verify its replicas again", task: TaskVerify},
@@ -64,7 +67,7 @@ func ConditionStep(volume string, c client.Condition) Step {
 
 	isAllowed := c.Cluster != "" || known.byOwner
 	switch {
-	case known.task == "": // the node knows more than this client
+	case known.action == "": // the node knows more than this client
 		step.Action = c.Remedy
 	case c.EndsAlone && (!known.onlyShows || !isAllowed):
 		step.Action = "wait"
@@ -73,6 +76,8 @@ func ConditionStep(volume string, c client.Condition) Step {
 	case known.task == TaskComplete:
 		step.Action = known.action
 		step.Task = completionTask(c.Cluster, c.SiteLabel(c.Site), c.Group)
+	case known.task == "":
+		step.Action = known.action
 	default:
 		step.Action = known.action
 		step.Task = Task{Kind: known.task, Cluster: c.Cluster, Site: c.SiteLabel(c.Site), ID: volume}
@@ -83,15 +88,22 @@ func ConditionStep(volume string, c client.Condition) Step {
 // ConditionSteps is [ConditionStep] for all conditions of a volume.
 func ConditionSteps(volume string, all []client.Condition) (steps []Step) {
 	for _, c := range all {
-		steps = append(steps, ConditionStep(volume, c))
+		step := ConditionStep(volume, c)
+		if step.Task.Kind == TaskForget { // the last resort must not be the only button
+			rescue := Step{Finding: step.Finding, Action: "fail over to that site when it works, or restore backups", Task: TaskBackupRescue.In(c.Cluster)}
+			steps = append(steps, rescue)
+			step = followUp("or, if the site will not return", step.Task)
+		}
+		steps = append(steps, step)
 	}
 	return steps
 }
 
 // Conditions names those of a volume for a row of a list. It is zero without any.
 func Conditions(all []client.Condition) (s Sentence) {
-	for i, step := range ConditionSteps("", all) {
-		s.Text = join(", ", s.Text, conditionName(all[i].Code))
+	for i, c := range all {
+		step := ConditionStep("", c)
+		s.Text = join(", ", s.Text, conditionName(c.Code))
 		if i == 0 || CompareUrgency(step.Level, s.Level) < 0 {
 			s.Level = step.Level
 		}

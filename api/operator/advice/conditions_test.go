@@ -15,7 +15,7 @@ func TestEveryConditionHasACauseAndARemedyForEachReader(t *testing.T) {
 	for _, known := range fsm.AllConditions() {
 		c := client.Condition{Code: string(known.Condition), Cluster: "c", Site: "site-b"}
 		step := advice.ConditionStep("v1", c)
-		if explain.ConditionCause(known.Condition) == "" || step.Task.Kind == "" || strings.Contains(step.Command(), "VOLUME") {
+		if explain.ConditionCause(known.Condition) == "" || step.String() == "" || strings.Contains(step.Command(), "VOLUME") {
 			t.Errorf("%s needs words in package explain, and a remedy in conditions.go: %+v", c.Code, step)
 		}
 

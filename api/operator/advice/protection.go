@@ -27,7 +27,7 @@ func Verdict(verdict string) Sentence {
 // Volume is the headline for one volume: its worst condition, or else how it is protected.
 func Volume(v client.VolumeProtection) Sentence {
 	protection := volumeProtection(v)
-	steps := ConditionSteps(v.ID, v.Conditions)
+	steps := filter(ConditionSteps(v.ID, v.Conditions), func(s Step) bool { return !s.Continuation })
 	if len(steps) == 0 {
 		return protection
 	}

@@ -49,7 +49,9 @@ func InstanceSteps(r client.InstanceReport) (steps []Step) {
 	}
 	for _, disk := range r.Disks {
 		for _, step := range ConditionSteps(disk.ID, disk.Conditions) {
-			step.Subject = cmp.Or(disk.Name, disk.ID)
+			if !step.Continuation {
+				step.Subject = cmp.Or(disk.Name, disk.ID)
+			}
 			steps = append(steps, step)
 		}
 	}

@@ -108,6 +108,10 @@ func printProtection(w *term.Screen, p client.Protection, q client.ProtectionQue
 
 	for _, step := range advice.OtherConditions(p) {
 		w.Printf("\n%s (condition)\n", step.Code)
+		if q.Cause == string(step.Code) { // they are listed below
+			step.Action = "see the remedy for each"
+			step.Task = advice.Task{Kind: advice.TaskShowVolume}
+		}
 		PrintSteps(w, []advice.Step{step})
 	}
 
