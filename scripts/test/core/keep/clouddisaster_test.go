@@ -181,7 +181,8 @@ func (h *cloudHistory) rescue(d *disaster) {
 			hasItsData := slices.Contains(v.numbersBetween(h.began, d.lostAt), rescued.number())
 			return !slices.Contains(known, rescued) && rescued.Project == v.Project && hasItsData
 		}
-		if !d.backedUp[v.ID] {
+		// A volume that an earlier failover has left at the target needs no rescue.
+		if now := h.volumes[v.ID]; !d.backedUp[v.ID] || (now != nil && now.isUsable()) {
 			continue
 		}
 		if len(h.usableVolumes(isItsRescue)) == 0 {

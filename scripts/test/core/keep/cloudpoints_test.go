@@ -124,13 +124,13 @@ func (h *cloudHistory) checkPromise(p *toldPoint, listed []*toldPoint) bool {
 	// A day's first point stands for the others, and expires before them.
 	mustStay := p.Kept || p.isPinned
 	if !mustStay && time.Since(p.At) > historySpan-day-time.Hour {
+		p.promised = nil
 		return false
 	}
 
 	for _, volume := range p.promised {
 		standsIn := func(other *toldPoint) bool {
-			isNear := other.At.After(p.At.Add(-precisionAt(p.At))) && other.Since().Before(p.At.Add(precisionAt(p.At)))
-			return other.has(volume) && (other == p || (!mustStay && !other.Kept && isNear))
+			return other.has(volume) && (other == p || (!mustStay && other.standsFor(p)))
 		}
 		if !slices.ContainsFunc(listed, standsIn) {
 			h.fail("history lost: volume %s has lost the point %s of %s (set: %s, kept: %t, pinned: %t, listed: %t, last seen as %+v)",
@@ -140,10 +140,22 @@ func (h *cloudHistory) checkPromise(p *toldPoint, listed []*toldPoint) bool {
 	return len(p.promised) > 0
 }
 
-// release ends the promises of some points, after a consent.
+// standsFor reports whether a point is near enough to replace one that thinning has removed.
+func (p *toldPoint) standsFor(thinned *toldPoint) bool {
+	precision := precisionAt(thinned.At)
+	return !p.Kept && p.At.After(thinned.At.Add(-precision)) && p.Since().Before(thinned.At.Add(precision))
+}
+
+// release ends the promises of some points, after a consent, and of the thinned ones for which they stand.
 func (h *cloudHistory) release(isGivenUp func(p *toldPoint, volume string) bool) {
-	for _, p := range h.points {
-		p.promised = slices.DeleteFunc(p.promised, func(volume string) bool { return isGivenUp(p, volume) })
+listed := slices.DeleteFunc(slices.Collect(maps.Values(h.points)), func(p *toldPoint) bool { return !p.isListed })
+for _, p := range h.points {
+p.promised = slices.DeleteFunc(p.promised, func(volume string) bool {
+			takesItAlong := func(other *toldPoint) bool {
+				return other.has(volume) && other.standsFor(p) && isGivenUp(other, volume)
+			}
+			return isGivenUp(p, volume) || (!p.isListed && slices.ContainsFunc(listed, takesItAlong))
+		})
 	}
 }
 
