@@ -51,7 +51,11 @@ func instancesFact(cl client.Cluster) Fact {
 	n := cl.Coverage.Servers
 	fact := countFact(FactInstances, n)
 	fact.note(n.Exempt, "exempt")
-	fact.note(n.Unknown, "not confirmed by this node's periodic check yet")
+	if n.Unknown > 0 && n.Protected+n.Unprotected == 0 { // "0 of 1 protected" would contradict a good verdict
+		fact.Text = fmt.Sprint(n.Unknown, " not checked yet")
+	} else {
+		fact.note(n.Unknown, "not confirmed by this node's periodic check yet")
+	}
 
 	if age := cl.Coverage.ServersAge; age != "" && n != (client.ProtectionCount{}) {
 		fact.More = join("; ", fact.More, "checked with Nova "+age+" ago")
@@ -98,8 +102,7 @@ func countFact(name string, n client.ProtectionCount) Fact {
 	switch {
 	case total == 0:
 		fact.Text = "none to protect"
-	case n.Unknown == total:
-		fact.Text = fmt.Sprint(total, " not checked")
+
 	case n.Unprotected > 0:
 		fact.Level = Warn
 	case n.Unknown == 0:

@@ -55,7 +55,7 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"a silent driver": {
 			func(c *client.Cluster) { c.Coverage.Volumes = client.ProtectionCount{Unknown: 4} },
-			": c is active at the primary site, but it is unknown whether 4 volumes are protected.", "volumes : 4 not checked; 4 unknown",
+			": c is active at the primary site, but it is unknown whether 4 volumes are protected.", "volumes : 0 of 4 protected; 4 unknown",
 		},
 		"no count": {
 			func(c *client.Cluster) { c.Coverage = nil },
@@ -67,7 +67,7 @@ func TestOnlyWhatWasCheckedIsGood(t *testing.T) {
 		},
 		"Nova was not asked": {
 			func(c *client.Cluster) { c.Coverage.Servers = client.ProtectionCount{Unknown: 2} },
-			allProtected, "instances : 2 not checked; 2 not confirmed by this node's periodic check yet",
+			allProtected, "instances : 2 not checked yet;",
 		},
 		"unselected instances": {
 			func(c *client.Cluster) { c.Coverage.UnselectedServers = 3 },
