@@ -8,6 +8,7 @@ import nodes
 import story_dead_cell
 import story_drill
 import story_follow_keys
+import story_pages
 import story_retention
 import story_sick_cloud
 import story_stretched_zone
@@ -83,7 +84,7 @@ def one_zone(lab: Lab, options: argparse.Namespace) -> None:
 
 PARTS = {"strict-zones": strict_zones, "open-zones": open_zones, "one-zone": one_zone, "keys": story_follow_keys.tell,
          "stretched-zone": story_stretched_zone.tell, "retention": story_retention.tell, "dead-cell": story_dead_cell.tell,
-         "sick-cloud": story_sick_cloud.tell}
+         "sick-cloud": story_sick_cloud.tell, "pages": story_pages.tell}
 
 
 def chosen(options: argparse.Namespace) -> list[str]:
