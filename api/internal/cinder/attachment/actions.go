@@ -48,7 +48,7 @@ func moveAttaching(step fsm.AttachStep) func(*kit.Exchange, *fsm.Volume, web.Obj
 		err := x.ActOnVolume(v, fsm.MoveAttaching{VolumeID: v.ID, Step: step})
 		r, ok := web.RefusedFor(err, fsm.ErrConflict)
 		switch {
-		case ok && r.Reason == fsm.VolumeUnconfirmed:
+		case ok && isAboutCondition(r):
 		case ok && step == fsm.StepReserve:
 			return web.BadRequest("Invalid volume: Volume status must be available to reserve, but the status is %s.", r.Value)
 		case ok:

@@ -201,7 +201,7 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	}
 
 	err = x.Create(a.ID, fsm.CreateAttachment{Attachment: a})
-	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && r.Reason != fsm.VolumeUnconfirmed {
+	if r, ok := web.RefusedFor(err, fsm.ErrConflict); ok && !isAboutCondition(r) {
 		valid := "available"
 		if v.Multiattach {
 			valid = "available or in-use"
@@ -213,6 +213,9 @@ func reserve(x *kit.Exchange, a fsm.Attachment) error {
 	}
 	return nil
 }
+
+// isAboutCondition reports whether a refusal names the volume, and not its status. Cinder has no words for it.
+func isAboutCondition(r *fsm.Refusal) bool { return r.Field == "volume_id" }
 
 // updateAttachment answers PUT attachments/{id}.
 func updateAttachment(x *kit.Exchange) error {

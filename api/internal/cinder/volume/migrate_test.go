@@ -35,4 +35,12 @@ func TestAVolumeDoesNotMigrateWhileItCouldGetNoReplica(t *testing.T) {
 		t.Errorf("with an unreachable target, the retype answers %q", said)
 	}
 	apitest.WantStatus(t, retypeWith(api.Replication{BackendID: "site-b", Reachable: true}), http.StatusAccepted)
+
+	// The refusal names the condition, because the status does not explain it.
+	attachment := map[string]any{"attachment": map[string]any{"volume_uuid": id, "instance_uuid": "00000000-0000-4000-8000-000000000002"}}
+	refused := apitest.NewClient(t, apitest.NewServer(t, n)).Do(http.MethodPost, "/v3/attachments", attachment)
+	apitest.WantStatus(t, refused, http.StatusBadRequest)
+	if said := refused.Message(t); !strings.Contains(said, "migrat") {
+		t.Errorf("during the migration, an attachment is refused with %q", said)
+	}
 }
