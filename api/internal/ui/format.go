@@ -2,6 +2,7 @@ package ui
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -60,4 +61,9 @@ func verb(n int, one, more string) string {
 func capital(clause string) string {
 	_, size := utf8.DecodeRuneInString(clause)
 	return strings.ToUpper(clause[:size]) + clause[size:]
+}
+
+// hasArticle reports whether a clause begins with an English word, and not with a name that must keep its spelling.
+func hasArticle(clause string) bool {
+	return slices.ContainsFunc([]string{"the ", "a ", "no "}, func(word string) bool { return strings.HasPrefix(clause, word) })
 }

@@ -67,6 +67,7 @@ func (h *Handlers) functions() template.FuncMap {
 		"heard":      heard,
 		"member":     advice.Member,
 		"capital":    capital,
+		"hasArticle": hasArticle,
 		"seconds":    func(ms int64) string { return exact(time.Duration(ms) * time.Millisecond) },
 		"exact":      exact,
 		"join":       strings.Join,
