@@ -148,9 +148,9 @@ func (p *toldPoint) standsFor(thinned *toldPoint) bool {
 
 // release ends the promises of some points, after a consent, and of the thinned ones for which they stand.
 func (h *cloudHistory) release(isGivenUp func(p *toldPoint, volume string) bool) {
-listed := slices.DeleteFunc(slices.Collect(maps.Values(h.points)), func(p *toldPoint) bool { return !p.isListed })
-for _, p := range h.points {
-p.promised = slices.DeleteFunc(p.promised, func(volume string) bool {
+	listed := slices.DeleteFunc(slices.Collect(maps.Values(h.points)), func(p *toldPoint) bool { return !p.isListed })
+	for _, p := range h.points {
+		p.promised = slices.DeleteFunc(p.promised, func(volume string) bool {
 			takesItAlong := func(other *toldPoint) bool {
 				return other.has(volume) && other.standsFor(p) && isGivenUp(other, volume)
 			}
