@@ -95,8 +95,9 @@ func (h *cloudHistory) lookAtPoints() {
 func (h *cloudHistory) noteListed(g *guest, history client.PointHistory, listed client.Point) {
 	var sources []string
 	for _, d := range listed.Disks {
-		if h.volumes[d.VolumeID] == nil && d.Retained && g.root != nil {
-			h.formerRoots[d.VolumeID] = g.root.ID
+		// The history may be that of another instance, which once had a volume of this guest.
+		if h.volumes[d.VolumeID] == nil && d.Retained {
+			h.formerRoots[d.VolumeID] = diskID(history.Set + rootSuffix)
 		}
 		sources = append(sources, h.original(d.VolumeID))
 	}
