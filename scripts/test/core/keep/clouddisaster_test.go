@@ -46,6 +46,12 @@ func (h *cloudHistory) loseCentre() bool {
 	for _, v := range d.volumes {
 		v.expectChange()
 	}
+	// A volume that a restore of the state has closed also fails over, and may be usable from its replica.
+	for _, v := range h.volumes {
+		if v.Status == "error" && v.isMirrored() && slices.Contains(d.backends, h.backendOf(v.cluster())) {
+			v.expectChange()
+		}
+	}
 	earlier := h.failOver(d)
 	h.followSwitch()
 	h.lookAtVolumes()
