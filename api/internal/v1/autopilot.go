@@ -41,6 +41,9 @@ func (h *Handlers) setAutopilot(x *web.Exchange) error {
 	if cmd.Rules == (fsm.Autopilot{}) && len(cmd.Unset) == 0 {
 		return web.BadRequest("The request changes nothing: give voters, replace_voter_after, remove_node_after or unset.")
 	}
+	if wrong := cmd.Rules.Check(); len(wrong) > 0 {
+		return wrong[0]
+	}
 
 	node, configured, err := h.Node.ConfiguredAutopilot(x.Context())
 	if err != nil {
