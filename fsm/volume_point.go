@@ -100,11 +100,13 @@ func (p *Point) IsWholeAt(site string) bool {
 	return p.UsableAt(site) && !slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !d.isCheckedAt(site) })
 }
 
-// confirmRetainedDisks follows a check that has found the point equal at two sites.
-func (p *Point) confirmRetainedDisks() {
+// confirmRetainedDisks lets some retained disks count at all sites of the point.
+func (p *Point) confirmRetainedDisks(isConfirmed func(PointDisk) bool) {
 	p.Disks = slices.Clone(p.Disks)
-	for i := range p.Disks {
-		p.Disks[i].OnlyAt = ""
+	for i, d := range p.Disks {
+		if isConfirmed(d) {
+			p.Disks[i].OnlyAt = ""
+		}
 	}
 }
 
@@ -112,7 +114,7 @@ func (p *Point) confirmRetainedDisks() {
 func (p *Point) keepOnlyAt(site string) {
 	p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(other string) bool { return other != site })
 	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(d PointDisk) bool { return !d.isCheckedAt(site) })
-	p.confirmRetainedDisks()
+	p.confirmRetainedDisks(func(PointDisk) bool { return true })
 	p.Unfit = false
 	if len(p.Disks) == 0 {
 		p.Sites = nil

@@ -256,6 +256,10 @@ type PointReport struct {
 
 	// Ended says that the set wants no further points, so a failover must not use its older ones.
 	Ended bool `cbor:"5,keyasint,omitempty"`
+
+	// Retained are the retained disks that a check has included. One that began before Nova deleted a disk has
+	// looked at its former replica.
+	Retained []string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // ReportPoints records the outcome of points, and drops those that are no longer needed. The member then removes
@@ -306,7 +310,7 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 
 	switch isEqual := len(sites) > 1; {
 	case isEqual:
-		p.confirmRetainedDisks()
+		p.confirmRetainedDisks(func(d PointDisk) bool { return slices.Contains(report.Retained, d.VolumeID) }) //mutant:late-check-confirms-a-new-replica
 		p.Unfit = false
 	case len(sites) == 0 && report.Problem != "":
 		p.Unfit = s.has(protectsPoints)

@@ -45,6 +45,8 @@ func (l *log) outlivesDisks() {
 	}
 	l.do(fsm.RetainDisk{Host: member, Epoch: 1, ID: "shelved-disk", As: fsm.FoundDisk{ID: "retained-disk", Name: "retained_disk", Size: 2}},
 		fsm.ConfirmRetainedDisk{Host: member, Epoch: 1, ID: "retained-disk"})
+	checked := fsm.PointReport{Set: "shelved", ID: "s1", Sites: []string{"default", "far"}, Retained: []string{"retained-disk"}}
+	l.do(fsm.ReportPoints{Host: member, Epoch: 1, Reports: []fsm.PointReport{checked}})
 	retained, _ := l.s.Volume("retained-disk")
 	l.do(fsm.MeasureRetained{Host: member, ID: retained.ID, DeletedAt: retained.Retention.DeletedAt, Bytes: 1 << 20},
 		fsm.DiscardHistory{Cluster: member, Set: "shelved"}, fsm.DismissOwnerNote{Number: 1}, fsm.RevokeTokens{IDs: []string{"0123456789abcdef"}})
@@ -218,7 +220,11 @@ func TestG28_TheHistoryOutlivesADiskOfNova(t *testing.T) {
 	equal(t, "awaited while its replica is overdue", l.s.AwaitedAt(dev, "", "site-b").Count, 2)
 	l.do(fsm.ConfirmRetainedDisk{Host: n1, Epoch: 1, ID: "retained"})
 	equal(t, "awaited until the point is checked again", l.s.AwaitedAt(dev, "", "site-b"), fsm.Awaited{Count: 1, Set: "db", Point: "p1"})
-	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{{Set: "db", ID: "p1", Sites: []string{"default", "site-b"}}}})
+	checked := fsm.PointReport{Set: "db", ID: "p1", Sites: []string{"default", "site-b"}}
+	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{checked}})
+	equal(t, "awaited after a check from before the deletion", l.s.AwaitedAt(dev, "", "site-b").Count, 1)
+	checked.Retained = []string{"retained"}
+	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{checked}})
 	equal(t, "awaited afterwards", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
 	l.refused(fsm.UndeleteVolume{ID: "retained"}, fsm.ErrConflict)
 

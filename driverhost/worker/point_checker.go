@@ -25,12 +25,12 @@ type pointChecker struct {
 	*pointSession
 
 	awaited  map[pointAtSite]*awaitedPoint
-	checks   backgroundCalls[checkResult]
+	checks   backgroundCalls[[]checkResult]
 	checking map[setAtSite]bool
 	retryAt  map[setAtSite]time.Time // after an error, which the set's other points would get too
 
 	// From the last plan.
-	queue       []*awaitedPoint // the one that has been due for longest comes first
+	queue       [][]*awaitedPoint // by set and target; the one that has been due for longest comes first
 	callsAtOnce int
 }
 
@@ -54,6 +54,16 @@ func (p *awaitedPoint) isOutdated() bool {
 	return slices.ContainsFunc(p.disks, func(d fsm.PointDisk) bool { return d.Outdated })
 }
 
+// retainedDisks returns those of the request whose new replica has yet to be confirmed.
+func (p *awaitedPoint) retainedDisks() (ids []string) {
+	for _, d := range p.disks {
+		if d.OnlyAt != "" {
+			ids = append(ids, d.VolumeID)
+		}
+	}
+	return ids
+}
+
 type checkResult struct {
 	driverhost.PointCheck
 
@@ -68,7 +78,7 @@ func newPointChecker(session *pointSession) *pointChecker {
 	return c
 }
 
-// plan queues the newest point that is due, for each set and target.
+// plan queues the points that are due, for each set and target.
 func (c *pointChecker) plan(s *fsm.State) {
 	earlier := c.awaited
 	c.awaited = map[pointAtSite]*awaitedPoint{}
@@ -77,28 +87,28 @@ func (c *pointChecker) plan(s *fsm.State) {
 	targets := s.PointTargets(c.cluster, "")
 	for h := range s.PointHistories(c.cluster) {
 		for _, target := range targets {
-			if next := c.nextCheck(s, &h, target, earlier); next != nil {
-				c.queue = append(c.queue, next)
+			if due := c.dueChecks(s, &h, target, earlier); len(due) > 0 {
+				c.queue = append(c.queue, due)
 			}
 		}
 	}
-	slices.SortStableFunc(c.queue, func(a, b *awaitedPoint) int { return a.dueAt.Compare(b.dueAt) })
+	slices.SortStableFunc(c.queue, func(a, b []*awaitedPoint) int { return a[0].dueAt.Compare(b[0].dueAt) })
 	c.callsAtOnce = callsForRate(s.ClusterPoints(c.cluster).Policy)
 }
 
 func (c *pointChecker) step(ctx context.Context) error {
 	err := c.finishChecks(ctx)
 	for len(c.queue) > 0 && c.checks.open < c.callsAtOnce {
-		next := c.queue[0]
+		due := c.queue[0]
 		c.queue = c.queue[1:]
-		c.checking[next.setAtSite] = true
-		c.checks.start(func() checkResult { return c.check(ctx, next) })
+		c.checking[due[0].setAtSite] = true
+		c.checks.start(func() []checkResult { return c.checkInOrder(ctx, due) })
 	}
 	return err
 }
 
-// nextCheck records the points of a history that a target lacks, and returns the one to check now, or nil.
-func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target string, earlier map[pointAtSite]*awaitedPoint) (next *awaitedPoint) {
+// dueChecks records the points of a history that a target lacks, and returns those to check now, in order.
+func (c *pointChecker) dueChecks(s *fsm.State, h *fsm.PointHistory, target string, earlier map[pointAtSite]*awaitedPoint) (due []*awaitedPoint) {
 	now := time.Now()
 	for _, p := range slices.Backward(h.Points) {
 		if len(p.Sites) == 0 || p.Discarded || p.IsWholeAt(target) {
@@ -116,16 +126,16 @@ func (c *pointChecker) nextCheck(s *fsm.State, h *fsm.PointHistory, target strin
 		// first, because a driver then compares only what has changed since the last.
 		isSetBusy := c.checking[awaited.setAtSite] || !c.retryAt[awaited.setAtSite].IsZero()
 		isHopeless := awaited.hopeless && slices.Equal(awaited.disks, p.Disks)
-		if (next != nil && !next.isOutdated()) || isSetBusy || isHopeless || now.Before(awaited.dueAt) {
+		if (len(due) > 0 && !due[0].isOutdated()) || isSetBusy || isHopeless || now.Before(awaited.dueAt) {
 			continue
 		}
 		if req, ok := checkRequest(s, &p, target); ok {
 			awaited.request = req
 			awaited.disks = p.Disks
-			next = awaited
+			due = slices.Insert(due, 0, awaited)
 		}
 	}
-	return next
+	return due
 }
 
 // checkRequest returns the request that compares a point's two copies, if all its volumes replicate from one site
@@ -152,6 +162,20 @@ func checkRequest(s *fsm.State, p *fsm.Point, target string) (req driverhost.Poi
 	return req, p.UsableAt(req.Site) || target == req.Site
 }
 
+// checkInOrder goes on while the checks are quick and succeed. A new replica has a whole history to check, and a large
+// cloud plans too seldom for one point per plan.
+func (c *pointChecker) checkInOrder(ctx context.Context, due []*awaitedPoint) (results []checkResult) {
+	began := time.Now()
+	for _, p := range due {
+		result := c.check(ctx, p)
+		results = append(results, result)
+		if result.err != nil || !result.Usable || time.Since(began) > comparingCall {
+			break
+		}
+	}
+	return results
+}
+
 func (c *pointChecker) check(ctx context.Context, p *awaitedPoint) checkResult {
 	began := time.Now()
 	result := checkResult{point: p}
@@ -167,7 +191,7 @@ func (c *pointChecker) check(ctx context.Context, p *awaitedPoint) checkResult {
 
 // finishChecks commits what the checks that have ended are certain of.
 func (c *pointChecker) finishChecks(ctx context.Context) error {
-	outcomes := c.checks.collect()
+	outcomes := slices.Concat(c.checks.collect()...)
 	var reports []fsm.PointReport
 	var failure error
 	for _, o := range outcomes {
@@ -188,9 +212,11 @@ func (c *pointChecker) finishChecks(ctx context.Context) error {
 			failure = fmt.Errorf("check a recovery point at %s: %w", p.request.Target, o.err)
 		case o.Problem != "":
 			report.Problem = sanitizeText(o.Problem)
+			c.logger.Warn("recovery point cannot be replicated", "set", p.set, "point", report.ID, "site", p.target, "cause", report.Problem)
 			reports = append(reports, report)
 		case o.Usable: //mutant:point-usable-before-it-arrives
 			report.Sites = []string{p.request.Site, p.request.Target}
+			report.Retained = p.retainedDisks()
 			reports = append(reports, report)
 		}
 	}

@@ -3,6 +3,7 @@ package worker_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -372,6 +373,29 @@ func TestPointsKeepTheirRateAndSpace(t *testing.T) {
 		db.writes(5 * time.Minute)
 		if after := len(db.history().Points); after > before+1 || !db.Applied().ClusterPoints(clusterName).ShortOfSpace {
 			t.Errorf("without space, the history grows from %d to %d points", before, after)
+		}
+	})
+}
+
+func TestAMemberChecksAWholeHistoryAtOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		db.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{Interval: time.Minute, History: 24 * time.Hour}})
+		db.delays("a", 24*time.Hour)
+		db.writes(time.Hour)
+		db.must(fsm.DeleteAttachments{VolumeID: "a"}, fsm.DeleteAttachments{VolumeID: "b"})
+		unchecked := func() int {
+			return len(slices.DeleteFunc(slices.Clone(db.history().Points), func(p fsm.Point) bool { return p.UsableAt("site-b") }))
+		}
+		before := unchecked()
+
+		db.stop()
+		db.delays("a", 0)
+		db.restart()
+		time.Sleep(3 * time.Second)
+		if left := unchecked(); before < 10 || left > 0 {
+			t.Errorf("%d of %d points are unchecked after three seconds", left, before)
 		}
 	})
 }
