@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -12,12 +13,16 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
+// measuringTries is how many measurements of a volume must fail in a row before it counts with its whole size.
+const measuringTries = 10
+
 // retainedMeter measures the data of deleted volumes while their pool is nearly full, so that the leader purges only
 // those that free space.
 type retainedMeter struct {
 	*member
 
-	driver driverhost.BlockDriver
+	driver   driverhost.BlockDriver
+	failures map[string]int // by volume, during the present shortage
 }
 
 // measureRetained works until ctx ends, if the driver can.
@@ -26,9 +31,13 @@ func (m *member) measureRetained(ctx context.Context, driver driverhost.Driver) 
 	if !ok || !driver.Capabilities().Blocks {
 		return
 	}
-	meter := retainedMeter{member: m, driver: blocks}
+	meter := retainedMeter{member: m, driver: blocks, failures: map[string]int{}}
 	for sleep.For(ctx, fsm.RetentionClockInterval) == nil {
-		for _, v := range m.cfg.State.Applied().RetainedToMeasure(m.svc.Host) {
+		volumes := m.cfg.State.Applied().RetainedToMeasure(m.svc.Host)
+		if len(volumes) == 0 {
+			clear(meter.failures)
+		}
+		for _, v := range volumes {
 			if !meter.measure(ctx, v) {
 				break // the next round has the rest
 			}
@@ -36,7 +45,7 @@ func (m *member) measureRetained(ctx context.Context, driver driverhost.Driver) 
 	}
 }
 
-// measure commits the space that a volume takes with its snapshots, and reports whether that has worked.
+// measure commits the space that a volume takes with its snapshots, and reports whether the round can go on.
 func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
 	isRetained := func(s *fsm.State) bool {
 		now, _ := s.Volume(v.ID)
@@ -55,10 +64,15 @@ func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
 	switch {
 	case wasCancelled:
 		return false
-	case err != nil: // a full pool must not keep a volume that it cannot measure
+	case err != nil:
 		r.logger.Warn("deleted volume not measured", "volume", v.ID, "error", err)
-		bytes = math.MaxInt64
+		r.failures[v.ID]++
+		if r.failures[v.ID] < measuringTries { //mutant:one-failed-measurement-purges
+			return true
+		}
+		bytes = math.MaxInt64 // a full pool must not keep a volume for good because it cannot measure it
 	}
+	delete(r.failures, v.ID)
 	return r.report(ctx, fsm.MeasureRetained{Host: r.svc.Host, ID: v.ID, DeletedAt: v.Retention.DeletedAt, Bytes: bytes}) == nil
 }
 
@@ -73,7 +87,7 @@ func (r retainedMeter) bytesWithSnapshots(ctx context.Context, token driverhost.
 
 	for _, id := range records.VolumeSnapshots(v.ID) {
 		sn, _ := records.Snapshot(id)
-		if !sn.Whole {
+		if !sn.Whole || slices.Contains(sn.AbsentAt, v.Site) {
 			continue
 		}
 		job.Snapshot = new(records.snapshot(id))

@@ -2,6 +2,7 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -201,6 +202,17 @@ type sizedPool struct {
 	*process
 
 	isFull *atomic.Bool
+	opened sync.Map // the volumes whose blocks have been asked for in a full pool
+}
+
+// OpenBlocks fails once for each volume of a full pool, as storage under strain does.
+func (p *sizedPool) OpenBlocks(ctx context.Context, job driverhost.BlocksJob) (driverhost.OpenedBlocks, error) {
+	if p.isFull.Load() {
+		if _, isRepeated := p.opened.LoadOrStore(job.Volume.ID, true); !isRepeated {
+			return driverhost.OpenedBlocks{}, errors.New("the storage has timed out")
+		}
+	}
+	return p.process.OpenBlocks(ctx, job)
 }
 
 func (p *sizedPool) Stats(ctx context.Context) (driverhost.Stats, error) {

@@ -196,6 +196,18 @@
   new: '_ = site'
   tests: [./fsm TestG28_TheHistoryOutlives]
 
+- name: late-check-confirms-a-new-replica
+  guarantee: G28
+  rule: a check from before the deletion of a disk says nothing about its new replica
+  new: 'p.confirmRetainedDisks(func(PointDisk) bool { return true })'
+  tests: [./fsm TestG28_TheHistoryOutlives]
+
+- name: one-failed-measurement-purges
+  guarantee: G28
+  rule: a deleted volume is purged unmeasured only after several failures
+  new: 'if r.failures[v.ID] < 0 {'
+  tests: [./scripts/test/core/keep SimulatedCloud]
+
 - name: retype-back-revives-points
   guarantee: G28
   rule: no point lists a volume whose snapshots a retype has deleted
