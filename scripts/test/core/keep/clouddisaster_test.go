@@ -34,8 +34,15 @@ func (h *cloudHistory) loseCentre() bool {
 	if h.chance(20) {
 		gift = h.createVolume(oneOf(h, tenants()...), "mirrored-"+lost.name)
 	}
+	var inGap time.Time
+	if h.chance(15) {
+		inGap = h.leaveGap(lost)
+	}
 	h.writeAll()
 	h.pass(oneOf(h, 0, 2*interval, 4*interval))
+	if lost == h.withImages && h.chance(30) {
+		h.rebuildUnreplicated(lost)
+	}
 	if gift != nil {
 		h.transferVolume(gift) // its replica still has the data of the former owner
 	}
@@ -52,7 +59,7 @@ func (h *cloudHistory) loseCentre() bool {
 			v.expectChange()
 		}
 	}
-	earlier := h.failOver(d)
+	earlier := h.failOver(d, inGap)
 	h.followSwitch()
 	h.lookAtVolumes()
 	for _, b := range d.backends {
@@ -74,7 +81,28 @@ func (h *cloudHistory) loseCentre() bool {
 		}
 	}
 	h.rescue(d)
+	h.copyRetainedDisks()
 	return true
+}
+
+// leaveGap lets the guests write for hours in which no member takes a point. It returns a time near the end of those.
+func (h *cloudHistory) leaveGap(b backend) time.Time {
+	if h.chance(50) {
+		h.setHold(b.cluster(), true)
+	}
+	span := oneOf(h, 8*time.Hour, day+8*time.Hour)
+	h.tell("%s pass without members", span)
+	h.cloud.pause(span, h.writeAll)
+	h.pass(2 * interval)
+	return time.Now().Add(-30 * time.Minute).UTC().Truncate(time.Second)
+}
+
+// rebuildUnreplicated has Nova replace a disk while the target is away, so its points stay without a replica.
+func (h *cloudHistory) rebuildUnreplicated(b backend) {
+	if !h.disks.lost[h.standbyOf(b)] {
+		h.toggle(h.standbyOf(b))
+	}
+	h.rebuildInstance()
 }
 
 func (h *cloudHistory) beginDisaster(centre string) *disaster {
@@ -121,11 +149,14 @@ func (h *cloudHistory) checkPlanShowsBothLosses(d *disaster) {
 	}
 }
 
-// failOver leaves the lost site. It returns the time to which all instances have gone back by the exit code, or zero.
-func (h *cloudHistory) failOver(d *disaster) (earlier time.Time) {
-	choice := oneOf(h, "", "", "--recovery newest")
-	if _, disks := h.someGuest(); len(disks) > 0 && h.chance(30) {
+// failOver leaves the lost site, and asks for an earlier time if it is given one. It returns the time to which all
+// instances have gone back by the exit code, or zero.
+func (h *cloudHistory) failOver(d *disaster, earlier time.Time) time.Time {
+	if _, disks := h.someGuest(); earlier.IsZero() && len(disks) > 0 && h.chance(30) {
 		earlier = h.someEarlierTime(disks)
+	}
+	choice := oneOf(h, "", "", "--recovery newest")
+	if !earlier.IsZero() {
 		choice = "--point " + earlier.Format(time.RFC3339)
 	}
 	result := h.lockstep("failover --site %s --enable --yes --wait %s", d.centre, choice)

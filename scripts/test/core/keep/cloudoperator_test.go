@@ -122,9 +122,20 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	h.writeAll()
 	if h.chance(50) {
 		h.pinPointOnItsWay(b)
+	} else {
+		h.restorePoint() // the writes that it keeps are on their way
 	}
+	h.listPoints()
+	kept := slices.DeleteFunc(h.listedPoints(), func(p *toldPoint) bool { return !p.Kept || p.cluster != b.cluster() })
 	if !h.lockstep("switchover %s %s --yes --allow-attached", b.cluster(), b.target).isDone() {
 		return false
+	}
+
+	// The move has waited for the kept writes, so they need no check afterwards.
+	h.lookAtClusters()
+	h.listPoints()
+	if at := slices.IndexFunc(kept, func(p *toldPoint) bool { return !h.isAtActiveSite(p) }); at >= 0 {
+		h.fail("left behind: %s has moved without the kept writes %s", b.cluster(), kept[at].ID)
 	}
 	h.forgetBackupsOf(b)
 	h.followSwitch()

@@ -179,9 +179,31 @@ func (h *cloudHistory) copySomePoint() bool {
 	return p != nil && h.copyPoint(p)
 }
 
-// copyPoint requires that each disk of a listed point gives the bytes of the stated time.
-func (h *cloudHistory) copyPoint(p *toldPoint) bool {
-	d := oneOf(h, p.Disks...)
+// copyRetainedDisks tries the newest point that lists a deleted disk.
+func (h *cloudHistory) copyRetainedDisks() {
+	h.listPoints()
+	for _, p := range slices.Backward(h.listedPoints()) {
+		if at := slices.IndexFunc(p.Disks, func(d client.PointDisk) bool { return d.Retained }); at >= 0 {
+			h.copyDisk(p, p.Disks[at])
+			return
+		}
+	}
+}
+
+// copyPointsOf tries each point that lists a volume.
+func (h *cloudHistory) copyPointsOf(v *cloudVolume) {
+	h.listPoints()
+	for _, p := range h.listedPoints() {
+		if at := slices.IndexFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == v.ID }); at >= 0 {
+			h.copyDisk(p, p.Disks[at])
+		}
+	}
+}
+
+func (h *cloudHistory) copyPoint(p *toldPoint) bool { return h.copyDisk(p, oneOf(h, p.Disks...)) }
+
+// copyDisk requires that a disk of a listed point gives the bytes of the stated time.
+func (h *cloudHistory) copyDisk(p *toldPoint, d client.PointDisk) bool {
 	source := h.volumes[h.original(d.VolumeID)]
 	isReadable := source != nil && (source.isUsable() || source.Status == "deleted")
 	if !isReadable || !serves(h.clusters[p.cluster]) {

@@ -199,10 +199,12 @@ func (h *cloudHistory) retypeAndBack() bool {
 	for _, kind := range []string{"plain-", "mirrored-"} {
 		if !h.call(v.Project, fmt.Sprintf(`POST /v3/volumes/%s/action {"os-retype":{"new_type":%q}}`, v.ID, kind+backend), nil) {
 			h.seen.note("a retype is refused")
-			break
+			return true
 		}
 		h.pass(interval)
 	}
+	h.lookAtVolumes()
+	h.copyPointsOf(v)
 	return true
 }
 
