@@ -160,9 +160,6 @@ func markDisposable(s *Server, value string) string {
 		" (the value " + deleteInstance + " only releases the volumes, by deleting the instance)"
 }
 
-// noRoomRemedy ends the message of the blocker no_room.
-const noRoomRemedy = "free capacity, or raise the instance's " + priorityKey
-
 // placementBlocker explains why the ledger has no host for a server.
 func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
 	if blocker := p.unusableHostBlocker(c); blocker != nil && (lack == room.NoHost || lack == room.NoRoom) {
@@ -177,8 +174,8 @@ func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
 	switch lack {
 	case room.NoRoom:
 		f := c.flavor()
-		return Note{"no_room", fmt.Sprintf("%s has capacity for %d vCPU, %d MiB of memory and %d GiB of local disk: %s",
-			noHost, f.CPUs, f.MemoryMB, f.Need()[room.DiskGB], noRoomRemedy)}
+		return Note{"no_room", fmt.Sprintf("%s has capacity for %d vCPU, %d MiB of memory and %d GiB of local disk: "+
+			"free capacity, or raise the instance's %s", noHost, f.CPUs, f.MemoryMB, f.Need()[room.DiskGB], priorityKey)}
 	case room.NoMatch:
 		return Note{"no_match", noHost + " with free capacity has the traits and aggregates " +
 			"that the instance's flavor, image and project need: add them to a host"}

@@ -1,7 +1,5 @@
 package instances
 
-import "strings"
-
 // The codes of the warnings about a whole [Plan].
 const (
 	warnAlwaysIsolated = "always_isolated"
@@ -96,17 +94,4 @@ func (n Note) GenericMessage() string {
 
 func hostsOffWarning() Note {
 	return newWarning(warnHostsOff, "--hosts-off names no host, because the site has no hosts of its own")
-}
-
-// Problem returns the message without the remedy that belongs to the note's code, for a caller that gives its
-// own advice. Only warnings and the blocker no_room have such a remedy. Other messages are returned whole.
-func (n Note) Problem() string {
-	remedy := n.Remedy()
-	if n.Code == "no_room" {
-		remedy = noRoomRemedy
-	}
-	if remedy == "" {
-		return n.Message
-	}
-	return strings.TrimSuffix(n.Message, ": "+remedy)
 }

@@ -58,7 +58,7 @@ var wordings = map[string]wording{
 		"see the migration blockers, and assess again",
 	},
 	causeKeyUnchecked: {"the key of an encrypted volume was not checked", "make sure that Barbican survives the loss of the site"},
-	causeNoRoom:       {"", "free capacity at SITE, or add a compute host there"},
+	causeNoRoom:       {"no compute host at SITE has enough free capacity", "free capacity at SITE, or add a compute host there"},
 	causeActiveSiteEmpty: {
 		"no instance was found on the compute hosts of the active site, so no capacity was checked",
 		"check that the sites in --compute-hosts are not swapped",
@@ -72,9 +72,6 @@ var wordings = map[string]wording{
 // reword gives a cause the words of an assessment.
 func (a *assessment) reword(c *client.Cause) {
 	c.Message = cmp.Or(strings.ReplaceAll(wordings[c.Code].message, "SITE", c.Site), c.Message)
-	if c.Code == causeNoRoom {
-		c.Message = instances.Note{Code: c.Code, Message: c.Message}.Problem()
-	}
 	if c.Code == string(preflight.NotMeasured) {
 		c.Detail = a.backends[c.Cluster].unmeasured[c.Site]
 	}

@@ -142,7 +142,7 @@ func Affected(c client.SharedCause) string {
 	if c.Cluster != "" {
 		text += " of " + c.Cluster
 	}
-	isFromForecast := c.Remedy == "" || c.Code == causeNoRoom // then the message is about one instance
+	isFromForecast := c.Remedy == "" || c.Code == causeNoRoom // then the cause is that of one instance
 	if isFromForecast && c.Servers > 1 && c.Example != "" {
 		text += fmt.Sprintf(", such as %.80s", c.Example)
 	}
