@@ -133,7 +133,7 @@ func writeList(page *strings.Builder, title string, lines []string) {
 
 func writeTwins(page *strings.Builder, all []client.Twin) {
 	if len(all) > 0 {
-		page.WriteString("\n## Test instances\n\n| of server | name | twin | host | state | started after | console matched after | problem |\n|---|---|---|---|---|---:|---:|---|\n")
+		page.WriteString("\n## Test instances\n\n| of server | name | test instance | host | state | started after | console matched after | problem |\n|---|---|---|---|---|---:|---:|---|\n")
 	}
 	for _, t := range all {
 		writeRow(page, t.Server, t.Name, t.ID, t.Host, t.State, t.StartedAfter, t.ReadyAfter, t.Problem)

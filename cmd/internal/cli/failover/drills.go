@@ -117,7 +117,7 @@ func printTwins(w *term.Screen, r client.Run) {
 	if len(all) == 0 {
 		return
 	}
-	t := term.Table{Header: []string{"TWIN", "OF", "HOST", "STATE", "STARTED", "MATCHED"}}
+	t := term.Table{Header: []string{"TEST INSTANCE", "OF", "HOST", "STATE", "STARTED", "MATCHED"}}
 	for _, v := range all {
 		t.Add(v.ID, v.Name, v.Host, v.State, v.StartedAfter, v.ReadyAfter)
 	}
