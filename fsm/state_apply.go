@@ -36,6 +36,11 @@ func (s *State) change(m Meta, cmd Command) error {
 	if err := s.refuseMoving(cmd); err != nil {
 		return err
 	}
+	if c, ok := cmd.(ownersCommand); ok {
+		if err := c.refuseStranger(s); err != nil {
+			return err
+		}
+	}
 	if c, ok := cmd.(screened); ok && s.format > 1 { //mutant:deleted-type-in-flight
 		if err := c.screen(s); err != nil {
 			return err

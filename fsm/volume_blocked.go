@@ -138,6 +138,8 @@ type AcceptVolume struct {
 	// These are what the operator was shown. The state rejects anything else.
 	Causes    []string `cbor:"2,keyasint,omitempty"` // see [DivergenceCauses.Names]
 	ProjectID string   `cbor:"3,keyasint,omitempty"` // see [Divergence.Recipient]
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c AcceptVolume) apply(s *State, m Meta) error {

@@ -142,6 +142,8 @@ func (s *State) pinPoints(cluster string) {
 type DiscardHistory struct {
 	Cluster string `cbor:"1,keyasint"`
 	Set     string `cbor:"2,keyasint"`
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c DiscardHistory) apply(s *State, _ Meta) error {

@@ -73,6 +73,8 @@ type RequestRollback struct {
 	Volumes     []string `cbor:"4,keyasint,omitempty" items:"64"` // as the operator was shown; see [State.ReturnableVolumes]
 	KeepAs      string   `cbor:"5,keyasint"`                      // [KeptPrefix] and a UUID
 	RequestedBy string   `cbor:"6,keyasint,omitempty"`
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c RequestRollback) apply(s *State, m Meta) error {
@@ -422,6 +424,8 @@ type DiscardKeptWrites struct {
 	Cluster string `cbor:"1,keyasint"`
 	Set     string `cbor:"2,keyasint"`
 	Point   string `cbor:"3,keyasint"`
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c DiscardKeptWrites) apply(s *State, _ Meta) error {

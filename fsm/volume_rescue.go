@@ -22,6 +22,8 @@ type RescueVolume struct {
 	BackupID string `cbor:"3,keyasint,omitempty" json:",omitempty"` // in place of From, for a volume that a failover has left behind
 
 	Point PointSource `cbor:"10,keyasint,omitzero" json:",omitzero" since:"7"` // in place of both
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c RescueVolume) apply(s *State, m Meta) (err error) {

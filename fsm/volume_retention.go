@@ -186,6 +186,8 @@ func (s *State) retainGroup(g *Group, m Meta) {
 // brings back the whole group. The quota may be exceeded, because a replacement may have used it up.
 type UndeleteVolume struct {
 	ID string `cbor:"1,keyasint"`
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c UndeleteVolume) apply(s *State, m Meta) error {

@@ -20,6 +20,8 @@ type PurgeVolume struct {
 	ID string `cbor:"1,keyasint"`
 
 	RequestedBy string `cbor:"2,keyasint,omitempty" json:",omitempty" since:"6"` // for a [DelayedChange]
+
+	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
 func (c PurgeVolume) apply(s *State, m Meta) error {
