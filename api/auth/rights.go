@@ -60,6 +60,9 @@ func inKeystone(roles []string) (names []string) {
 	return names
 }
 
+// allProjects is no project's ID, and is not empty as that of a token without a project.
+const allProjects = "(all projects)"
+
 // itself returns the target of [PolicyAllProjects], for which Cinder passes the credentials.
 func (r *Rights) itself() *rule.Target {
 	return &rule.Target{Project: r.caller.Own.Project, User: r.caller.Own.User, Domain: r.caller.Domain, HasDomain: true}
@@ -90,6 +93,13 @@ func (r *Rights) Allows(policy string, record Target) bool {
 		caller.Own.Roles = append(slices.Clip(caller.Own.Roles), "admin")
 	}
 	return pol.rule.Holds(&caller, &target)
+}
+
+// AllowsForAll reports whether a policy lets the caller act on the records of all projects at once. A check of the
+// target's project or user does not hold for that.
+func (r *Rights) AllowsForAll(policy string) bool {
+	pol := r.policies.byName[policy]
+	return pol != nil && pol.rule.Holds(&r.caller, &rule.Target{Project: allProjects, NoUser: true})
 }
 
 // Everywhere reports whether a policy applies wherever Cinder asks it. A list of roles guards only

@@ -99,7 +99,7 @@ func (h *Handlers) acceptVolume(x *web.Exchange) error {
 		return err
 	}
 	id := x.Param("id")
-	if err := x.Commit(id, fsm.AcceptVolume{ID: id, Causes: asked.Causes, ProjectID: asked.ProjectID}); err != nil {
+	if err := x.Commit(id, fsm.AcceptVolume{ID: id, Causes: asked.Causes, ProjectID: asked.ProjectID, Owner: askingOwner(x)}); err != nil {
 		return err
 	}
 	h.Log.Warn("blocked volume accepted", "volume", id, "causes", asked.Causes, "project", asked.ProjectID, "user", x.User)

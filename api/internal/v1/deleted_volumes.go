@@ -84,12 +84,12 @@ func deletedVolumeOf(x *web.Exchange, id string) client.DeletedVolume {
 
 // restoreDeletedVolume answers POST /v1/deleted-volumes/{id}/restore.
 func restoreDeletedVolume(x *web.Exchange) error {
-	return commitOnRecord(x, fsm.UndeleteVolume{ID: x.Param("id")})
+	return commitOnRecord(x, fsm.UndeleteVolume{ID: x.Param("id"), Owner: askingOwner(x)})
 }
 
 // purgeDeletedVolume answers DELETE /v1/deleted-volumes/{id}.
 func purgeDeletedVolume(x *web.Exchange) error {
-	return commitOnRecord(x, fsm.PurgeVolume{ID: x.Param("id"), RequestedBy: x.Requester()})
+	return commitOnRecord(x, fsm.PurgeVolume{ID: x.Param("id"), RequestedBy: x.Requester(), Owner: askingOwner(x)})
 }
 
 // commitOnRecord commits a command about the record that the path names, and answers without a body.

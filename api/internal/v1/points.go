@@ -161,7 +161,7 @@ func (h *Handlers) copyPoint(x *web.Exchange) error {
 			return err
 		}
 		v.ID = id
-		if err := x.Commit(id, fsm.RescueVolume{Volume: v, Point: from}); err != nil {
+		if err := x.Commit(id, fsm.RescueVolume{Volume: v, Point: from, Owner: askingOwner(x)}); err != nil {
 			return err
 		}
 	}
@@ -214,7 +214,7 @@ func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) 
 
 // discardKeptWrites answers DELETE /v1/clusters/{name}/points/{set}/kept/{point}.
 func discardKeptWrites(x *web.Exchange) error {
-	cmd := fsm.DiscardKeptWrites{Cluster: x.Param("name"), Set: x.Param("set"), Point: x.Param("point")}
+	cmd := fsm.DiscardKeptWrites{Cluster: x.Param("name"), Set: x.Param("set"), Point: x.Param("point"), Owner: askingOwner(x)}
 	if err := x.Commit(cmd.Point, cmd); err != nil {
 		return err
 	}
@@ -224,7 +224,7 @@ func discardKeptWrites(x *web.Exchange) error {
 
 // discardHistory answers DELETE /v1/clusters/{name}/points/{set}/history.
 func discardHistory(x *web.Exchange) error {
-	cmd := fsm.DiscardHistory{Cluster: x.Param("name"), Set: x.Param("set")}
+	cmd := fsm.DiscardHistory{Cluster: x.Param("name"), Set: x.Param("set"), Owner: askingOwner(x)}
 	if err := x.Commit(cmd.Set, cmd); err != nil {
 		return err
 	}

@@ -119,7 +119,7 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 
 	found := client.PointHistories{Subject: id}
 	for _, key := range index.histories[id] {
-		if !x.Admin && !owns(x, projectsOfHistory(x.State, x.State.PointHistory(key.cluster, key.set))) {
+		if !ownsHistory(x, key.cluster, key.set) {
 			return nil, noPointSubject(typed)
 		}
 		set := index.sets[key]

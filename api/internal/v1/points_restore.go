@@ -54,7 +54,7 @@ func (h *Handlers) requestRollback(x *web.Exchange, asked client.PointRestore) e
 	}
 	cmd := fsm.RequestRollback{
 		Cluster: history.Cluster, Set: history.Set, Point: asked.Point, Volumes: asked.Volumes,
-		KeepAs: fsm.KeptPrefix + x.NewID("kept"), RequestedBy: x.Requester(),
+		KeepAs: fsm.KeptPrefix + x.NewID("kept"), RequestedBy: x.Requester(), Owner: askingOwner(x),
 	}
 	if x.Answered() {
 		return x.Commit(cmd.Set, cmd)

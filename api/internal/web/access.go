@@ -113,7 +113,7 @@ func (x *Exchange) Authenticate() error {
 	x.is(caller, policies)
 
 	// Operators have no limit on concurrent requests, so that users cannot lock them out.
-	if x.operates() {
+	if x.Operates() {
 		return nil
 	}
 	err = x.hold(x.mw.running, 1) //mutant:requests-under-way-without-bound

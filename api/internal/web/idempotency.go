@@ -108,7 +108,7 @@ func (x *Exchange) once(rt Route) error {
 		}
 	}
 	var refused error
-	if x.reads() || x.operates() || x.mw.writes.Allow(x.Project, time.Now()) {
+	if x.reads() || x.Operates() || x.mw.writes.Allow(x.Project, time.Now()) {
 		refused = rt.Handle(x)
 	} else {
 		refused = tooMany(http.StatusTooManyRequests, "This project writes too often: at most %d times a second, and %d at once. Try again later.",

@@ -107,7 +107,7 @@ func (x *Exchange) ChargeBodyTo(s *Shares) { x.bodies = s }
 func (x *Exchange) chooseBudget() {
 	switch {
 	case x.bodies != nil:
-	case x.operates(): //mutant:bodies-of-users-hold-up-operators
+	case x.Operates(): //mutant:bodies-of-users-hold-up-operators
 		x.bodies = x.mw.ofOperators
 	case x.known:
 		x.bodies = x.mw.ofUsers
@@ -184,6 +184,6 @@ func (p *Pacer) makeRoom() {
 	delete(p.by, oldest)
 }
 
-// operates reports whether the caller is an administrator or an operator. The limits on
+// Operates reports whether the caller is an administrator or an operator. The limits on
 // requests and writes do not apply to them.
-func (x *Exchange) operates() bool { return x.Admin || slices.Contains(x.roles, auth.RoleOperator) }
+func (x *Exchange) Operates() bool { return x.Admin || slices.Contains(x.roles, auth.RoleOperator) }

@@ -14,6 +14,16 @@ func (x *Exchange) Sees(project string) bool {
 	return x.Admin || project == x.Project && project != ""
 }
 
+// AllowedForAll is like [Exchange.Allowed] for a request that acts on all projects.
+func (x *Exchange) AllowedForAll(policies ...string) error {
+	for _, policy := range policies {
+		if x.rights != nil && !x.rights.AllowsForAll(policy) {
+			return forbidden(policy)
+		}
+	}
+	return nil
+}
+
 // judge applies the policies of a route, except those that its handler answers for.
 func (x *Exchange) judge(a Access, policies []string) error {
 	x.guards = policies
@@ -71,10 +81,12 @@ func permitted(rights *auth.Rights, record *auth.Target, policies []string) erro
 	}
 	for _, policy := range policies {
 		if !rights.Allows(policy, target) {
-			return &Fault{
-				Status: http.StatusForbidden, Code: codeForbidden, Message: fmt.Sprintf("Policy doesn't allow %s to be performed.", policy),
-			}
+			return forbidden(policy)
 		}
 	}
 	return nil
+}
+
+func forbidden(policy string) error {
+	return &Fault{Status: http.StatusForbidden, Code: codeForbidden, Message: fmt.Sprintf("Policy doesn't allow %s to be performed.", policy)}
 }

@@ -213,3 +213,21 @@
   rule: no point lists a volume whose snapshots a retype has deleted
   new: 'if false {'
   tests: [./fsm TestG28_ARetypeAndBack]
+
+- name: log-trusts-the-owner-of-a-volume
+  guarantee: G29
+  rule: the log refuses a project's command about the volume of another
+  new: 'if v, _ := s.Volume(id); owner != "" && v.ID == "" {'
+  tests: [./fsm TestG29]
+
+- name: log-trusts-the-owner-of-a-history
+  guarantee: G29
+  rule: the log refuses a project's command about the points of another
+  new: 'if owner != "" && cluster == "" {'
+  tests: [./fsm TestG29]
+
+- name: own-project-opens-the-deployment
+  guarantee: G29
+  rule: a rule about the caller's own project opens no route that acts on all projects
+  new: 'return x.Allowed(own...)'
+  tests: [./api/internal/v1 TestG29]
