@@ -63,6 +63,9 @@ type Point struct {
 
 	JoinedOnHold bool `cbor:"23,keyasint,omitempty" json:",omitempty" since:"8"` // so that hold does not pin it
 	Unfit        bool `cbor:"24,keyasint,omitempty" json:",omitempty" since:"8"` // a target will never have it
+
+	// RecheckedAt are the sites at which its retained disks have been checked, until that is all of them.
+	RecheckedAt []string `cbor:"25,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // PointDisk is a volume, or a disk of Nova, as it was at a [Point].
@@ -82,8 +85,6 @@ type PointDisk struct {
 	OnlyAt string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
-func (d PointDisk) isCheckedAt(site string) bool { return d.OnlyAt == "" || d.OnlyAt == site }
-
 func pointDiskOf(v *Volume) PointDisk {
 	d := PointDisk{VolumeID: v.ID, ProjectID: v.OwningProject(), Size: v.Size, NameID: v.NameID, KeyID: v.KeyID}
 	if v.Disk != nil {
@@ -95,26 +96,48 @@ func pointDiskOf(v *Volume) PointDisk {
 // UsableAt reports whether a site is confirmed to have the data of the point, apart from those of retained disks.
 func (p *Point) UsableAt(site string) bool { return !p.Discarded && slices.Contains(p.Sites, site) }
 
-// IsWholeAt is like [Point.UsableAt] with the retained disks.
-func (p *Point) IsWholeAt(site string) bool {
-	return p.UsableAt(site) && !slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !d.isCheckedAt(site) })
+// isCheckedAt reports whether a disk counts at a site that has the point.
+func (p *Point) isCheckedAt(d PointDisk, site string) bool {
+	return d.OnlyAt == "" || d.OnlyAt == site || slices.Contains(p.RecheckedAt, site)
 }
 
-// confirmRetainedDisks lets some retained disks count at all sites of the point.
-func (p *Point) confirmRetainedDisks(isConfirmed func(PointDisk) bool) {
-	p.Disks = slices.Clone(p.Disks)
-	for i, d := range p.Disks {
-		if isConfirmed(d) {
-			p.Disks[i].OnlyAt = ""
+// IsWholeAt is like [Point.UsableAt] with the retained disks.
+func (p *Point) IsWholeAt(site string) bool {
+	return p.UsableAt(site) && !slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !p.isCheckedAt(d, site) })
+}
+
+// RetainedDisks returns those whose new replicas have yet to be checked at some site.
+func (p *Point) RetainedDisks() (ids []string) {
+	for _, d := range p.Disks {
+		if d.OnlyAt != "" {
+			ids = append(ids, d.VolumeID)
 		}
+	}
+	return ids
+}
+
+// recordRecheck follows a check that has found the retained disks equal at two of the cluster's sites.
+func (p *Point) recordRecheck(checked, all []string) {
+	p.RecheckedAt = sortedSet(slices.Concat(p.RecheckedAt, checked))
+	if !slices.ContainsFunc(all, func(site string) bool { return !slices.Contains(p.RecheckedAt, site) }) { //mutant:one-check-confirms-all-targets
+		p.confirmRetainedDisks()
+	}
+}
+
+// confirmRetainedDisks lets them count wherever the point does.
+func (p *Point) confirmRetainedDisks() {
+	p.RecheckedAt = nil
+	p.Disks = slices.Clone(p.Disks)
+	for i := range p.Disks {
+		p.Disks[i].OnlyAt = ""
 	}
 }
 
 // keepOnlyAt follows a forced failover, after which all other sites are resynchronized.
 func (p *Point) keepOnlyAt(site string) {
 	p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(other string) bool { return other != site })
-	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(d PointDisk) bool { return !d.isCheckedAt(site) })
-	p.confirmRetainedDisks(func(PointDisk) bool { return true })
+	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(d PointDisk) bool { return !p.isCheckedAt(d, site) })
+	p.confirmRetainedDisks()
 	p.Unfit = false
 	if len(p.Disks) == 0 {
 		p.Sites = nil
@@ -151,6 +174,7 @@ func (p *Point) replaceDisk(volume, successor, site string) {
 		d.VolumeID = successor
 		d.Outdated = true
 		d.OnlyAt = site //mutant:new-replica-inherits-its-checks
+		p.RecheckedAt = nil
 		p.Unfit = false // a check may have missed the disk while it was in the trash
 		p.Disks = append(p.Disks, d)
 		slices.SortFunc(p.Disks, func(a, b PointDisk) int { return strings.Compare(a.VolumeID, b.VolumeID) })

@@ -257,7 +257,7 @@ type PointReport struct {
 	// Ended says that the set wants no further points, so a failover must not use its older ones.
 	Ended bool `cbor:"5,keyasint,omitempty"`
 
-	// Retained are the retained disks that a check has included. One that began before Nova deleted a disk has
+	// Retained is [Point.RetainedDisks] at the start of a check. One that began before Nova deleted a disk has
 	// looked at its former replica.
 	Retained []string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 }
@@ -310,7 +310,9 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 
 	switch isEqual := len(sites) > 1; {
 	case isEqual:
-		p.confirmRetainedDisks(func(d PointDisk) bool { return slices.Contains(report.Retained, d.VolumeID) }) //mutant:late-check-confirms-a-new-replica
+		if retained := p.RetainedDisks(); len(retained) > 0 && slices.Equal(retained, report.Retained) { //mutant:late-check-confirms-a-new-replica
+			p.recordRecheck(sites, known)
+		}
 		p.Unfit = false
 	case len(sites) == 0 && report.Problem != "":
 		p.Unfit = s.has(protectsPoints)

@@ -226,6 +226,7 @@ func TestG28_TheHistoryOutlivesADiskOfNova(t *testing.T) {
 	checked.Retained = []string{"retained"}
 	l.do(fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{checked}})
 	equal(t, "awaited afterwards", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
+	equal(t, "awaited at the other target", l.s.AwaitedAt(dev, "", "site-c").Count, 1)
 	l.refused(fsm.UndeleteVolume{ID: "retained"}, fsm.ErrConflict)
 
 	copied := fsm.Volume{ID: "copy", ProjectID: "p", Size: 2, Host: n1, Cluster: dev, RescuedFrom: "point"}

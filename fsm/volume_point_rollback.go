@@ -467,7 +467,7 @@ func (s *State) checkPointSource(v *Volume, from PointSource) error {
 			return refuseField(ErrConflict, PointLacksVolume, "volume_id", from.VolumeID, p.ID, h.Set)
 		case !source.Follows():
 			return refuseField(ErrConflict, VolumeLost, "volume_id", source.ID)
-		case !p.UsableAt(source.Site) || !d.isCheckedAt(source.Site) || source.Site != s.activeSiteOf(v):
+		case !p.UsableAt(source.Site) || !p.isCheckedAt(d, source.Site) || source.Site != s.activeSiteOf(v):
 			return refuseField(ErrConflict, PointNotAtSite, "point", p.ID, s.activeSiteOf(v), h.Set)
 		case source.Status == StatusDeleting || source.Status == StatusUnmanaging || source.Status == StatusRetyping:
 			return refuseField(ErrConflict, VolumeBusy, "volume_id", source.ID)

@@ -42,8 +42,9 @@ type setAtSite struct{ set, target string }
 type awaitedPoint struct {
 	setAtSite
 
-	request driverhost.PointRequest
-	disks   []fsm.PointDisk // of that request; they change when a disk is retained
+	request  driverhost.PointRequest
+	disks    []fsm.PointDisk // of that request; they change when a disk is retained
+	retained []string        // see [fsm.PointReport]
 
 	since    time.Time
 	dueAt    time.Time
@@ -52,16 +53,6 @@ type awaitedPoint struct {
 
 func (p *awaitedPoint) isOutdated() bool {
 	return slices.ContainsFunc(p.disks, func(d fsm.PointDisk) bool { return d.Outdated })
-}
-
-// retainedDisks returns those of the request whose new replica has yet to be confirmed.
-func (p *awaitedPoint) retainedDisks() (ids []string) {
-	for _, d := range p.disks {
-		if d.OnlyAt != "" {
-			ids = append(ids, d.VolumeID)
-		}
-	}
-	return ids
 }
 
 type checkResult struct {
@@ -132,6 +123,8 @@ func (c *pointChecker) dueChecks(s *fsm.State, h *fsm.PointHistory, target strin
 		if req, ok := checkRequest(s, &p, target); ok {
 			awaited.request = req
 			awaited.disks = p.Disks
+			awaited.retained = p.RetainedDisks()
+
 			due = slices.Insert(due, 0, awaited)
 		}
 	}
@@ -162,7 +155,7 @@ func checkRequest(s *fsm.State, p *fsm.Point, target string) (req driverhost.Poi
 	return req, p.UsableAt(req.Site) || target == req.Site
 }
 
-// checkInOrder goes on while the checks are quick and succeed. A new replica has a whole history to check, and a large
+// checkInOrder continues while the checks are quick and succeed. A new replica has a whole history to check, and a large
 // cloud plans too seldom for one point per plan.
 func (c *pointChecker) checkInOrder(ctx context.Context, due []*awaitedPoint) (results []checkResult) {
 	began := time.Now()
@@ -216,7 +209,7 @@ func (c *pointChecker) finishChecks(ctx context.Context) error {
 			reports = append(reports, report)
 		case o.Usable: //mutant:point-usable-before-it-arrives
 			report.Sites = []string{p.request.Site, p.request.Target}
-			report.Retained = p.retainedDisks()
+			report.Retained = p.retained
 			reports = append(reports, report)
 		}
 	}

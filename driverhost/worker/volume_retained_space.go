@@ -45,7 +45,7 @@ func (m *member) measureRetained(ctx context.Context, driver driverhost.Driver) 
 	}
 }
 
-// measure commits the space that a volume takes with its snapshots, and reports whether the round can go on.
+// measure commits the space that a volume takes with its snapshots, and reports whether the round can continue.
 func (r retainedMeter) measure(ctx context.Context, v fsm.Volume) bool {
 	isRetained := func(s *fsm.State) bool {
 		now, _ := s.Volume(v.ID)
