@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -53,15 +54,34 @@ func subjectKinds() []subjectKind {
 			isOwn: func(x *web.Exchange) bool {
 				return ownsHistory(x, x.Param("name"), x.Param("set"))
 			},
-			missing: func(x *web.Exchange) error {
-				return notFound("set", x.Param("set"), fmt.Sprintf("%q has no recovery points that belong to your project alone", web.Cut(x.Param("set"))))
-			},
+			missing: noOwnHistory,
 		},
 	}
 }
 
 func ownsHistory(x *web.Exchange, cluster, set string) bool {
 	return x.Operates() || (x.Project != "" && x.State.OwnsHistory(x.Project, cluster, set))
+}
+
+func noOwnHistory(x *web.Exchange) error {
+	return notFound("set", x.Param("set"), fmt.Sprintf("%q has no recovery points that belong to your project alone", web.Cut(x.Param("set"))))
+}
+
+// refuseForeignInstances asks Nova for the owners, because a member can attach her volume under any instance's ID.
+func (h *Handlers) refuseForeignInstances(x *web.Exchange, ids []string) error {
+	if x.Operates() {
+		return nil
+	}
+	for _, id := range ids {
+		server, err := h.Compute.Server(x.Context(), id)
+		if err != nil {
+			return lockFault(err)
+		}
+		if server.State != instances.Deleted && !x.Sees(server.Project) { //mutant:member-locks-any-instance
+			return noOwnHistory(x)
+		}
+	}
+	return nil
 }
 
 // askingOwner returns the field Owner of a command. It is empty for an operator, and until the log format has it.
@@ -75,16 +95,23 @@ func askingOwner(x *web.Exchange) string {
 // forOwners applies the policies of a route to its subject, so that a rule which opens it to members gives each only
 // what is hers (G29).
 func (h *Handlers) forOwners(rt web.Route) web.Route {
-	check := h.subjectCheck(rt)
-	if check == nil {
-		return rt
+	kind := subjectKindOf(rt.Path)
+	var forAll []string
+	if reachesAllProjects(rt, kind) {
+		forAll = slices.DeleteFunc(slices.Clone(rt.Policies), func(policy string) bool { return !strings.HasPrefix(policy, "lockstep:") })
 	}
+
 	handle := rt.Handle
 	rt.Handle = func(x *web.Exchange) error {
 		if x.Operates() {
 			return handle(x)
 		}
-		if err := check(x); err != nil {
+
+		// A rule such as "role:member and project_id:%(project_id)s" holds for every member if its target is the caller.
+		if err := x.AllowedForAll(forAll...); err != nil { //mutant:own-project-opens-the-deployment
+			return err
+		}
+		if err := h.checkOwner(x, kind); err != nil {
 			return err
 		}
 		return handle(x)
@@ -92,28 +119,29 @@ func (h *Handlers) forOwners(rt web.Route) web.Route {
 	return rt
 }
 
-// subjectCheck returns nil for a route whose answer leaves out the records of other projects.
-func (h *Handlers) subjectCheck(rt web.Route) func(*web.Exchange) error {
+// subjectKindOf returns nil for a route whose path names no record of a project.
+func subjectKindOf(path string) *subjectKind {
 	for _, kind := range subjectKinds() {
-		if slices.ContainsFunc(kind.prefixes, func(prefix string) bool { return strings.HasPrefix(rt.Path, prefix) }) {
-			return func(x *web.Exchange) error { return h.checkOwner(x, kind) }
+		if slices.ContainsFunc(kind.prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) }) {
+			return &kind
 		}
 	}
+	return nil
+}
 
-	isWhole := slices.Contains(rt.Policies, "lockstep:snapshot") || slices.Contains(rt.Policies, "lockstep:move")
-	if rt.Method == http.MethodGet && !isWhole {
-		return nil
-	}
-
-	// A rule such as "role:member and project_id:%(project_id)s" holds for every member if its target is the caller.
-	own := slices.DeleteFunc(slices.Clone(rt.Policies), func(policy string) bool { return !strings.HasPrefix(policy, "lockstep:") })
-	return func(x *web.Exchange) error {
-		return x.AllowedForAll(own...) //mutant:own-project-opens-the-deployment
-	}
+// reachesAllProjects reports whether a route can change or show the records of any project. Other reads leave those out.
+func reachesAllProjects(rt web.Route, kind *subjectKind) bool {
+	wholePolicies := []string{"lockstep:snapshot", "lockstep:move", "lockstep:volumes:set_key"} // the key may be any project's
+	isWhole := slices.ContainsFunc(rt.Policies, func(policy string) bool { return slices.Contains(wholePolicies, policy) })
+	return isWhole || (kind == nil && rt.Method != http.MethodGet)
 }
 
 // checkOwner answers for another project's record as for one that does not exist.
-func (h *Handlers) checkOwner(x *web.Exchange, kind subjectKind) error {
+func (h *Handlers) checkOwner(x *web.Exchange, kind *subjectKind) error {
+	if kind == nil {
+		return nil
+	}
+
 	// Only a read may rest on an owner that has changed since.
 	read := x.Refresh
 	if x.Request.Method == http.MethodGet {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api"
 	"github.com/lockstep-storage/lockstep/api/auth"
+	"github.com/lockstep-storage/lockstep/api/instances"
+	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -26,6 +28,7 @@ type openCloud struct {
 	*testing.T
 
 	node    *apitest.Node
+	nova    *novatest.Nova
 	handler http.Handler
 }
 
@@ -43,7 +46,9 @@ func newOpenCloud(t *testing.T, rule, furtherRules string) *openCloud {
 	n := apitest.NewNode(t)
 	n.AddTwoDisks(t)
 	n.TakePoint(t, "p1", time.Now())
+	nova := novatest.New(nil, "c1")
 	server := apitest.NewServer(t, n, func(c *api.Config) {
+		c.Compute = nova
 		c.Policies = func() *auth.Policies { return policies }
 		c.Authenticator = apitest.People{
 			"owner":    {User: "owner", Project: apitest.Project, Roles: []string{auth.RoleMember}},
@@ -51,7 +56,7 @@ func newOpenCloud(t *testing.T, rule, furtherRules string) *openCloud {
 			"operator": {User: "operator", Project: "ops", Roles: []string{auth.RoleOperator}},
 		}
 	})
-	return &openCloud{T: t, node: n, handler: server.Handler()}
+	return &openCloud{T: t, node: n, nova: nova, handler: server.Handler()}
 }
 
 func (c *openCloud) ask(user, request, body string) (status int, answer string) {
@@ -103,8 +108,10 @@ func TestG29_NoRouteGivesAMemberAnotherProjectsRecords(t *testing.T) {
 	if walked < 100 || c.node.Count() != before {
 		t.Errorf("%d routes have proposed %d commands", walked, c.node.Count()-before)
 	}
-	if status, _ := c.ask("stranger", "GET /v1/snapshot", ""); status != http.StatusForbidden {
-		t.Errorf("the state of all projects has the status %d", status)
+	for _, request := range []string{"GET /v1/snapshot", "PUT /v1/volumes/data/key"} {
+		if status, _ := c.ask("owner", request, ""); status != http.StatusForbidden {
+			t.Errorf("%s reaches all projects, and has the status %d", request, status)
+		}
 	}
 }
 
@@ -151,6 +158,19 @@ func TestG29_ATransferBetweenTheCheckAndTheCommitIsSeen(t *testing.T) {
 	}
 	if status, answer := c.ask("owner", "DELETE "+ownHistory+"/history", ""); status != http.StatusNotFound {
 		t.Errorf("the former owner discards the history: %d %s", status, answer)
+	}
+}
+
+func TestG29_AMemberUnlocksOnlyHerOwnInstances(t *testing.T) {
+	t.Parallel()
+	for project, isAllowed := range map[string]bool{apitest.Project: true, "another": false} {
+		c := newOpenCloud(t, "role:member", "")
+		if err := c.nova.Add(instances.Server{ID: apitest.PointInstance, Project: project, Host: "c1", State: instances.Stopped}); err != nil {
+			t.Fatal(err)
+		}
+		if status, answer := c.ask("owner", "POST "+ownHistory+"/unlock", ""); (status < http.StatusBadRequest) != isAllowed {
+			t.Errorf("her volumes at an instance of %s: %d %s", project, status, answer)
+		}
 	}
 }
 

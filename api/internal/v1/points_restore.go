@@ -140,9 +140,13 @@ func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.Restore
 		}
 	}
 	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	if err := h.refuseForeignInstances(x, ids); err != nil {
+		return history, instances.RestoreLocks{}, err
+	}
 
 	areBlocked := history.Rollback.IsOpen() || len(x.State.InterruptedVolumes(&history)) > 0
-	return history, instances.RestoreLocks{Nova: nova, Instances: slices.Compact(ids), AreBlocked: areBlocked}, nil
+	return history, instances.RestoreLocks{Nova: nova, Instances: ids, AreBlocked: areBlocked}, nil
 }
 
 // unlockRestored answers POST /v1/clusters/{name}/points/{set}/unlock.

@@ -199,7 +199,13 @@
 - name: late-check-confirms-a-new-replica
   guarantee: G28
   rule: a check from before the deletion of a disk says nothing about its new replica
-  new: 'p.confirmRetainedDisks(func(PointDisk) bool { return true })'
+  new: 'if len(p.RetainedDisks()) > 0 {'
+  tests: [./fsm TestG28_TheHistoryOutlives]
+
+- name: one-check-confirms-all-targets
+  guarantee: G28
+  rule: a retained disk counts only at the targets at which it has been checked
+  new: 'if len(all) > 0 {'
   tests: [./fsm TestG28_TheHistoryOutlives]
 
 - name: one-failed-measurement-purges
@@ -229,5 +235,11 @@
 - name: own-project-opens-the-deployment
   guarantee: G29
   rule: a rule about the caller's own project opens no route that acts on all projects
-  new: 'return x.Allowed(own...)'
+  new: 'if err := x.Allowed(forAll...); err != nil {'
+  tests: [./api/internal/v1 TestG29]
+
+- name: member-locks-any-instance
+  guarantee: G29
+  rule: a member's restore locks and unlocks only her own instances
+  new: 'if server.State == "" {'
   tests: [./api/internal/v1 TestG29]
