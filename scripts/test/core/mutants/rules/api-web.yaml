@@ -115,7 +115,7 @@
 - name: bodies-of-users-hold-up-operators
   guarantee: D
   rule: the bodies of others never keep an operator from asking for a failover
-  new: 'case x.operates() && false:'
+  new: 'case x.Operates() && false:'
   tests: [./api TestBodiesOfOthersDoNotHoldUpAnOperator]
 
 - name: anyone-is-a-proxy

@@ -241,5 +241,5 @@
 - name: member-locks-any-instance
   guarantee: G29
   rule: a member's restore locks and unlocks only her own instances
-  new: 'if server.State == "" {'
+  new: 'if server.State == instances.Deleted {'
   tests: [./api/internal/v1 TestG29]
