@@ -26,8 +26,10 @@ func (c RescueVolume) refuseStranger(s *State) error {
 }
 
 func (c UndeleteVolume) refuseStranger(s *State) error { return s.refuseForeignVolume(c.Owner, c.ID) }
-func (c PurgeVolume) refuseStranger(s *State) error    { return s.refuseForeignVolume(c.Owner, c.ID) }
-func (c AcceptVolume) refuseStranger(s *State) error   { return s.refuseForeignVolume(c.Owner, c.ID) }
+
+func (c PurgeVolume) refuseStranger(s *State) error { return s.refuseForeignVolume(c.Owner, c.ID) }
+
+func (c AcceptVolume) refuseStranger(s *State) error { return s.refuseForeignVolume(c.Owner, c.ID) }
 
 func (s *State) refuseForeignVolume(owner, id string) error {
 	if v, _ := s.Volume(id); owner != "" && v.OwningProject() != owner { //mutant:log-trusts-the-owner-of-a-volume
