@@ -166,7 +166,7 @@ func TestALackOfCapacityHasOnlyTheRemedyOfAnAssessment(t *testing.T) {
 		t.Fatal(err)
 	}
 	cause := r.Causes[0]
-	if !strings.HasSuffix(cause.Message, "GiB of local disk") || !strings.Contains(cause.Remedy, "add a compute host") {
+	if cause.Code != "no_room" || strings.Contains(cause.Message, "priority") || !strings.Contains(cause.Remedy, "add a compute host") {
 		t.Errorf("got the message %q and the remedy %q", cause.Message, cause.Remedy)
 	}
 }
