@@ -247,7 +247,11 @@ func TestG8_Linearize(t *testing.T) {
 	})
 	story(t, "an old leader does not answer for a new one", 3, 3, func(t *testing.T, f *fleet) {
 		old := f.leader()
+		if err := old.Linearize(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		f.isolate(old)
+		<-time.After(old.cfg.Timing.ReadLease)                                // until then, no other node can lead
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond) // the node still believes that it leads
 		defer cancel()
 		if err := old.Linearize(ctx); !errors.Is(err, fsm.ErrNoLeader) {
