@@ -2,6 +2,7 @@ package instances
 
 import (
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -126,19 +127,33 @@ func (th *throttle) review(placement *serviceHealth) {
 
 	// Nova accepts a move whatever the state of Placement, so only the check of Placement shows its overload early.
 	lastSentAt := th.recent[len(th.recent)-1].sentAt
-	switch sign := th.prevailingSign(); {
+	switch sign := prevailingSign(th.recent); {
 	case sign == signOverload, placement.failedAt.After(lastSentAt):
+		th.lower(minLimit)
+	case prevailingSign(th.sentSinceAdvance()) == signOverload:
+		// The last servers are too few to outweigh the earlier successes. They may also just be broken, so the
+		// limit returns as quickly as after an outage.
+		th.hasAdvanced = false
 		th.lower(minLimit)
 	case sign == signSlow, placement.slowAt.After(th.loweredAt):
 		th.lower(minFirstLimit)
 	}
 }
 
-// prevailingSign returns the worst that most of the recent requests for one action show. Actions are judged apart,
+// sentSinceAdvance returns the recent requests that were sent after a host last took a server promptly.
+func (th *throttle) sentSinceAdvance() []*sentRequest {
+	first := slices.IndexFunc(th.recent, func(r *sentRequest) bool { return r.sentAt.After(th.advancedAt) })
+	if first < 0 {
+		return nil
+	}
+	return th.recent[first:]
+}
+
+// prevailingSign returns the worst that most of the requests for one action show. Actions are judged apart,
 // because they load different services.
-func (th *throttle) prevailingSign() loadSign {
+func prevailingSign(requests []*sentRequest) loadSign {
 	counts := map[Action]*[signCount]int{}
-	for _, r := range th.recent {
+	for _, r := range requests {
 		if counts[r.action] == nil {
 			counts[r.action] = new([signCount]int)
 		}

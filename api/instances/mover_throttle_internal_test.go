@@ -3,6 +3,8 @@ package instances
 import (
 	"io"
 	"testing"
+	"testing/synctest"
+	"time"
 )
 
 func TestOnlyAnOverloadOfMostRequestsLowersTheLimit(t *testing.T) {
@@ -52,4 +54,37 @@ func TestTheLimitGrowsAgainAfterManyOverloads(t *testing.T) {
 	if th.limit < minFirstLimit {
 		t.Errorf("the limit is %v after 100 successes, want at least %d", th.limit, minFirstLimit)
 	}
+}
+
+func TestEarlierSuccessesDoNotHideAnOverloadByTheLastServers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(100)
+		send := func(servers int, answer error) {
+			th.working = servers
+			for range servers {
+				server := &trackedServer{request: &sentRequest{}}
+				th.noteRequest(server, Evacuate)
+				th.judgeAnswer(server.request, answer)
+			}
+			th.review(&serviceHealth{})
+		}
+
+		send(200, nil)
+		th.raise()
+		time.Sleep(time.Second)
+		send(30, ErrNotNow)
+		if th.limit != 15 {
+			t.Errorf("the limit is %v after all of the last 30 servers were turned away, want 15", th.limit)
+		}
+
+		// Those servers may also be broken, which must not slow the next tier.
+		th.isFull = true
+		for range 50 {
+			th.raise()
+		}
+		if th.limit < 100 {
+			t.Errorf("the limit is %v after 50 successes, want at least 100", th.limit)
+		}
+	})
 }
