@@ -60,7 +60,7 @@ func inKeystone(roles []string) (names []string) {
 	return names
 }
 
-// allProjects is no project's ID, and is not empty as that of a token without a project.
+// allProjects is a target that matches no caller. The empty ID would match a token without a project.
 const allProjects = "(all projects)"
 
 // itself returns the target of [PolicyAllProjects], for which Cinder passes the credentials.

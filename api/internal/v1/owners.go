@@ -25,7 +25,7 @@ func subjectKinds() []subjectKind {
 			prefixes: []string{"/v1/volumes/:id", "/v1/deleted-volumes/:id"},
 			isOwn: func(x *web.Exchange) bool {
 				v, _ := x.State.Volume(x.Param("id"))
-				return x.Sees(v.ProjectID)
+				return x.Sees(v.OwningProject())
 			},
 			missing: func(x *web.Exchange) error { return noVolume(x.Param("id")) },
 		},
@@ -43,7 +43,7 @@ func subjectKinds() []subjectKind {
 				number, _ := strconv.ParseUint(x.Param("id"), 10, 64) // no job has the number 0
 				op, _ := x.State.Operation(number)
 				v, _ := x.State.Volume(op.VolumeID)
-				return x.Sees(v.ProjectID)
+				return x.Sees(v.OwningProject())
 			},
 			missing: func(x *web.Exchange) error {
 				return notFound("job", x.Param("id"), fmt.Sprintf("job %q could not be found", web.Cut(x.Param("id"))))
