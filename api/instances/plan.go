@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/instances/room"
 )
 
 // Question describes the failover for which servers are recovered. If a forced one names no lost host,
@@ -80,6 +82,8 @@ type Verdict struct {
 	Doubts    []Note   `json:"doubts,omitempty"`
 	NewHost   string   `json:"new_host,omitempty"` // empty if Nova's scheduler chooses
 	NewZone   string   `json:"new_zone,omitempty"` // of NewHost
+
+	Need room.Flavor `json:"-"` // only with the obstacle no_room
 
 	basis string // see [Plan.Updated]
 }

@@ -173,9 +173,8 @@ func (p *planner) placementBlocker(c *candidate, lack room.Lack) Note {
 
 	switch lack {
 	case room.NoRoom:
-		f := c.flavor()
-		return Note{"no_room", fmt.Sprintf("%s has capacity for %d vCPU, %d MiB of memory and %d GiB of local disk: "+
-			"free capacity, or raise the instance's %s", noHost, f.CPUs, f.MemoryMB, f.Need()[room.DiskGB], priorityKey)}
+		c.Need = c.flavor()
+		return Note{"no_room", fmt.Sprintf("%s has capacity for %s: free capacity, or raise the instance's %s", noHost, c.Need.Size(), priorityKey)}
 	case room.NoMatch:
 		return Note{"no_match", noHost + " with free capacity has the traits and aggregates " +
 			"that the instance's flavor, image and project need: add them to a host"}

@@ -1,6 +1,7 @@
 package room
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,4 +62,9 @@ func unjudged(key, value string) bool {
 func hasOperator(value string) bool {
 	first, _, several := strings.Cut(value, " ")
 	return several && strings.ContainsAny(first, "<=>")
+}
+
+// Size describes the processors, the memory and the local disk.
+func (f Flavor) Size() string {
+	return fmt.Sprintf("%d vCPU, %d MiB of memory and %d GiB of local disk", f.CPUs, f.MemoryMB, f.Need()[DiskGB])
 }

@@ -174,7 +174,11 @@ func (f *forecast) causes(t serverMove, ofVolumes []client.Cause) (all []client.
 		case n.Code == "local_disk" && f.novaDisks == instances.DisksInSitePool && !f.isHostDown(v.Host):
 			all = append(all, unselectedDisks())
 		default:
-			all = append(all, client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message})
+			cause := client.Cause{Code: n.Code, Verdict: verdict, Cluster: t.cluster, Site: t.target, Message: n.Message}
+			if n.Code == "no_room" {
+				cause.Detail = "the instance needs " + v.Need.Size()
+			}
+			all = append(all, cause)
 		}
 	}
 

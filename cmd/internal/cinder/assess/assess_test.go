@@ -169,4 +169,7 @@ func TestALackOfCapacityHasOnlyTheRemedyOfAnAssessment(t *testing.T) {
 	if cause.Code != "no_room" || strings.Contains(cause.Message, "priority") || !strings.Contains(cause.Remedy, "add a compute host") {
 		t.Errorf("got the message %q and the remedy %q", cause.Message, cause.Remedy)
 	}
+	if !strings.HasSuffix(cause.Detail, "GiB of local disk") {
+		t.Errorf("the detail %q lacks the size of the instance", cause.Detail)
+	}
 }
