@@ -64,8 +64,14 @@ type Point struct {
 	JoinedOnHold bool `cbor:"23,keyasint,omitempty" json:",omitempty" since:"8"` // so that hold does not pin it
 	Unfit        bool `cbor:"24,keyasint,omitempty" json:",omitempty" since:"8"` // a target will never have it
 
-	// RecheckedAt are the sites at which its retained disks have been checked, until that is all of them.
-	RecheckedAt []string `cbor:"25,keyasint,omitempty" json:",omitempty" since:"8"`
+	// Unchecked are the new replicas of the disks that Nova has deleted. Each counts once a check has found it equal.
+	Unchecked []DiskReplica `cbor:"25,keyasint,omitempty" json:",omitempty" since:"8"`
+}
+
+// DiskReplica is the copy that a site has of a disk.
+type DiskReplica struct {
+	VolumeID string `cbor:"1,keyasint"`
+	Site     string `cbor:"2,keyasint"`
 }
 
 // PointDisk is a volume, or a disk of Nova, as it was at a [Point].
@@ -80,9 +86,6 @@ type PointDisk struct {
 	// Outdated says that the volume has since been overwritten, detached or failed over. Only an operator's
 	// request returns it to the point.
 	Outdated bool `cbor:"7,keyasint,omitempty"`
-
-	// OnlyAt is the site that has retained the disk. Its replica is a new one, which counts once it has been checked.
-	OnlyAt string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 func pointDiskOf(v *Volume) PointDisk {
@@ -98,7 +101,7 @@ func (p *Point) UsableAt(site string) bool { return !p.Discarded && slices.Conta
 
 // isCheckedAt reports whether a disk counts at a site that has the point.
 func (p *Point) isCheckedAt(d PointDisk, site string) bool {
-	return d.OnlyAt == "" || d.OnlyAt == site || slices.Contains(p.RecheckedAt, site)
+	return !slices.Contains(p.Unchecked, DiskReplica{VolumeID: d.VolumeID, Site: site})
 }
 
 // IsWholeAt is like [Point.UsableAt] with the retained disks.
@@ -106,30 +109,27 @@ func (p *Point) IsWholeAt(site string) bool {
 	return p.UsableAt(site) && !slices.ContainsFunc(p.Disks, func(d PointDisk) bool { return !p.isCheckedAt(d, site) })
 }
 
-// RetainedDisks returns those whose new replicas have yet to be checked at some site.
-func (p *Point) RetainedDisks() (ids []string) {
-	for _, d := range p.Disks {
-		if d.OnlyAt != "" {
-			ids = append(ids, d.VolumeID)
-		}
+// UncheckedDisks returns the IDs of the disks that have an unchecked replica, sorted.
+func (p *Point) UncheckedDisks() []string {
+	var ids []string
+	for _, r := range p.Unchecked {
+		ids = append(ids, r.VolumeID)
 	}
-	return ids
+	return sortedSet(ids)
 }
 
-// recordRecheck follows a check that has found the retained disks equal at two of the cluster's sites.
-func (p *Point) recordRecheck(checked, all []string) {
-	p.RecheckedAt = sortedSet(slices.Concat(p.RecheckedAt, checked))
-	if !slices.ContainsFunc(all, func(site string) bool { return !slices.Contains(p.RecheckedAt, site) }) { //mutant:one-check-confirms-all-targets
-		p.confirmRetainedDisks()
-	}
+// recordCheck follows a check that has found some disks equal at two sites.
+func (p *Point) recordCheck(disks, sites []string) {
+	p.dropUnchecked(func(r DiskReplica) bool {
+		isCompared := slices.Contains(disks, r.VolumeID)    //mutant:late-check-confirms-a-new-replica
+		return isCompared && slices.Contains(sites, r.Site) //mutant:one-check-confirms-all-targets
+	})
 }
 
-// confirmRetainedDisks lets them count wherever the point does.
-func (p *Point) confirmRetainedDisks() {
-	p.RecheckedAt = nil
-	p.Disks = slices.Clone(p.Disks)
-	for i := range p.Disks {
-		p.Disks[i].OnlyAt = ""
+func (p *Point) dropUnchecked(matches func(DiskReplica) bool) {
+	p.Unchecked = slices.DeleteFunc(slices.Clone(p.Unchecked), matches)
+	if len(p.Unchecked) == 0 {
+		p.Unchecked = nil
 	}
 }
 
@@ -137,7 +137,7 @@ func (p *Point) confirmRetainedDisks() {
 func (p *Point) keepOnlyAt(site string) {
 	p.Sites = slices.DeleteFunc(slices.Clone(p.Sites), func(other string) bool { return other != site })
 	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(d PointDisk) bool { return !p.isCheckedAt(d, site) })
-	p.confirmRetainedDisks()
+	p.Unchecked = nil
 	p.Unfit = false
 	if len(p.Disks) == 0 {
 		p.Sites = nil
@@ -163,22 +163,27 @@ func (p Point) outdated(isOutdated func(volume string) bool) Point {
 	return p
 }
 
-// replaceDisk gives the snapshot of a volume to a successor at a site, or forgets it.
-func (p *Point) replaceDisk(volume, successor, site string) {
+// replaceDisk gives the snapshot of a volume to a successor with new replicas at some sites, or forgets it.
+func (p *Point) replaceDisk(volume, successor string, replicaSites []string) {
 	d, covered := p.Disk(volume)
 	if !covered {
 		return
 	}
 	p.Disks = slices.DeleteFunc(slices.Clone(p.Disks), func(other PointDisk) bool { return other == d })
-	if successor != "" {
-		d.VolumeID = successor
-		d.Outdated = true
-		d.OnlyAt = site //mutant:new-replica-inherits-its-checks
-		p.RecheckedAt = nil
-		p.Unfit = false // a check may have missed the disk while it was in the trash
-		p.Disks = append(p.Disks, d)
-		slices.SortFunc(p.Disks, func(a, b PointDisk) int { return strings.Compare(a.VolumeID, b.VolumeID) })
+	p.dropUnchecked(func(r DiskReplica) bool { return r.VolumeID == volume })
+	if successor == "" {
+		return
 	}
+
+	d.VolumeID = successor
+	d.Outdated = true
+	p.Disks = append(p.Disks, d)
+	slices.SortFunc(p.Disks, func(a, b PointDisk) int { return strings.Compare(a.VolumeID, b.VolumeID) })
+
+	for _, site := range replicaSites {
+		p.Unchecked = append(p.Unchecked, DiskReplica{VolumeID: successor, Site: site}) //mutant:new-replica-inherits-its-checks
+	}
+	p.Unfit = false // a check may have missed the disk while it was in the trash
 }
 
 // Point returns the point with an ID.

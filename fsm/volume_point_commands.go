@@ -257,7 +257,7 @@ type PointReport struct {
 	// Ended says that the set wants no further points, so a failover must not use its older ones.
 	Ended bool `cbor:"5,keyasint,omitempty"`
 
-	// Retained is [Point.RetainedDisks] at the start of a check. One that began before Nova deleted a disk has
+	// Retained is [Point.UncheckedDisks] at the start of a check. One that began before Nova deleted a disk has
 	// looked at its former replica.
 	Retained []string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"`
 }
@@ -310,9 +310,7 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 
 	switch isEqual := len(sites) > 1; {
 	case isEqual:
-		if retained := p.RetainedDisks(); len(retained) > 0 && slices.Equal(retained, report.Retained) { //mutant:late-check-confirms-a-new-replica
-			p.recordRecheck(sites, known)
-		}
+		p.recordCheck(report.Retained, sites)
 		p.Unfit = false
 	case len(sites) == 0 && report.Problem != "":
 		p.Unfit = s.has(protectsPoints)

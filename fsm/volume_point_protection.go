@@ -111,9 +111,10 @@ func (s *State) replaceInPoints(volume, successor string) {
 	}
 	for _, h := range s.PointHistoriesOf(volume) {
 		cl, _ := s.Cluster(h.Cluster)
+		replicaSites := slices.DeleteFunc(s.BackendIDs(h.Cluster), func(site string) bool { return site == cl.ActiveBackendID })
 		next := h.edit()
 		for i := range next.Points {
-			next.Points[i].replaceDisk(volume, successor, cl.ActiveBackendID)
+			next.Points[i].replaceDisk(volume, successor, replicaSites)
 		}
 		next.Points = slices.DeleteFunc(next.Points, func(p Point) bool { return len(p.Disks) == 0 && !s.isPointInUse(&h, &p) })
 		s.putPointHistory(next)

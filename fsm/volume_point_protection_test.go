@@ -267,3 +267,23 @@ func TestG28_ARetypeAndBackRevivesNoPoint(t *testing.T) {
 		equal(t, "in the point "+p.ID, covered, false)
 	}
 }
+
+func TestG28_ASecondDeletedDiskLeavesTheFirstAtItsTarget(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Points: true, Disks: true}}, keepHistory(oneDay), disksOf(l.s, "db", "disk", "disk.eph0"))
+	l.takesPoint("p1", "default", "site-b", "site-c")
+
+	// The target site-c is away.
+	checked := fsm.PointReport{Set: "db", ID: "p1", Sites: []string{"default", "site-b"}, Retained: []string{"first"}}
+	l.do(fsm.RetainDisk{Host: n1, Epoch: 1, ID: "db-disk", As: fsm.FoundDisk{ID: "first", Name: "first_disk", Size: 2}},
+		fsm.ConfirmRetainedDisk{Host: n1, Epoch: 1, ID: "first"},
+		fsm.ReportPoints{Host: n1, Epoch: 1, Reports: []fsm.PointReport{checked}},
+		fsm.RetainDisk{Host: n1, Epoch: 1, ID: "db-disk.eph0", As: fsm.FoundDisk{ID: "second", Name: "second_disk", Size: 2}})
+
+	l.failsOver("f", "site-b")
+	p, _ := new(l.s.PointHistory(dev, "db")).Point("p1")
+	_, hasFirst := p.Disk("first")
+	equal(t, "the point has the first disk", hasFirst, true)
+	equal(t, "disks", len(p.Disks), 1)
+}

@@ -42,9 +42,8 @@ type setAtSite struct{ set, target string }
 type awaitedPoint struct {
 	setAtSite
 
-	request  driverhost.PointRequest
-	disks    []fsm.PointDisk // of that request; they change when a disk is retained
-	retained []string        // see [fsm.PointReport]
+	request driverhost.PointRequest
+	record  fsm.Point // at the time of that request; its disks change when one is retained
 
 	since    time.Time
 	dueAt    time.Time
@@ -52,7 +51,7 @@ type awaitedPoint struct {
 }
 
 func (p *awaitedPoint) isOutdated() bool {
-	return slices.ContainsFunc(p.disks, func(d fsm.PointDisk) bool { return d.Outdated })
+	return slices.ContainsFunc(p.record.Disks, func(d fsm.PointDisk) bool { return d.Outdated })
 }
 
 type checkResult struct {
@@ -116,15 +115,13 @@ func (c *pointChecker) dueChecks(s *fsm.State, h *fsm.PointHistory, target strin
 		// Every awaited point is recorded, but only the newest one that is due is checked. Outdated points go oldest
 		// first, because a driver then compares only what has changed since the last.
 		isSetBusy := c.checking[awaited.setAtSite] || !c.retryAt[awaited.setAtSite].IsZero()
-		isHopeless := awaited.hopeless && slices.Equal(awaited.disks, p.Disks)
+		isHopeless := awaited.hopeless && slices.Equal(awaited.record.Disks, p.Disks)
 		if (len(due) > 0 && !due[0].isOutdated()) || isSetBusy || isHopeless || now.Before(awaited.dueAt) {
 			continue
 		}
 		if req, ok := checkRequest(s, &p, target); ok {
 			awaited.request = req
-			awaited.disks = p.Disks
-			awaited.retained = p.RetainedDisks()
-
+			awaited.record = p
 			due = slices.Insert(due, 0, awaited)
 		}
 	}
@@ -209,7 +206,7 @@ func (c *pointChecker) finishChecks(ctx context.Context) error {
 			reports = append(reports, report)
 		case o.Usable: //mutant:point-usable-before-it-arrives
 			report.Sites = []string{p.request.Site, p.request.Target}
-			report.Retained = p.retained
+			report.Retained = p.record.UncheckedDisks()
 			reports = append(reports, report)
 		}
 	}
