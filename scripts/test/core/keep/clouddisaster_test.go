@@ -75,6 +75,7 @@ func (h *cloudHistory) loseCentre() bool {
 	}
 
 	h.checkSurvivors(d)
+	h.noteBlocked(d)
 	if !earlier.IsZero() {
 		for _, g := range h.guests {
 			h.checkWentBack(slices.DeleteFunc(h.disksOf(g), func(v *cloudVolume) bool { return !slices.Contains(d.volumes, v) }), earlier)
@@ -205,6 +206,28 @@ func (h *cloudHistory) checkSurvivors(d *disaster) {
 	}
 }
 
+// noteBlocked remembers the volumes whose replica was not usable. Only the lost site has them intact.
+func (h *cloudHistory) noteBlocked(d *disaster) {
+	for _, v := range d.volumes {
+		var block client.VolumeBlock
+		isBlocked := v.Status == "error" && h.call(operator, "GET /v1/volumes/"+v.ID+"/block", &block)
+		v.isIntactAtLostSite = isBlocked && !slices.Contains(block.Causes, "rollback") && !slices.Contains(block.Causes, "superseded")
+	}
+}
+
+// checkIntactCopiesStayed follows a failback, which overwrites the former site. Each blocked volume needs a consent first.
+func (h *cloudHistory) checkIntactCopiesStayed(b backend) {
+	for _, v := range h.volumes {
+		if v.cluster() != b.cluster() {
+			continue
+		}
+		if v.isIntactAtLostSite && v.Status == "error" && h.call(operator, "GET /v1/volumes/"+v.ID+"/block", nil) {
+			h.fail("discarded: the failback has taken the only intact copy of the blocked volume %s", v.ID)
+		}
+		v.isIntactAtLostSite = false
+	}
+}
+
 // rescue requires that each volume with an off-site backup comes back from it.
 func (h *cloudHistory) rescue(d *disaster) {
 	known := h.usableVolumes(anyVolume)
@@ -255,6 +278,9 @@ func (h *cloudHistory) repairAndFailBack() bool {
 // rebuild replaces the primary storage of some clusters by empty one. Their unreplicated volumes are gone with it.
 func (h *cloudHistory) rebuild(backends []backend) {
 	h.seen.note("a site is rebuilt")
+	for _, v := range h.volumes {
+		v.isIntactAtLostSite = false
+	}
 	for _, b := range backends {
 		dir := h.disks.path(b.storageAt(b.primary))
 		h.cloud.pause(0, func() {
@@ -279,6 +305,7 @@ func (h *cloudHistory) failBack(b backend) {
 			h.followSwitch()
 			h.awaitChecks()
 			h.look()
+			h.checkIntactCopiesStayed(b)
 			h.copySomePoint()
 			return
 		}

@@ -127,7 +127,7 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	}
 	h.listPoints()
 	kept := slices.DeleteFunc(h.listedPoints(), func(p *toldPoint) bool { return !p.Kept || p.cluster != b.cluster() })
-	if !h.lockstep("switchover %s %s --yes --allow-attached", b.cluster(), b.target).isDone() {
+	if !h.switchOver(b) {
 		return false
 	}
 
@@ -144,6 +144,17 @@ func (h *cloudHistory) switchOverAndBack() bool {
 	h.copySomePoint()
 	h.failBack(b)
 	return true
+}
+
+// switchOver reports whether a cluster has moved. The command waits for the history by itself, and a script does not.
+func (h *cloudHistory) switchOver(b backend) bool {
+	const request = `POST /v1/failovers {"cluster":%q,"backend_id":%q,"mode":"planned","allow_attached_volume":true}`
+	if h.chance(50) && h.call(operator, fmt.Sprintf(request, b.cluster(), b.target), nil) {
+		h.pass(0)
+		h.lookAtClusters()
+		return h.centreInUse(b) == b.target
+	}
+	return h.lockstep("switchover %s %s --yes --allow-attached", b.cluster(), b.target).isDone()
 }
 
 // pinPointOnItsWay sets a hold as soon as a cluster has a point that its target lacks.

@@ -61,7 +61,8 @@ type cloudVolume struct {
 	contents []version // oldest first
 	askedAt  time.Time // when its owner or the operator has asked for other data; zero once the oracle has seen those
 
-	hasOffSiteBackup bool // of a schedule, for its present owner
+	hasOffSiteBackup   bool // of a schedule, for its present owner
+	isIntactAtLostSite bool // and blocked at the other
 }
 
 // version is the number that a volume has had since some time.

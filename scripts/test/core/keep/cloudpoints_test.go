@@ -274,6 +274,10 @@ func (h *cloudHistory) restorePoint() bool {
 		return false
 	}
 	at := h.someEarlierTime(disks)
+	if h.chance(10) || (!h.keepsHistory && h.chance(30)) {
+		at = h.leaveGap(g.backend)
+		h.look()
+	}
 	consent := oneOf(h, "", "", "--allow-gap --allow-partial")
 	messages := len(h.messagesAbout(disks[0]))
 	before := disks[0].number()

@@ -196,12 +196,13 @@ func (h *cloudHistory) retypeAndBack() bool {
 		return false
 	}
 	backend := h.backendOf(v.cluster()).name
+	pause := oneOf(h, 0, interval)
 	for _, kind := range []string{"plain-", "mirrored-"} {
 		if !h.call(v.Project, fmt.Sprintf(`POST /v3/volumes/%s/action {"os-retype":{"new_type":%q}}`, v.ID, kind+backend), nil) {
 			h.seen.note("a retype is refused")
 			return true
 		}
-		h.pass(interval)
+		h.pass(pause)
 	}
 	h.lookAtVolumes()
 	h.copyPointsOf(v)

@@ -62,7 +62,7 @@
   guarantee: G28
   rule: a planned failover waits until the target has the history
   new: 'if awaited := s.AwaitedAt(cl.Name, c.Group, target); awaited.Count < 0 {'
-  tests: [./fsm TestG28_APlanned]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG28_APlanned]
 
 - name: switchover-drops-the-last-points
   guarantee: G28
@@ -74,7 +74,7 @@
   guarantee: G28
   rule: a pinned point does not stand for a much later time
   new: 'exceedsThinning := ageOfTime == 0'
-  tests: [./fsm TestAPinnedPointDoesNotStand]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestAPinnedPointDoesNotStand]
 
 - name: gap-unrecorded
   guarantee: G28
@@ -86,7 +86,7 @@
   guarantee: G28
   rule: a failover to a time in a gap needs consent
   new: 'case inGap < 0:'
-  tests: [./fsm TestAFailoverToATimeInAGap]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestAFailoverToATimeInAGap]
 
 - name: restore-into-a-gap
   guarantee: G28
@@ -158,7 +158,7 @@
   guarantee: G26
   rule: a discard spares the intact copy of a blocked volume
   new: 'if d.Site == "" {'
-  tests: [./fsm TestG26_TheFormerPrimary]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG26_TheFormerPrimary]
 
 - name: unconfirmed-replica-counts-as-protected
   guarantee: G26
@@ -194,18 +194,18 @@
   guarantee: G28
   rule: the points of a retained disk are checked again at its new replica
   new: '_ = site'
-  tests: [./fsm TestG28_TheHistoryOutlives]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG28_TheHistoryOutlives]
 
 - name: late-check-confirms-a-new-replica
   guarantee: G28
   rule: a check from before the deletion of a disk says nothing about its new replica
-  new: 'if len(p.RetainedDisks()) > 0 {'
+  new: 'isCompared := true'
   tests: [./fsm TestG28_TheHistoryOutlives]
 
 - name: one-check-confirms-all-targets
   guarantee: G28
   rule: a retained disk counts only at the targets at which it has been checked
-  new: 'if len(all) > 0 {'
+  new: 'return isCompared'
   tests: [./fsm TestG28_TheHistoryOutlives]
 
 - name: one-failed-measurement-purges
@@ -218,7 +218,7 @@
   guarantee: G28
   rule: no point lists a volume whose snapshots a retype has deleted
   new: 'if false {'
-  tests: [./fsm TestG28_ARetypeAndBack]
+  tests: [./scripts/test/core/keep SimulatedCloud, ./fsm TestG28_ARetypeAndBack]
 
 - name: log-trusts-the-owner-of-a-volume
   guarantee: G29
