@@ -104,6 +104,7 @@ func (h *Handlers) forOwners(rt web.Route) web.Route {
 	handle := rt.Handle
 	rt.Handle = func(x *web.Exchange) error {
 		if x.Operates() {
+			x.Admin = true // an operator sees all projects here, also where a cloud's rules leave her only one in Cinder's API
 			return handle(x)
 		}
 

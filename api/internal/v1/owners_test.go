@@ -181,4 +181,9 @@ func TestAnOperatorActsForAllProjectsUnderACloudsOwnRules(t *testing.T) {
 	if status, answer := c.ask("operator", "POST "+ownHistory+"/copies", copyData); status != http.StatusAccepted {
 		t.Errorf("got %d %s", status, answer)
 	}
+	for _, list := range []string{"points", "copies"} {
+		if status, answer := c.ask("operator", "GET /v1/"+list+"?subject="+apitest.PointInstance, ""); !strings.Contains(answer, "db-data") {
+			t.Errorf("her list of %s is %d %s", list, status, answer)
+		}
+	}
 }
