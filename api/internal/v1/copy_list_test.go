@@ -157,13 +157,16 @@ func TestAFormerPrimaryMayHaveLostWritesOfOlderVolumes(t *testing.T) {
 	}
 }
 
-func TestAListOfCopiesCostsTheSameInALargeCloud(t *testing.T) { //nolint:paralleltest // it counts the allocations of the process
+func TestListsOfCopiesAndPointsCostTheSameInALargeCloud(t *testing.T) { //nolint:paralleltest // it counts the allocations of the process
 	n := apitest.NewNode(t)
 	n.AddTwoDisks(t)
 	n.TakePoint(t, "p1", time.Now())
 	c := must(client.New([]string{"node.invalid:9776"}, client.Options{HTTP: &http.Client{Transport: direct{apitest.NewServer(t, n).Handler()}}}))
 	cost := func() float64 {
-		return testing.AllocsPerRun(20, func() { must(c.Copies(t.Context(), apitest.PointInstance)) })
+		return testing.AllocsPerRun(20, func() {
+			must(c.Copies(t.Context(), apitest.PointInstance))
+			must(c.Points(t.Context(), apitest.PointInstance))
+		})
 	}
 
 	small := cost()

@@ -12,13 +12,18 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// maxSubject is the most characters that a name has in Cinder and in Nova.
-const maxSubject = 255
+const (
+	// maxSubject is the most characters that a name has in Cinder and in Nova.
+	maxSubject = 255
+	// shortestID is the fewest characters that count as the start of an ID.
+	shortestID = 4
+)
 
 // copySubject is an instance, a group or a volume whose copies a request lists.
 type copySubject struct {
@@ -167,24 +172,21 @@ func (h *Handlers) findCopySubject(x *web.Exchange, typed string) (copySubject, 
 	}
 	switch {
 	case len(found) > 0:
-		return copySubject{}, ambiguousSubject(typed, idsOfSubjects(found))
+		return copySubject{}, ambiguousSubject(typed, found)
 	case novaErr != nil:
 		return copySubject{}, novaFault("find an instance by its name, so give its ID", novaErr)
 	}
 	return copySubject{}, missing
 }
 
-func ambiguousSubject(typed string, ids []string) error {
+func ambiguousSubject(typed string, found []copySubject) error {
 	const maxNamed = 10
-	return web.FieldFault("subject", typed, fmt.Sprintf("%q matches %d instances, groups or volumes: give an ID, such as %s",
-		typed, len(ids), strings.Join(ids[:min(len(ids), maxNamed)], ", ")))
-}
-
-func idsOfSubjects(subjects []copySubject) (ids []string) {
-	for _, subject := range subjects {
+	var ids []string
+	for _, subject := range found[:min(len(found), maxNamed)] {
 		ids = append(ids, subject.id)
 	}
-	return ids
+	return web.FieldFault("subject", typed, fmt.Sprintf("%q matches %d instances, groups or volumes: give an ID, such as %s",
+		typed, len(found), strings.Join(ids, ", ")))
 }
 
 // subjectsWithIDs returns the subjects that the caller may see. The IDs map to the names by which they were found.
@@ -222,6 +224,19 @@ func (h *Handlers) idsNamed(x *web.Exchange, name string) (map[string]string, er
 		names[id] = name
 	}
 	return names, err
+}
+
+func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []string, err error) {
+	if h.Compute == nil {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, client.PointsTime)
+	defer cancel()
+	named, err := instances.ServersNamed(ctx, h.Compute, name)
+	for _, s := range named {
+		ids = append(ids, strings.ToLower(s.ID))
+	}
+	return ids, err
 }
 
 // searchSubjects finds what no index has: the start of an ID, and the names of groups, deleted volumes and deleted

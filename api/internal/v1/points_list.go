@@ -3,13 +3,10 @@ package v1
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
-	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -17,85 +14,60 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
-// shortestID is the fewest characters that count as the start of an ID.
-const shortestID = 4
-
 // localDisksWithin is how long a list of points waits for Nova, which may be lost with a site.
 const localDisksWithin = 3 * time.Second
 
-// historyKey names a [fsm.PointHistory].
-type historyKey struct{ cluster, set string }
+// setOfHistory returns the set that has the disks of a history now, or nil. That is the set of the instance or group
+// whose ID the history has, or else one that has got the disks since, as when an instance was recreated.
+func setOfHistory(state *fsm.State, h *fsm.PointHistory) *fsm.PointSet {
+	volumes := h.Volumes()
+	for _, v := range volumesOfUser(state, h.Set) {
+		volumes = append(volumes, v.ID)
+	}
 
-// pointIndex finds histories by the instances, groups and volumes to which they belong.
-type pointIndex struct {
-	state     *fsm.State
-	histories map[string][]historyKey      // by any such ID; that of its present set comes first
-	sets      map[historyKey]*fsm.PointSet // under the ID of each of their instances and groups, and each former one
+	var successor *fsm.PointSet
+	for _, set := range state.PointSetsAround(h.Cluster, volumes) {
+		if slices.Contains(set.Instances, h.Set) || slices.Contains(set.Groups, h.Set) {
+			return &set
+		}
+		if successor == nil && slices.ContainsFunc(state.HistoriesOfSet(&set), sameHistory(h)) {
+			successor = &set
+		}
+	}
+	return successor
 }
 
-func indexPoints(state *fsm.State) *pointIndex {
-	index := &pointIndex{state: state, histories: map[string][]historyKey{}, sets: map[historyKey]*fsm.PointSet{}}
+func sameHistory(h *fsm.PointHistory) func(fsm.PointHistory) bool {
+	return func(other fsm.PointHistory) bool { return other.Cluster == h.Cluster && other.Set == h.Set }
+}
+
+// historiesOf returns those of a subject's present sets, even without a point, and then those that name the subject.
+func historiesOf(state *fsm.State, subject copySubject) (all []fsm.PointHistory) {
+	add := func(h fsm.PointHistory) {
+		if !slices.ContainsFunc(all, sameHistory(&h)) {
+			all = append(all, h)
+		}
+	}
+
 	for cl := range state.Clusters() {
-		sets := state.PointSets(cl.Name)
-		for _, set := range sets {
-			users := slices.Concat(set.Instances, set.Groups)
-			for _, id := range users {
-				index.sets[historyKey{cl.Name, id}] = &set
+		for _, set := range state.PointSetsAround(cl.Name, subject.volumes) {
+			if !slices.Contains(slices.Concat(set.Instances, set.Groups, set.Volumes), subject.id) {
+				continue
 			}
-			index.add(historyKey{cl.Name, set.ID}, slices.Concat(users, set.Volumes))
+			for _, h := range state.HistoriesOfSet(&set) {
+				if present := setOfHistory(state, &h); present != nil && present.ID == set.ID {
+					add(h)
+				}
+			}
 		}
-		for i := range sets {
-			index.addFormerHistories(&sets[i])
-		}
-		for h := range state.PointHistories(cl.Name) {
-			index.add(historyKey{cl.Name, h.Set}, append(h.Volumes(), h.Set))
-		}
-	}
-	return index
-}
-
-// addFormerHistories gives a set the points that its disks have under another ID, unless that still names another set.
-func (index *pointIndex) addFormerHistories(set *fsm.PointSet) {
-	for _, h := range index.state.HistoriesOfSet(set) {
-		key := historyKey{h.Cluster, h.Set}
-		if index.sets[key] == nil {
-			index.sets[key] = set
-		}
-		if index.sets[key].ID == set.ID {
-			index.add(key, slices.Concat(set.Instances, set.Groups, set.Volumes))
+		if h := state.PointHistory(cl.Name, subject.id); len(h.Points) > 0 || h.Problem != "" {
+			add(h)
 		}
 	}
-}
-
-// setOfHistory returns the set that has the disks of a history now. It costs as much as [indexPoints].
-func setOfHistory(state *fsm.State, h *fsm.PointHistory) (fsm.PointSet, bool) {
-	if set := indexPoints(state).sets[historyKey{h.Cluster, h.Set}]; set != nil {
-		return *set, true
+	for _, h := range state.PointHistoriesOf(subject.id) {
+		add(h)
 	}
-	return fsm.PointSet{}, false
-}
-
-func (index *pointIndex) add(key historyKey, ids []string) {
-	for _, id := range ids {
-		if !slices.Contains(index.histories[id], key) {
-			index.histories[id] = append(index.histories[id], key)
-		}
-	}
-}
-
-// named returns the IDs of the volumes and groups with a name, and of the instances whose disks record it.
-func (index *pointIndex) named(name string) (ids []string) {
-	for id := range index.histories {
-		v, _ := index.state.Volume(id)
-		g, _ := index.state.Group(id)
-		switch {
-		case v.Disk != nil && v.Disk.Owner.Name == name:
-			ids = append(ids, strings.ToLower(v.Disk.Owner.ID))
-		case explain.VolumeName(&v) == name, g.Name == name:
-			ids = append(ids, id)
-		}
-	}
-	return ids
+	return all
 }
 
 // listPoints answers GET /v1/points.
@@ -111,20 +83,21 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
 		return nil, err
 	}
-	index := indexPoints(x.State)
-	id, err := h.findSubject(x.Context(), index, typed)
+	subject, err := h.findCopySubject(x, typed)
 	if err != nil {
 		return nil, err
 	}
+	histories := historiesOf(x.State, subject)
+	isForeign := func(history fsm.PointHistory) bool { return !ownsHistory(x, history.Cluster, history.Set) }
+	if len(histories) == 0 || slices.ContainsFunc(histories, isForeign) {
+		return nil, noPointSubject(typed)
+	}
 
-	found := client.PointHistories{Subject: id}
-	for _, key := range index.histories[id] {
-		if !ownsHistory(x, key.cluster, key.set) {
-			return nil, noPointSubject(typed)
-		}
-		set := index.sets[key]
+	found := client.PointHistories{Subject: subject.id}
+	for _, history := range histories {
+		set := setOfHistory(x.State, &history)
 		disks := append(presentDisks(x.State, set), h.unreplicatedDisks(x, set)...)
-		found.Histories = append(found.Histories, historyView(x.State, x.State.PointHistory(key.cluster, key.set), set, disks))
+		found.Histories = append(found.Histories, historyView(x.State, history, set, disks))
 	}
 	if at != 0 {
 		selectPoints(x.State, &found, at)
@@ -205,53 +178,6 @@ func (h *Handlers) unreplicatedDisks(x *web.Exchange, set *fsm.PointSet) (disks 
 		}
 	}
 	return disks
-}
-
-// findSubject returns the ID that a user means: a whole one, or else that of a name, or else one that starts so.
-func (h *Handlers) findSubject(ctx context.Context, index *pointIndex, typed string) (string, error) {
-	for _, id := range []string{typed, strings.ToLower(typed)} {
-		if len(index.histories[id]) > 0 {
-			return id, nil
-		}
-	}
-	begun := slices.DeleteFunc(slices.Collect(maps.Keys(index.histories)), func(id string) bool {
-		return len(typed) < shortestID || !strings.HasPrefix(id, typed)
-	})
-
-	// Without Nova's names, another instance may have the same one. The start of an ID must work even then.
-	ids, err := h.instancesNamed(ctx, typed)
-	if err != nil && len(begun) == 0 {
-		return "", novaFault("find an instance by its name, so give its ID", err)
-	}
-	ids = append(ids, index.named(typed)...)
-	if len(ids) == 0 {
-		ids = begun
-	}
-	slices.Sort(ids)
-	ids = slices.Compact(ids)
-
-	// An instance and its volume often have the same name, and then mean the same points.
-	meansOther := func(id string) bool { return !slices.Equal(index.histories[id], index.histories[ids[0]]) }
-	switch {
-	case slices.ContainsFunc(ids, meansOther):
-		return "", ambiguousSubject(typed, ids)
-	case len(ids) == 0 || len(index.histories[ids[0]]) == 0:
-		return "", noPointSubject(typed)
-	}
-	return ids[0], nil
-}
-
-func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []string, err error) {
-	if h.Compute == nil {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, client.PointsTime)
-	defer cancel()
-	named, err := instances.ServersNamed(ctx, h.Compute, name)
-	for _, s := range named {
-		ids = append(ids, strings.ToLower(s.ID))
-	}
-	return ids, err
 }
 
 // historyView returns a history as /v1 shows it. The set is nil if no instance or group has the disks any more.

@@ -97,8 +97,7 @@ func checkRestore(state *fsm.State, history *fsm.PointHistory, asked client.Poin
 	if !exists {
 		return noPoint(history, asked.Point)
 	}
-	set, _ := setOfHistory(state, history)
-	returnable := state.ReturnableVolumes(&set, &p)
+	returnable := state.ReturnableVolumes(cmp.Or(setOfHistory(state, history), &fsm.PointSet{}), &p)
 	switch {
 	case len(returnable) == 0:
 		return web.NewFault(http.StatusConflict, "%[1]s no longer has any disk of that recovery point; "+
@@ -127,11 +126,8 @@ func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.Restore
 	}
 
 	// The set lacks the instances that only read, and no longer exists once its volumes are deleted.
-	set, exists := setOfHistory(x.State, &history)
+	set := cmp.Or(setOfHistory(x.State, &history), &fsm.PointSet{Instances: []string{history.Set}})
 	ids := slices.Clone(set.Instances)
-	if !exists {
-		ids = []string{history.Set}
-	}
 	for _, id := range set.Volumes {
 		for _, a := range x.State.Attachments(id) {
 			if a.Instance != "" {

@@ -173,11 +173,10 @@ func (r *reporter) points(volumes []string, sets ...string) []client.PointHistor
 		return all
 	}
 	state := r.x.State
-	added := map[historyKey]bool{}
+	var added []fsm.PointHistory
 	add := func(h fsm.PointHistory, set *fsm.PointSet) {
-		key := historyKey{h.Cluster, h.Set}
-		if !added[key] && (len(h.Points) > 0 || h.Problem != "") {
-			added[key] = true
+		if !slices.ContainsFunc(added, sameHistory(&h)) && (len(h.Points) > 0 || h.Problem != "") {
+			added = append(added, h)
 			all = append(all, historyView(state, h, set, presentDisks(state, set)))
 		}
 	}
