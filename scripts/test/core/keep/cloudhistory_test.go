@@ -161,6 +161,7 @@ func cloudSteps() map[string]cloudStep {
 		"retype":           {2, (*cloudHistory).retypeAndBack},
 		"transfer":         {2, (*cloudHistory).transfer},
 		"restore point":    {4, (*cloudHistory).restorePoint},
+		"old gap":          {1, (*cloudHistory).restoreIntoOldGap},
 		"copy point":       {3, (*cloudHistory).copySomePoint},
 		"discard":          {1, (*cloudHistory).discardKept},
 		"discard history":  {1, (*cloudHistory).discardHistory},

@@ -302,6 +302,27 @@ func (h *cloudHistory) restorePoint() bool {
 	return true
 }
 
+// restoreIntoOldGap asks for a time in a gap that is shorter than what thinning leaves a day later.
+func (h *cloudHistory) restoreIntoOldGap() bool {
+	g, disks := h.someGuest()
+	if g == nil || !h.keepsHistory {
+		return false
+	}
+	before := disks[0].number()
+	h.tell("40m pass without members, and later a day")
+	h.cloud.pause(40*time.Minute, h.writeAll)
+	at := time.Now().Add(-10 * time.Minute).UTC().Truncate(time.Second)
+	h.pass(2 * interval)
+	h.cloud.pause(day, func() {})
+	h.pass(2 * interval)
+
+	hasWritten := disks[0].number() != before
+	if hasWritten && h.lockstep("points restore %s %s --yes", g.id, at.Format(time.RFC3339)).code == 0 {
+		h.fail("untold: %s has returned to a time in a gap, without a consent", g.id)
+	}
+	return true
+}
+
 func (h *cloudHistory) discardKept() bool {
 	p := oneOf(h, slices.DeleteFunc(h.listedPoints(), func(p *toldPoint) bool { return !p.Kept })...)
 	if p == nil {
