@@ -1,7 +1,7 @@
 package advice_test
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,25 +11,26 @@ import (
 
 func TestStatusShowsWhatLiveNodesReportOfOpenStack(t *testing.T) {
 	t.Parallel()
-	for want, report := range map[string]client.Upkeep{
-		"no emergency access on n3":    {Access: client.Access{NoEmergencyToken: true}},
-		"unavailable from n3":          {Access: client.Access{KeystoneError: "timeout"}},
-		"on n3, wrong password":        {Access: client.Access{AccountError: "wrong password"}},
-		"2 compute hosts down: c1, c2": {DownComputeHosts: []string{"c1", "c2"}},
-		"i, j and 2 more":              {DownComputeHosts: strings.Split("abcdefghijkl", "")},
+	for _, tc := range []struct {
+		report client.Upkeep
+		code   advice.Code
+		facts  []string
+	}{
+		{client.Upkeep{Access: client.Access{NoEmergencyToken: true}}, "no_emergency_access", []string{"n3"}},
+		{client.Upkeep{Access: client.Access{KeystoneError: "timeout"}}, "keystone_unavailable", []string{"n3"}},
+		{client.Upkeep{Access: client.Access{AccountError: "wrong password"}}, "account_rejected", []string{"n3", "wrong password"}},
+		{client.Upkeep{DownComputeHosts: []string{"c1", "c2"}}, "compute_host_down", []string{"2", "c1, c2"}},
+		{client.Upkeep{DownComputeHosts: strings.Split("abcdefghijkl", "")}, "compute_host_down", []string{"i, j and 2 more"}},
 	} {
 		for _, alive := range []bool{true, false} {
 			peers := []client.Peer{
 				{ID: "n1", Suffrage: "voter", Alive: true, Leader: true},
 				{ID: "n2", Suffrage: "voter", Alive: true},
-				{ID: "n3", Suffrage: "voter", Alive: alive, Upkeep: &report},
+				{ID: "n3", Suffrage: "voter", Alive: alive, Upkeep: &tc.report},
 			}
-			var shown strings.Builder
-			for _, step := range advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next() {
-				_, _ = fmt.Fprintln(&shown, step.Problem())
-			}
-			if strings.Contains(shown.String(), want) != alive {
-				t.Errorf("%q, node alive: %v: got %s", want, alive, &shown)
+			steps := advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next()
+			if step, shown := stepWith(steps, tc.code); shown != alive || shown && !mentions(step, tc.facts...) {
+				t.Errorf("%s with %q, node alive: %v: got %s", tc.code, tc.facts, alive, lines(steps))
 			}
 		}
 	}
@@ -40,8 +41,9 @@ func TestAdviceToRecoverInstancesMentionsAKeystoneOutage(t *testing.T) {
 	for _, outage := range []string{"", "timeout"} {
 		report := &client.Upkeep{Access: client.Access{KeystoneError: outage}}
 		peers := []client.Peer{{ID: "n1", Suffrage: "voter", Alive: true, Leader: true, Upkeep: report}}
-		got := fmt.Sprint(advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next(lostAtHome("c")))
-		if strings.Contains(got, "without --instances") != (outage != "") {
+		got := advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next(lostAtHome("c"))
+		recoversLater := func(s advice.Step) bool { return s.Continuation && s.Task.Kind == advice.TaskServers }
+		if slices.ContainsFunc(got, recoversLater) != (outage != "") {
 			t.Errorf("outage %q: got %s", outage, got)
 		}
 	}

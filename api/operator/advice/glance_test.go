@@ -137,24 +137,25 @@ func TestAStaleAttachmentNeedsAttentionWithoutNova(t *testing.T) {
 	cl := protectedCluster()
 	cl.Coverage.StaleAttachments = 1
 	steps := advice.Steps(cl, nil)
-	if len(steps) != 1 || steps[0].Command() != "lockstep volume attachment list --stale" || advice.Escalate(advice.Cluster(cl), steps).Level != advice.Warn {
+	if len(steps) != 1 || steps[0].Code != "stale_attachments" || steps[0].Task != advice.TaskAttachments.In("c") ||
+		advice.Escalate(advice.Cluster(cl), steps).Level != advice.Warn {
 		t.Errorf("got %+v", steps)
 	}
 }
 
 func TestADrillIsRepeatedOnlyOnceThatCanClearItsWarning(t *testing.T) {
 	t.Parallel()
-	for unprotected, want := range map[int]string{1: "lockstep protection c", 0: "lockstep drill c b --wait"} {
+	for unprotected, want := range map[int]advice.Task{1: advice.TaskShowProtection.In("c"), 0: advice.TaskDrill.At("c", "b")} {
 		cl := protectedCluster()
 		cl.Outlook[1].Drillable = true
 		cl.Promise.Sites[0].Caveat = "1 volume would stay behind"
 		cl.Coverage.Volumes.Unprotected = unprotected
-		commands := map[string]string{}
+		tasks := map[string]advice.Task{}
 		for _, fact := range advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts {
-			commands[fact.Name] = fact.Task.Command()
+			tasks[fact.Name] = fact.Task
 		}
-		if got := commands[advice.FactDrill]; got != want {
-			t.Errorf("%d unprotected: got %q, want %q", unprotected, got, want)
+		if got := tasks[advice.FactDrill]; got != want {
+			t.Errorf("%d unprotected: got %+v, want %+v", unprotected, got, want)
 		}
 	}
 }

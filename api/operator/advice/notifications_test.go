@@ -1,7 +1,6 @@
 package advice_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -13,23 +12,25 @@ func TestOutboxThatStallsFillsOrOverflowsNeedsAnOperator(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
 	for _, tc := range []struct {
-		is   *client.Notifications
-		want string
+		is    *client.Notifications
+		want  advice.Code
+		facts []string
 	}{
-		{nil, ""},
-		{&client.Notifications{Waiting: 3, Oldest: now.Add(-time.Second), Lost: 1, LostAt: now.AddDate(0, -1, 0)}, ""},
-		{&client.Notifications{Waiting: 3, Oldest: now.Add(-time.Hour)}, "repair RabbitMQ"},
-		{&client.Notifications{Percent: 60}, "audit_period"},
-		{&client.Notifications{Lost: 2, LostAt: now}, "2 notifications are lost"},
+		{is: nil},
+		{is: &client.Notifications{Waiting: 3, Oldest: now.Add(-time.Second), Lost: 1, LostAt: now.AddDate(0, -1, 0)}},
+		{is: &client.Notifications{Waiting: 3, Oldest: now.Add(-time.Hour)}, want: "notifications_late"},
+		{is: &client.Notifications{Percent: 60}, want: "outbox_filling"},
+		{is: &client.Notifications{Lost: 2, LostAt: now}, want: "notifications_lost", facts: []string{"2"}},
 	} {
-		var said string
-		for _, step := range advice.QuorumOf(client.Status{Notifications: tc.is}, nil).Next() {
-			if strings.Contains(step.Problem(), "notifications") {
-				said += step.Problem() + step.Action
+		steps := advice.QuorumOf(client.Status{Notifications: tc.is}, nil).Next()
+		if tc.want == "" {
+			if len(steps) > 0 {
+				t.Errorf("%+v: got %s", tc.is, lines(steps))
 			}
+			continue
 		}
-		if !strings.Contains(said, tc.want) || (said == "") != (tc.want == "") {
-			t.Errorf("%+v: %q, want %q", tc.is, said, tc.want)
+		if step, ok := stepWith(steps, tc.want); !ok || step.Action == "" || !mentions(step, tc.facts...) {
+			t.Errorf("%+v: got %s, want %s with %q", tc.is, lines(steps), tc.want, tc.facts)
 		}
 	}
 }

@@ -18,8 +18,8 @@ func TestNodesWithOtherPoliciesAreNamed(t *testing.T) {
 		t.Errorf("got %v", steps)
 	}
 	steps := advice.Policies(append(peers, node("n3", true, client.Policies{Error: "f:1: wrong"})))
-	if len(steps) != 2 || steps[0].Problem() != "n3 keeps its previous policies: f:1: wrong" ||
-		steps[1].Problem() != "the nodes have different policies: aa at n1, n2; the defaults at n3" {
+	if len(steps) != 2 || steps[0].Code != "policies_refused" || !mentions(steps[0], "n3") || steps[0].Detail != "f:1: wrong" ||
+		steps[1].Code != "policies_differ" || steps[1].Detail != "aa at n1, n2; the defaults at n3" {
 		t.Errorf("got %+v", steps)
 	}
 }

@@ -125,8 +125,9 @@ func TestASlowDiskIsNamedInPlaceOfTheNetwork(t *testing.T) {
 		if more := q.NoLeader().More; !strings.Contains(more, named) || strings.Contains(more, "reach") {
 			t.Errorf("without a leader: %s", more)
 		}
-		if steps := lines(q.Steps()); q.Node(slow).Level != level || strings.Contains(steps, named) != (level == advice.Warn) {
-			t.Errorf("at %s: %+v, and the steps %q", took, q.Node(slow), steps)
+		step, warns := stepWith(q.Steps(), "slow_disk")
+		if q.Node(slow).Level != level || warns != (level == advice.Warn) || warns && !mentions(step, "b", took) {
+			t.Errorf("at %s: %+v, and the steps %q", took, q.Node(slow), lines(q.Steps()))
 		}
 	}
 }

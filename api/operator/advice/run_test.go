@@ -1,6 +1,7 @@
 package advice_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,8 +45,8 @@ func TestWhatARunAndItsServersNeedNext(t *testing.T) {
 func TestWithNovaTheAdvisedFailoverMovesServers(t *testing.T) {
 	t.Parallel()
 	cl := client.Cluster{Name: "c", ActiveBackendID: "default", Targets: []string{"site-b"}, Nova: true, Members: members(client.StateError)}
-	if got := advice.Steps(cl, nil)[0].Command(); got != "lockstep failover c site-b --instances --enable --wait" {
-		t.Errorf("got %q", got)
+	if got := advice.Steps(cl, nil)[0].Task; got != advice.TaskFailover.At("c", "site-b").With("--instances --enable --wait") {
+		t.Errorf("got %+v", got)
 	}
 }
 
@@ -66,7 +67,7 @@ func TestARunWithAWronglyNamedHostIsReplacedWithoutIt(t *testing.T) {
 		ID: "r", Cluster: "c", State: client.RunStopped, Asked: client.RunOptions{LostHosts: []string{"alive"}},
 		Steps: []client.RunStep{{Stage: client.StageMove, State: client.StepFailed}}, Counts: map[string]int{client.ServerBlocked: 1},
 	})
-	if len(steps) != 4 || steps[2].Command() != "lockstep instances recover c --wait" {
+	if len(steps) != 4 || steps[2].Task != advice.TaskServers.In("c").With("--wait") {
 		t.Errorf("got %+v, want a new run without the host among the steps", steps)
 	}
 }
@@ -77,7 +78,7 @@ func TestASiteWithHostsIsAdvisedAsAWhole(t *testing.T) {
 	left := down
 	left.ActiveBackendID, left.StaleAttachments, left.PreviousSite = "site-b", 1, "default"
 	for _, steps := range [][]advice.Step{advice.Steps(down, nil), advice.Following(left)} {
-		if len(steps) < 2 || steps[1].Command() != "lockstep failover --site default --instances --hosts-off --enable --wait" {
+		if len(steps) < 2 || steps[1].Task != advice.TaskSiteFailover.At("", "default").With("--instances --hosts-off --enable --wait") {
 			t.Errorf("got %+v", steps)
 		}
 	}
@@ -88,14 +89,16 @@ func TestAfterAFailedFenceOfAPolicyTheSiteIsCheckedFirst(t *testing.T) {
 	r := client.Run{ID: "r", Cluster: "c", Policy: "p", State: client.RunStopped, Steps: []client.RunStep{
 		{Stage: client.StageFence, State: client.StepFailed}, {Stage: client.StageFailover, State: client.StepWaiting},
 	}}
-	var got strings.Builder
+	var got []advice.Task
 	for i, s := range advice.RunSteps(r) {
-		if got.WriteString(s.Command() + ";"); s.Continuation != (i > 0) {
+		got = append(got, s.Task)
+		if s.Continuation != (i > 0) {
 			t.Errorf("the steps are not one paragraph: %+v", s)
 		}
 	}
-	if got.String() != "lockstep auto show p;lockstep history runs retry r --wait;lockstep history runs skip r --wait;lockstep history runs cancel r --wait;" {
-		t.Errorf("got %q", &got)
+	want := []advice.Task{advice.TaskShowPolicy.For("p"), advice.TaskRetryRun.For("r"), advice.TaskSkipStep.For("r"), advice.TaskCancelRun.For("r")}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if warning := advice.Skipping(r); !strings.Contains(warning, "All clusters of policy p") {
 		t.Errorf("a skip warns only of this: %s", warning)

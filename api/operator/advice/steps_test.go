@@ -2,6 +2,7 @@ package advice_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -26,6 +27,25 @@ func outlook(states ...string) (all []client.Outlook) {
 		all = append(all, o)
 	}
 	return all
+}
+
+// stepWith returns the first step with a code.
+func stepWith(steps []advice.Step, code advice.Code) (advice.Step, bool) {
+	i := slices.IndexFunc(steps, func(s advice.Step) bool { return s.Code == code })
+	if i < 0 {
+		return advice.Step{}, false
+	}
+	return steps[i], true
+}
+
+// mentions reports whether the problem of a step has each name or number as a whole word. A finding has no fields for them.
+func mentions(s advice.Step, facts ...string) bool {
+	for _, fact := range facts {
+		if !regexp.MustCompile(`\b` + regexp.QuoteMeta(fact) + `\b`).MatchString(s.Problem()) {
+			return false
+		}
+	}
+	return true
 }
 
 func TestWhatAClusterNeedsNext(t *testing.T) {

@@ -2,7 +2,6 @@ package advice_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -18,28 +17,49 @@ func TestUpkeepWarnsOfWhatIsMissingOrEnds(t *testing.T) {
 	for _, test := range []struct {
 		nodes []*client.Upkeep
 		down  bool
-		want  string
+		level advice.Level
+		code  advice.Code // empty if no step is needed
+		facts []string
+		task  string // the command
 	}{
 		{nodes: []*client.Upkeep{ends("node", 30), {}}},
-		{nodes: []*client.Upkeep{{}, {}}, want: "warn: no running node saves state backups"},
+		{nodes: []*client.Upkeep{{}, {}}, level: advice.Warn, code: "no_state_backups"},
 		{nodes: []*client.Upkeep{{}, nil}},
-		{nodes: []*client.Upkeep{{Backups: saves}, {Backups: client.Backups{Directory: "/b", Error: "full"}}}, want: "warn: n1 saves no state backups: full"},
-		{nodes: []*client.Upkeep{ends("node", 29), ends("node", 29)}, want: "warn: the certificate expires in 29 days, on 0001-01-01, at n0, n1; lockstep security tls renew DIR"},
-		{nodes: []*client.Upkeep{ends("ca", 20), ends("ca", 2)}, want: "bad: the CA certificate expires in 2 days, on 0001-01-01, at n1;"},
-		{nodes: []*client.Upkeep{ends("api", 9)}, want: "warn: the API's certificate"},
+		{
+			nodes: []*client.Upkeep{{Backups: saves}, {Backups: client.Backups{Directory: "/b", Error: "full"}}},
+			level: advice.Warn, code: "state_backup_fails", facts: []string{"n1", "full"},
+		},
+		// All certificates have one code, so only the words tell them apart.
+		{
+			nodes: []*client.Upkeep{ends("node", 29), ends("node", 29)},
+			level: advice.Warn, code: "certificate_expires", facts: []string{"the certificate expires in 29 days", "0001-01-01", "at n0, n1"},
+			task: "lockstep security tls renew DIR",
+		},
+		{
+			nodes: []*client.Upkeep{ends("ca", 20), ends("ca", 2)},
+			level: advice.Bad, code: "certificate_expires", facts: []string{"the CA certificate expires in 2 days", "0001-01-01", "at n1"},
+			task: "lockstep security tls renew DIR",
+		},
+		{nodes: []*client.Upkeep{ends("api", 9)}, level: advice.Warn, code: "certificate_expires", facts: []string{"the API's certificate"}},
 		{nodes: []*client.Upkeep{ends("node", 9)}, down: true},
-		{nodes: []*client.Upkeep{ends("node", -1)}, down: true, want: "bad: the certificate expired"},
+		{
+			nodes: []*client.Upkeep{ends("node", -1)}, down: true,
+			level: advice.Bad, code: "certificate_expires", facts: []string{"the certificate expired"},
+			task: "lockstep security tls renew DIR",
+		},
 	} {
 		var peers []client.Peer
 		for i, u := range test.nodes {
 			peers = append(peers, client.Peer{ID: fmt.Sprint("n", i), Suffrage: "voter", Alive: !test.down, LastIndex: 1, Upkeep: u})
 		}
-		var got []string
-		for _, s := range advice.Upkeep(peers) {
-			got = append(got, fmt.Sprintf("%s: %s; %s", s.Level, s.Problem(), s))
+		steps := advice.Upkeep(peers)
+		if len(steps) != min(len(test.code), 1) {
+			t.Errorf("got %q, want %q", lines(steps), test.code)
 		}
-		if len(got) != min(len(test.want), 1) || !strings.HasPrefix(strings.Join(got, ""), test.want) {
-			t.Errorf("got %q, want %q", got, test.want)
+		for _, s := range steps {
+			if s.Code != test.code || s.Level != test.level || !mentions(s, test.facts...) || s.Command() != test.task {
+				t.Errorf("got %s %s: %q, want %+v", s.Level, s.Code, lines(steps), test)
+			}
 		}
 	}
 }
