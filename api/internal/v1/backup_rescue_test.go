@@ -111,8 +111,8 @@ func TestARescueBlocksAVolumeOfAWorkingClusterOnlyWithConsent(t *testing.T) {
 		}
 		answer := c.Do(http.MethodPost, fallbacksPath, obj{"volume_id": ledger, "scope": "all", "into": "solo@bb"})
 		apitest.WantStatus(t, answer, want)
-		if works && !strings.Contains(string(answer.Body), "would block its volume "+ledger) {
-			t.Errorf("the refusal does not name the volume: %s", answer.Body)
+		if works && (answer.At(t, "field") != "block_original" || !strings.Contains(answer.Message(t), ledger)) {
+			t.Errorf("the refusal does not name the field and the volume: %s", answer.Body)
 		}
 	}
 }

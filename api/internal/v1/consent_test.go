@@ -140,7 +140,7 @@ func TestG17_NothingIsDiscardedWhileTheActiveSiteIsLost(t *testing.T) {
 	for _, body := range []obj{{"backend_id": "default"}, {"backend_id": "site-c", "set_aside": "m"}} {
 		before := o.Count()
 		got := o.api.Do(http.MethodPost, reprotect, body)
-		if got.Status != http.StatusConflict || !strings.Contains(got.Message(t), "the best that is left") || o.Count() != before {
+		if got.Status != http.StatusConflict || got.At(t, "code") != client.CodeConflict || got.At(t, "field") != "force" || o.Count() != before {
 			t.Errorf("%v: got %d %s", body, got.Status, got.Body)
 		}
 		body["force"] = true

@@ -184,15 +184,16 @@ func TestTheDryRunRefusesTheNameOfAProjectAndWarnsOfWhatSelectsNothing(t *testin
 	for _, try := range []struct {
 		selection client.DiskSelection
 		warnings  int
-		says      string
+		refused   string // a project
 	}{
-		{client.DiskSelection{Projects: []string{"p1"}, Property: "dr=yes"}, 0, "<nil>"},
-		{client.DiskSelection{Projects: []string{"p1", "shop"}}, 0, `project "shop" has no instance, and does not look like an ID`},
-		{client.DiskSelection{Projects: []string{emptyProject, emptyProject + emptyProject, webID, "emptied"}}, 4, "<nil>"},
-		{client.DiskSelection{Projects: []string{"p1"}, Property: "dr=true"}, 1, "<nil>"},
+		{client.DiskSelection{Projects: []string{"p1"}, Property: "dr=yes"}, 0, ""},
+		{client.DiskSelection{Projects: []string{"p1", "shop"}}, 0, "shop"},
+		{client.DiskSelection{Projects: []string{emptyProject, emptyProject + emptyProject, webID, "emptied"}}, 4, ""},
+		{client.DiskSelection{Projects: []string{"p1"}, Property: "dr=true"}, 1, ""},
 	} {
 		plan, err := d.api.PlanDisks(t.Context(), apitest.ClusterAA, try.selection)
-		if len(plan.Warnings) != try.warnings || !strings.Contains(fmt.Sprint(err), try.says) {
+		if len(plan.Warnings) != try.warnings || (err == nil) != (try.refused == "") ||
+			err != nil && !refusesField(err, client.CodeInvalid, "projects", try.refused) {
 			t.Errorf("%+v: got %q and %v", try.selection, plan.Warnings, err)
 		}
 	}

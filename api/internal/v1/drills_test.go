@@ -2,6 +2,7 @@ package v1_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,14 +60,25 @@ func TestBadDrillsAndPromisesNameTheirCause(t *testing.T) {
 		_, err := c.SetPromise(t.Context(), apitest.ClusterAA, terms)
 		return err
 	}
+	for _, tc := range []struct {
+		err                error
+		code, field, value string
+		allowed            []string // unless any will do
+	}{
+		{drill(apitest.ClusterAA, "", client.DrillOptions{}), client.CodeInvalid, "backend_id", "", []string{"site-b", "site-c"}},
+		{drill(apitest.ClusterAA, "site-b", client.DrillOptions{Keep: "2 hours"}), client.CodeInvalid, "keep", "2 hours", nil},
+		{drill(apitest.ClusterAA, "site-b", client.DrillOptions{Group: "g"}), client.CodeNotFound, "group", "g", nil},
+		{drill("solo@bb", "", client.DrillOptions{}), client.CodeInvalid, "cluster", "solo@bb", nil},
+		{promise(client.Terms{MaxLoss: "5"}), client.CodeInvalid, "max_loss", "5", nil},
+	} {
+		got := refusalIn(tc.err)
+		if !refusesField(tc.err, tc.code, tc.field, tc.value) || tc.allowed != nil && !slices.Equal(got.Allowed, tc.allowed) {
+			t.Errorf("got %+v, want %+v", got, tc)
+		}
+	}
 	for want, err := range map[string]error{
-		"site-b or site-c":             drill(apitest.ClusterAA, "", client.DrillOptions{}),
 		"give the project's id":        drill(apitest.ClusterAA, "site-b", client.DrillOptions{Project: "demo"}),
-		"keep":                         drill(apitest.ClusterAA, "site-b", client.DrillOptions{Keep: "2 hours"}),
 		"168h":                         drill(apitest.ClusterAA, "site-b", client.DrillOptions{Keep: "8d"}),
-		"has no group":                 drill(apitest.ClusterAA, "site-b", client.DrillOptions{Group: "g"}),
-		"ask its vendor":               drill("solo@bb", "", client.DrillOptions{}),
-		"max_loss":                     promise(client.Terms{MaxLoss: "5"}),
 		"drill_every must be 60s to 8": promise(client.Terms{DrillEvery: "5s"}),
 	} {
 		if err == nil || !strings.Contains(strings.ToLower(err.Error()), want) {

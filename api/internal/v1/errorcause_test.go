@@ -1,6 +1,7 @@
 package v1_test
 
 import (
+	"errors"
 	"net/http"
 	"testing"
 
@@ -8,6 +9,20 @@ import (
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
+
+// refusalIn returns the node's refusal that err wraps, or the zero value.
+func refusalIn(err error) client.Error {
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		return *refusal
+	}
+	return client.Error{}
+}
+
+// refusesField reports whether err is a refusal with a code, because of the value of a field.
+func refusesField(err error, code, field, value string) bool {
+	got := refusalIn(err)
+	return got.Code == code && got.Field == field && got.Value == value
+}
 
 func TestARefusalCarriesItsCauseInHeaders(t *testing.T) {
 	t.Parallel()

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -30,8 +31,8 @@ func TestRequestFailover(t *testing.T) {
 		{name: "service outside clusters", body: obj{"host": "solo@bb"}, status: 202},
 		{name: "node with one backend", body: obj{"host": "solo"}, status: 202},
 		{name: "site in use", body: obj{"cluster": apitest.ClusterAA, "backend_id": "default"}, status: 202},
-		{name: "both", body: obj{"cluster": apitest.ClusterAA, "host": "vol1@aa"}, status: 400, code: "invalid", field: "cluster", says: "exactly one", allows: "host"},
-		{name: "neither", body: obj{"backend_id": "site-b"}, status: 400, code: "invalid", says: "exactly one"},
+		{name: "both", body: obj{"cluster": apitest.ClusterAA, "host": "vol1@aa"}, status: 400, code: "invalid", field: "cluster", allows: "host"},
+		{name: "neither", body: obj{"backend_id": "site-b"}, status: 400, code: "invalid", field: "cluster", allows: "host"},
 		{name: "unknown cluster", body: obj{"cluster": "nope@aa"}, status: 404, code: "not_found", field: "cluster", allows: apitest.ClusterAA},
 		{name: "unknown host", body: obj{"host": "nope@aa"}, status: 404, code: "not_found", field: "host"},
 		{name: "unknown target", body: obj{"cluster": apitest.ClusterAA, "backend_id": "nope"}, status: 400, code: "invalid", field: "backend_id", allows: "site-b"},
@@ -100,7 +101,7 @@ func TestFailoverRecord(t *testing.T) {
 	second := c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-c"})
 	apitest.WantStatus(t, second, http.StatusConflict)
 	id, _ := asked.At(t, "id").(string)
-	if second.At(t, "code") != "failing_over" || !strings.Contains(second.Message(t), id) {
+	if second.At(t, "code") != "failing_over" || second.Header.Get(client.HeaderErrorSubject) != id {
 		t.Errorf("second failover: got %s", second.Body)
 	}
 	n.SetUp("vol3@aa", false)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
 	"github.com/lockstep-storage/lockstep/fsm"
 )
@@ -177,7 +178,8 @@ func TestOnlyThePlanThatWasSeenIsCarriedOut(t *testing.T) {
 	c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "mode": "forced"})
 	n.Finish(t, "")
 	ask["plan_version"] = seen
-	if got := c.Do(http.MethodPost, "/v1/failovers", ask); got.Status != http.StatusConflict || !strings.Contains(string(got.Body), "something has changed") {
+	if got := c.Do(http.MethodPost, "/v1/failovers", ask); got.Status != http.StatusConflict ||
+		got.At(t, "code") != client.CodeStale || got.At(t, "field") != "plan_version" || got.At(t, "value") != seen {
 		t.Errorf("with an old plan: %d %s", got.Status, got.Body)
 	}
 	ask = obj{"cluster": apitest.ClusterAA, "backend_id": "default", "mode": "forced"}

@@ -3,7 +3,6 @@ package v1_test
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,7 +40,7 @@ func TestOneRequestRescuesManyCopies(t *testing.T) {
 	references := []string{"2499", "0001", "0007", "0002", "0002", "0500x"}
 
 	first := must(c.RescueCopies(t.Context(), apitest.ClusterAA, "site-b", references))
-	if len(first) != 5 || !strings.Contains(first[2].Error, "whose these data are") || !strings.Contains(first[3].Error, "no lost copy") {
+	if len(first) != 5 || first[2].Error == "" || first[3].Error == "" {
 		t.Fatalf("got %+v", first)
 	}
 	if first[2].Cause != client.CodeOwnerUnknown || first[3].Cause != client.CodeNotFound ||

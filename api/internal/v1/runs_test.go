@@ -177,7 +177,8 @@ func TestLostHostsAreAddedToARunThatIsStillAtWork(t *testing.T) {
 	// A run cannot leave a server that it may already have stopped.
 	for _, r := range []client.FollowRequest{{}, {LostHosts: []string{"c3"}, Leave: []string{"db"}}} {
 		r.Cluster = apitest.ClusterAA
-		if _, err := c.FollowServers(t.Context(), r, ""); !strings.Contains(fmt.Sprint(err), "must end first") {
+		_, err := c.FollowServers(t.Context(), r, "")
+		if !refusesField(err, client.CodeConflict, "cluster", apitest.ClusterAA) || !strings.Contains(err.Error(), open.ID) {
 			t.Errorf("%+v: got %v, want a refusal", r, err)
 		}
 	}

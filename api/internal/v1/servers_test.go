@@ -88,11 +88,11 @@ func TestOnlyAPlannedFailoverNeedsNova(t *testing.T) {
 		n := apitest.NewNode(t)
 		n.Offer(t)
 		c := goClient(t, apitest.NewServer(t, n, func(cfg *api.Config) { cfg.Compute = silentNova{novatest.New(nil)} }))
-		if _, err := c.PlanServers(t.Context(), client.FollowRequest{Cluster: apitest.ClusterAA}, "", ""); !strings.Contains(fmt.Sprint(err), "check Nova") || client.Passing(err) {
+		if _, err := c.PlanServers(t.Context(), client.FollowRequest{Cluster: apitest.ClusterAA}, "", ""); refusalIn(err).Code != client.CodeNova || client.Passing(err) {
 			t.Errorf("plan: got %v, want a lasting error about Nova", err)
 		}
 		r := toSiteB(client.Planned, client.RunOptions{Servers: true})
-		if _, err := c.RequestRun(t.Context(), r, ""); !strings.Contains(fmt.Sprint(err), "nothing was stopped") {
+		if _, err := c.RequestRun(t.Context(), r, ""); !refusesField(err, client.CodeConflict, "servers", "true") {
 			t.Errorf("planned: got %v, want a refusal", err)
 		}
 		r.Mode, r.LostHosts = client.Forced, []string{"c1"}
