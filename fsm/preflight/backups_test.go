@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -26,6 +25,10 @@ func (s *scene) backUp(id, project, site string) {
 	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Blocks: true, Stores: stores}})
 	s.aMinuteLater()
 	s.done(fsm.CreateVolumeBackup{Backup: fsm.VolumeBackup{ID: id, VolumeID: "logs", ProjectID: project}})
+}
+
+func fallsBack(b preflight.Backups, volume, backup string) bool {
+	return slices.ContainsFunc(b.Fallbacks, func(f preflight.Fallback) bool { return f.Volume.ID == volume && f.Backup.ID == backup })
 }
 
 func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
@@ -46,13 +49,9 @@ func TestAVolumeFallsBackOnItsOwnersNewestBackupElsewhere(t *testing.T) {
 	s.done(fsm.RestoreVolume{ID: "late", BackupID: "older"})
 	s.do(fsm.RestoreVolume{ID: "logs", BackupID: "burnt"})
 
-	checks := s.plan(fsm.Forced).Checks
-	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
-	for _, want := range []string{"1 of 5 backups would be out of reach", "logs stays, and has backup right", "1 volume would stay without", "1 job would fail"} {
-		if said := explain.Finding(c.Finding, fsm.Forced, explain.IDs{}).Message; c.Result != preflight.Warning || !strings.Contains(said, want) {
-			t.Errorf("%s: %q lacks %q", c.Result, said, want)
-		}
-	}
+	wantIn(t, s.plan(fsm.Forced), checkWith("backups", preflight.Warning, func(b preflight.Backups) bool {
+		return b.Lost == 1 && b.All == 5 && fallsBack(b, "logs", "right") && b.Without == 1 && b.Jobs == 1
+	}))
 
 	s.loseSiteWithLag()
 	var got []string
@@ -208,12 +207,9 @@ func TestAVolumeFromACatalogFallsBackOnItsSource(t *testing.T) {
 		s.do(fsm.EndOperation{Operation: op.ID, Host: op.Host, Epoch: 1})
 	}
 
-	checks := s.plan(fsm.Forced).Checks
-	c := checks[slices.IndexFunc(checks, func(c preflight.Check) bool { return c.Name == "backups" })]
-	said := explain.Finding(c.Finding, fsm.Forced, explain.IDs{}).Message
-	if c.Result == preflight.Warning || !strings.Contains(said, "new stays, and has backup operators") {
-		t.Errorf("%s: %s", c.Result, said)
-	}
+	wantIn(t, s.plan(fsm.Forced), checkWith("backups", preflight.Passed, func(b preflight.Backups) bool {
+		return fallsBack(b, "new", "operators")
+	}))
 
 	s.do(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "new", ProjectID: "p", KeyHash: "h"}})
 	s.do(fsm.AcceptTransfer{ID: "t", ProjectID: "q"})

@@ -1,6 +1,7 @@
 package preflight_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,15 +12,27 @@ import (
 
 func TestPlanWarnsOfABrokenPromise(t *testing.T) {
 	t.Parallel()
-	for want, spoil := range map[string]func(*scene){
-		"promise ok: neither the RPO target":                               func(*scene) {},
-		"promise warning: site-b is 2m0s behind, more than the RPO target": func(s *scene) { s.target.Lag = 2 * time.Minute },
-		"promise warning: site-b is not replicating":                       func(s *scene) { s.target.Lag, s.target.Healthy = -1, false },
-		"promise warning: no drill of site-b has passed, although": func(s *scene) {
+	kept := checkWith("promise", preflight.Passed, func(c preflight.Compliance) bool { return len(c.Breaches) == 0 && c.Passed == "" })
+	broken := func(breach fsm.Breach, lag time.Duration) expectation {
+		return checkWith("promise", preflight.Warning, func(c preflight.Compliance) bool {
+			return c.Target == "site-b" && slices.Equal(c.Breaches, []fsm.Breach{breach}) && c.Lag == lag && c.BrokenReplicas == 0 && c.Passed == ""
+		})
+	}
+	for _, tc := range []struct {
+		want  expectation
+		spoil func(*scene)
+	}{
+		{kept, func(*scene) {}},
+		{broken(fsm.BreachLoss, 2*time.Minute), func(s *scene) { s.target.Lag = 2 * time.Minute }},
+		{broken(fsm.BreachLoss, -1), func(s *scene) {
+			s.target.Lag = -1
+			s.target.Healthy = false
+		}},
+		{broken(fsm.BreachOverdue, time.Second), func(s *scene) {
 			s.create(fsm.Volume{ID: "v", Replicated: true})
 			s.aMinuteLater()
-		},
-		"promise ok: neither the RPO": (*scene).aMinuteLater, // there is nothing to drill
+		}},
+		{kept, (*scene).aMinuteLater}, // there is nothing to drill
 	} {
 		s := newScene(t)
 		s.do(fsm.FinalizeFormat{Format: fsm.Format})
@@ -28,9 +41,11 @@ func TestPlanWarnsOfABrokenPromise(t *testing.T) {
 		}
 		s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Drill: true}})
 		s.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: time.Minute, Every: time.Minute}})
-		spoil(s)
-		if p := s.plan(fsm.Forced); !p.Possible || !strings.Contains(linesOf(t, p), want) {
-			t.Errorf("possible: %v, with\n%swant %q", p.Possible, linesOf(t, p), want)
+		tc.spoil(s)
+		p := s.plan(fsm.Forced)
+		wantIn(t, p, tc.want)
+		if !p.Possible {
+			t.Errorf("the plan is impossible, with\n%s", linesOf(t, p))
 		}
 	}
 }

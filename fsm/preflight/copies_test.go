@@ -3,7 +3,6 @@ package preflight_test
 import (
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -26,29 +25,48 @@ func threeSites(t *testing.T) *scene {
 	return s
 }
 
-func (s *scene) forcedPlanSays(group, target, want string) {
+func (s *scene) wantInForcedPlan(group, target string, want expectation) {
 	s.t.Helper()
 	r := preflight.Try(s.state, fsm.RequestFailover{Cluster: cluster, Group: group, Target: target, Mode: fsm.Forced})
-	if got := linesOf(s.t, preflight.NewPlan(s.state, r, s.Evidence)); !strings.Contains(got, want) {
-		s.t.Errorf("got\n%swant %q", got, want)
-	}
+	wantIn(s.t, preflight.NewPlan(s.state, r, s.Evidence), want)
 }
 
 func TestPlanNamesItsDoubtsAboutTheCopies(t *testing.T) {
 	t.Parallel()
-	for want, spoil := range map[string]func(*scene){
-		"copies ok": func(s *scene) { s.target.Lag = time.Minute }, // it is only waiting for its turn
-		"copies warning: site-c has data that are 59s newer": func(s *scene) { s.target.Lag, s.target.Healthy = time.Minute, false },
-		"copies warning: site-c may have newer data":         func(s *scene) { *s.target = preflight.Measurement{BackendID: "site-b", At: s.Now, Lag: -1} },
-		"copies warning: the storage cannot tell":            func(s *scene) { s.do(fsm.ReportAbilities{Host: hosts[1]}) },
-		"copies warning: someone has switched 1 volume": func(s *scene) {
-			s.create(fsm.Volume{ID: "v", Replicated: true})
-			s.target.Strays = []preflight.Stray{{VolumeID: "v", Site: "default"}, {VolumeID: "deleted", Site: "default"}}
+	doubts := func(holds func(preflight.Copies) bool) expectation {
+		return checkWith("copies", preflight.Warning, holds)
+	}
+	for _, tc := range []struct {
+		want  expectation
+		spoil func(*scene)
+	}{
+		{check("copies", preflight.Passed), func(s *scene) { s.target.Lag = time.Minute }}, // it is only waiting for its turn
+		{
+			doubts(func(c preflight.Copies) bool { return c.Newer == "site-c" && c.NewerBy == 59*time.Second }),
+			func(s *scene) {
+				s.target.Lag = time.Minute
+				s.target.Healthy = false
+			},
+		},
+		{
+			doubts(func(c preflight.Copies) bool { return c.Newer == "site-c" && c.NewerBy < 0 }),
+			func(s *scene) { *s.target = preflight.Measurement{BackendID: "site-b", At: s.Now, Lag: -1} },
+		},
+		{
+			doubts(func(c preflight.Copies) bool { return !c.Ancestry && c.Newer == "" && c.Strays == 0 }),
+			func(s *scene) { s.do(fsm.ReportAbilities{Host: hosts[1]}) },
+		},
+		{
+			doubts(func(c preflight.Copies) bool { return c.Strays == 1 && c.Newer == "" }),
+			func(s *scene) {
+				s.create(fsm.Volume{ID: "v", Replicated: true})
+				s.target.Strays = []preflight.Stray{{VolumeID: "v", Site: "default"}, {VolumeID: "deleted", Site: "default"}}
+			},
 		},
 	} {
 		s := threeSites(t)
-		spoil(s)
-		s.forcedPlanSays("", "site-b", want)
+		tc.spoil(s)
+		s.wantInForcedPlan("", "site-b", tc.want)
 	}
 }
 
@@ -72,12 +90,17 @@ func groupAtSiteB(t *testing.T) *scene {
 func TestGroupAtAnotherSiteCountsForPlanAndPromise(t *testing.T) {
 	t.Parallel()
 	s := groupAtSiteB(t)
-	s.forcedPlanSays("g", "default", "replication warning: group g at site-b: the driver cannot tell")
+	ofGroup := func(health preflight.Health, lag time.Duration, problem string) expectation {
+		return checkWith("replication", preflight.Warning, func(r preflight.Replication) bool {
+			return r.Group.ID == "g" && r.Group.Site == "site-b" && r.Health == health && r.Lag == lag && r.Error == problem
+		})
+	}
+	s.wantInForcedPlan("g", "default", ofGroup(preflight.Untold, -1, ""))
 	s.target.Groups = []preflight.GroupMeasurement{
 		{Group: "g", BackendID: "default", Lag: -1, Error: "the daemon is down"}, {Group: "g", BackendID: "site-c", Healthy: true, Lag: time.Hour},
 	}
-	s.forcedPlanSays("g", "default", "replication warning: group g at site-b: the target is not replicating: the daemon is down")
-	s.forcedPlanSays("", "site-c", "replication warning: group g at site-b: the target is replicating, but is 1h0m0s behind")
+	s.wantInForcedPlan("g", "default", ofGroup(preflight.Broken, -1, "the daemon is down"))
+	s.wantInForcedPlan("", "site-c", ofGroup(preflight.Follows, time.Hour, ""))
 	cl, _ := s.state.Cluster(cluster)
 	var broken []string
 	for _, p := range preflight.CheckCompliance(s.state, &cl, s.Evidence) {

@@ -1,8 +1,9 @@
 package preflight_test
 
 import (
+	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,34 +14,36 @@ import (
 
 func TestOutlookOfTheSites(t *testing.T) {
 	t.Parallel()
-	const cannotClose, away = `no member can close site "default" first:`, `no member reaches site "site-b":`
+	cannotClose := &preflight.ReachError{Gap: preflight.CannotClose, Site: "default"}
+	away := &preflight.ReachError{Gap: preflight.CannotOpen, Site: "site-b"}
+	underWay := &fsm.Refusal{Reason: fsm.FailoverAbortable, Args: []string{"f17"}}
 	for name, tc := range map[string]struct {
 		spoil           func(*scene)
 		states          string
-		planned, forced string // a part of why a failover to the target cannot work
+		planned, forced error // why a failover to the target cannot work
 	}{
-		"all is well":          {func(*scene) {}, "working following", "", ""},
-		"one member fails":     {func(s *scene) { s.report(hosts[0], "no route") }, "working following", "", ""},
-		"the link is down":     {func(s *scene) { s.target.Healthy = false }, "working behind", "", ""},
+		"all is well":          {func(*scene) {}, "working following", nil, nil},
+		"one member fails":     {func(s *scene) { s.report(hosts[0], "no route") }, "working following", nil, nil},
+		"the link is down":     {func(s *scene) { s.target.Healthy = false }, "working behind", nil, nil},
 		"the target is away":   {func(s *scene) { s.target.Reachable = false }, "working away", away, away},
-		"an old measurement":   {func(s *scene) { s.Now = s.Now.Add(time.Hour) }, "working unknown", "", ""},
-		"the site is lost":     {(*scene).lose, "lost standby", cannotClose, ""},
-		"the site is full":     {func(s *scene) { s.lose(); s.target.SourceAnswers = true }, "failing behind", "", ""},
+		"an old measurement":   {func(s *scene) { s.Now = s.Now.Add(time.Hour) }, "working unknown", nil, nil},
+		"the site is lost":     {(*scene).lose, "lost standby", cannotClose, nil},
+		"the site is full":     {func(s *scene) { s.lose(); s.target.SourceAnswers = true }, "failing behind", nil, nil},
 		"both are lost":        {func(s *scene) { s.lose(); s.target.Reachable = false }, "lost away", away, away},
-		"no member is up":      {func(s *scene) { clear(s.Live) }, "unknown following", "no live member", "no live member"},
-		"no leader":            {func(s *scene) { s.Live = nil }, "working following", "no leader", "no leader"},
-		"lost with the leader": {func(s *scene) { s.loseUnreported(); s.Live = nil }, "lost standby", "no leader", "no leader"},
+		"no member is up":      {func(s *scene) { clear(s.Live) }, "unknown following", preflight.ErrNoLiveMember, preflight.ErrNoLiveMember},
+		"no leader":            {func(s *scene) { s.Live = nil }, "working following", preflight.ErrNoLeader, preflight.ErrNoLeader},
+		"lost with the leader": {func(s *scene) { s.loseUnreported(); s.Live = nil }, "lost standby", preflight.ErrNoLeader, preflight.ErrNoLeader},
 		"lost with a member": {
 			func(s *scene) { s.loseUnreported(); s.report(hosts[0], "no route"); s.Live[hosts[1]] = false },
-			"lost standby", cannotClose, "",
+			"lost standby", cannotClose, nil,
 		},
 		"a member is stuck": {
 			func(s *scene) { s.do(fsm.ReportStuck{Host: hosts[0], Stuck: true}) },
-			"working following", "power off", "power off",
+			"working following", preflight.ErrStuckMember, preflight.ErrStuckMember,
 		},
 		"a failover is under way": {
 			func(s *scene) { s.do(fsm.RequestFailover{ID: "f17", Cluster: cluster, Mode: fsm.Forced}) },
-			"working following", "f17", "f17",
+			"working following", underWay, underWay,
 		},
 	} {
 		s := newScene(t)
@@ -49,8 +52,8 @@ func TestOutlookOfTheSites(t *testing.T) {
 		if got := fmt.Sprint(primary.State, " ", target.State); got != tc.states {
 			t.Errorf("%s: got %s, want %s", name, got, tc.states)
 		}
-		if !says(target.Planned, tc.planned) || !says(target.Forced, tc.forced) {
-			t.Errorf("%s: got %q and %q, want %q and %q", name, explain.Error(target.Planned), explain.Error(target.Forced), tc.planned, tc.forced)
+		if !isObstacle(target.Planned, tc.planned) || !isObstacle(target.Forced, tc.forced) {
+			t.Errorf("%s: got %v and %v, want %v and %v", name, target.Planned, target.Forced, tc.planned, tc.forced)
 		}
 		if primary.Planned == nil || primary.Forced == nil {
 			t.Errorf("%s: the site in use is offered as a target", name)
@@ -58,8 +61,17 @@ func TestOutlookOfTheSites(t *testing.T) {
 	}
 }
 
-func says(err error, part string) bool {
-	return (err == nil) == (part == "") && strings.Contains(explain.Error(err), part)
+// isObstacle is like errors.Is, but compares the facts of a site out of reach, and a refusal's reason and first arguments.
+func isObstacle(err, want error) bool {
+	if gap, ok := errors.AsType[*preflight.ReachError](want); ok {
+		got, ok := errors.AsType[*preflight.ReachError](err)
+		return ok && got.Gap == gap.Gap && got.Site == gap.Site
+	}
+	if refusal, ok := errors.AsType[*fsm.Refusal](want); ok {
+		got, ok := errors.AsType[*fsm.Refusal](err)
+		return ok && got.Reason == refusal.Reason && slices.Equal(got.Args[:min(len(got.Args), len(refusal.Args))], refusal.Args)
+	}
+	return errors.Is(err, want)
 }
 
 func TestLossOfAForcedFailover(t *testing.T) {

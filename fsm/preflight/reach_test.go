@@ -19,20 +19,25 @@ func TestMembersThatWouldBeStranded(t *testing.T) {
 	lost := &fsm.Refusal{Code: fsm.ErrConflict, Field: "backend_id", Value: "default", Message: "no such directory"}
 	broken := &fsm.Refusal{Code: fsm.ErrConflict, Message: "no driver"}
 	about := map[error]string{far: "site-b", lost: "default"}
+	strands := &preflight.ReachError{Gap: preflight.Strands, Site: "site-b"}
+	cannotOpen := &preflight.ReachError{Gap: preflight.CannotOpen, Site: "site-b"}
+	cannotClose := &preflight.ReachError{Gap: preflight.CannotClose, Site: "default"}
+	unconfirmed := &preflight.ReachError{Gap: preflight.Unconfirmed, Site: "site-b"}
 	for name, tc := range map[string]struct {
 		answers []error
-		says    string // empty: it may begin
+		want    error  // nil: it may begin
+		lists   string // the members and their answers, as the refusal groups them
 	}{
-		"all members reach it":             {[]error{nil, nil, nil}, ""},
-		"one member does not":              {[]error{nil, far, nil}, `node2 cannot reach site "site-b" and would stop serving (node2: no route)`},
-		"two members do not":               {[]error{far, far, nil}, "(node1, node2: no route)"},
-		"no member does":                   {[]error{far, broken, far}, `no member reaches site "site-b" (node1, node3: no route; node2: no driver)`},
-		"no member can close the old site": {[]error{lost, lost}, `no member can close site "default" first (node1, node2: no such directory)`},
-		"one member can close it":          {[]error{lost, nil}, ""},
-		"one member has no driver":         {[]error{nil, broken}, ""},
-		"one member does not answer":       {[]error{errors.New("timeout"), nil}, ""},
-		"asked at a node without a member": {[]error{fsm.ErrNotFound, nil}, ""},
-		"no member answers":                {[]error{fsm.ErrNotFound}, "no member confirmed"},
+		"all members reach it":             {[]error{nil, nil, nil}, nil, ""},
+		"one member does not":              {[]error{nil, far, nil}, strands, "(node2: no route)"},
+		"two members do not":               {[]error{far, far, nil}, strands, "(node1, node2: no route)"},
+		"no member does":                   {[]error{far, broken, far}, cannotOpen, "(node1, node3: no route; node2: no driver)"},
+		"no member can close the old site": {[]error{lost, lost}, cannotClose, "(node1, node2: no such directory)"},
+		"one member can close it":          {[]error{lost, nil}, nil, ""},
+		"one member has no driver":         {[]error{nil, broken}, nil, ""},
+		"one member does not answer":       {[]error{errors.New("timeout"), nil}, nil, ""},
+		"asked at a node without a member": {[]error{fsm.ErrNotFound, nil}, nil, ""},
+		"no member answers":                {[]error{fsm.ErrNotFound}, unconfirmed, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -41,8 +46,8 @@ func TestMembersThatWouldBeStranded(t *testing.T) {
 				answers = append(answers, preflight.Answer{Node: fmt.Sprint("node", i+1), Err: err, Site: about[err]})
 			}
 			err := preflight.CheckReach("default", "site-b", answers)
-			if tc.says == "" && err != nil || tc.says != "" && (err == nil || !strings.Contains(explain.Error(err), tc.says)) {
-				t.Errorf("got %v, want %q", explain.Error(err), tc.says)
+			if !isObstacle(err, tc.want) || !strings.Contains(explain.Error(err), tc.lists) {
+				t.Errorf("got %v (%s), want %v with %q", err, explain.Error(err), tc.want, tc.lists)
 			}
 		})
 	}

@@ -13,7 +13,7 @@ func TestTheNameOfThePrimarySiteFindsItsVoters(t *testing.T) {
 	for name, want := range map[string]string{
 		"":     "lockstep cluster site name " + cluster,
 		"fra1": "",
-		"ams2": "the loss of site ams2 would leave no quorum",
+		"ams2": "site ams2",
 	} {
 		s := newScene(t)
 		s.Nodes = nil
@@ -23,12 +23,11 @@ func TestTheNameOfThePrimarySiteFindsItsVoters(t *testing.T) {
 		}
 		s.do(fsm.NamePrimary{Cluster: cluster, Name: name})
 
-		var got string
-		if _, target := s.survey(); target.NotReady().Err != nil {
-			got = target.NotReady().Err.Error()
-		}
-		if (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("with the name %q: got %q, want %q", name, got, want)
+		_, target := s.survey()
+		got := target.NotReady()
+		if (got.Err == nil) != (want == "") ||
+			got.Err != nil && (got.Code != preflight.CodeNoSurvivingQuorum || !strings.Contains(got.Err.Error(), want)) {
+			t.Errorf("with the name %q: got %s (%v), want %q", name, got.Code, got.Err, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package preflight_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -83,20 +84,30 @@ func TestAShortenedReportAssumesTheWorstOfTheRest(t *testing.T) {
 func TestABrokenReplicaIsNamedBeforeAnyFailover(t *testing.T) {
 	t.Parallel()
 	s := mixedReplicas(t)
-	names := []string{"volume broken (broken, recovery point 2026-01-01 04:00:00 UTC)", "volume new (syncing, recovery point unknown)"}
+	named := checkWith("replicas", preflight.Warning, func(r preflight.Replicas) bool {
+		return len(r.Named) == 2 &&
+			r.Named[0].VolumeID == "broken" && r.Named[0].Problem == fsm.RecoveryBroken &&
+			r.Named[0].RecoveryPoint.Equal(s.target.Replicas.At.Add(-time.Hour)) &&
+			r.Named[1].VolumeID == "new" && r.Named[1].Problem == fsm.RecoverySyncing && r.Named[1].RecoveryPoint.IsZero()
+	})
 	s.do(fsm.SetPromise{Cluster: cluster, Promise: fsm.Promise{MaxLoss: 10 * time.Minute}})
-	s.wantCheck(fsm.Planned, "replicas", preflight.Warning, names...)
-	s.wantCheck(fsm.Planned, "promise", preflight.Warning, "1h0m0s")
+	wantIn(t, s.plan(fsm.Planned), named)
+	wantIn(t, s.plan(fsm.Planned), checkWith("promise", preflight.Warning, func(c preflight.Compliance) bool {
+		return slices.Contains(c.Breaches, fsm.BreachLoss) && c.Lag == time.Hour
+	}))
 	if err := preflight.Unready(s.state, cluster, "site-b", s.Evidence); !errors.Is(err, preflight.ErrBrokenReplicas) {
 		t.Errorf("the target is unready because of %v", err)
 	}
 	s.lose()
-	s.wantCheck(fsm.Forced, "replication", preflight.Warning, "6m0s", "not counting 2 broken")
+	wantIn(t, s.plan(fsm.Forced), checkWith("replication", preflight.Warning, func(r preflight.Replication) bool {
+		lacks, _ := r.Lacks()
+		return lacks == 6*time.Minute && r.Replicas.Excluded() == 2 && r.Replicas.Replicating > 0
+	}))
 	if _, target := s.survey(); target.Loss().Excluded != 2 {
 		t.Errorf("got %+v, want 2 excluded volumes", target.Loss())
 	}
 	s.target.Recalled = true
-	s.wantCheck(fsm.Forced, "replicas", preflight.Warning, names...)
+	wantIn(t, s.plan(fsm.Forced), named)
 }
 
 func TestANewVolumeWarnsOnlyIfItsCopyCannotComplete(t *testing.T) {
@@ -104,9 +115,10 @@ func TestANewVolumeWarnsOnlyIfItsCopyCannotComplete(t *testing.T) {
 	s := mixedReplicas(t)
 	s.target.Replicas.Broken = 0
 	s.target.Replicas.Worst = s.target.Replicas.Worst[1:]
-	s.wantCheck(fsm.Forced, "replicas", preflight.Passed, "volume new")
+	namesNew := func(r preflight.Replicas) bool { return len(r.Named) == 1 && r.Named[0].VolumeID == "new" }
+	wantIn(t, s.plan(fsm.Forced), checkWith("replicas", preflight.Passed, namesNew))
 	s.lose()
-	s.wantCheck(fsm.Forced, "replicas", preflight.Warning, "volume new")
+	wantIn(t, s.plan(fsm.Forced), checkWith("replicas", preflight.Warning, namesNew))
 }
 
 func TestThePlanWarnsOfSetupFaultsInBothDirections(t *testing.T) {
@@ -145,12 +157,16 @@ func TestThePlanSaysHowFarApartRelatedVolumesCanBe(t *testing.T) {
 		s.create(fsm.Volume{ID: id, Replicated: true})
 		s.do(fsm.CreateAttachment{Attachment: fsm.Attachment{ID: id, VolumeID: id, Instance: "db"}})
 	}
-	s.wantCheck(fsm.Forced, "consistency", preflight.Warning, "1 instance", "lacks a recovery point", "up to 1s apart")
+	wantIn(t, s.plan(fsm.Forced), checkWith("consistency", preflight.Warning, func(c preflight.Consistency) bool {
+		return c.Servers == 1 && c.Tears && c.Skew == time.Second
+	}))
 
 	s.do(fsm.CreateGroupType{Type: fsm.GroupType{ID: "t", Name: "t", Specs: []fsm.KeyValue{{Key: fsm.ConsistentReplication, Value: "<is> True"}}}})
 	s.do(fsm.CreateVolumeType{Type: fsm.VolumeType{ID: "any", Name: "any"}})
 	s.do(fsm.CreateGroup{Group: fsm.Group{ID: "g", Name: "shop", GroupType: "t", VolumeTypes: []string{"any"}, Cluster: cluster}})
-	s.wantCheck(fsm.Planned, "consistency", preflight.Warning, "group shop demands consistent replication")
+	wantIn(t, s.plan(fsm.Planned), checkWith("consistency", preflight.Warning, func(c preflight.Consistency) bool {
+		return len(c.Groups) == 1 && c.Groups[0].Name == "shop"
+	}))
 
 	declared := []fsm.KeyValue{{Key: fsm.ConsistentReplication, Value: "True"}}
 	s.do(fsm.ReportAbilities{Host: hosts[0], Abilities: fsm.Abilities{Pools: []fsm.Pool{{Name: "a", Capabilities: declared}, {Name: "b"}}}})
@@ -168,9 +184,11 @@ func TestAnUnmirroredVolumeNeitherFailsOverNorBreaksTheLink(t *testing.T) {
 	if _, target := s.survey(); target.State != preflight.SiteFollowing {
 		t.Errorf("the target is %s", target.State)
 	}
-	s.wantCheck(fsm.Forced, "promise", preflight.Warning, "site-b has 1 broken replica")
-	s.wantCheck(fsm.Forced, "volumes", preflight.Warning, "5 fail over, 1 with a broken replica")
+	wantIn(t, s.plan(fsm.Forced), checkWith("promise", preflight.Warning, func(c preflight.Compliance) bool {
+		return c.Target == "site-b" && slices.Contains(c.Breaches, fsm.BreachLoss) && c.Lag < 0 && c.BrokenReplicas == 1
+	}))
+	wantIn(t, s.plan(fsm.Forced), volumes(preflight.Warning, 5, 1, 0))
 
 	s.target.Replicas = s.target.Replicas.Shortened(0)
-	s.wantCheck(fsm.Forced, "volumes", preflight.Warning, "5 fail over, 1 with a broken replica")
+	wantIn(t, s.plan(fsm.Forced), volumes(preflight.Warning, 5, 1, 0))
 }

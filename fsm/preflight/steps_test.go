@@ -1,11 +1,10 @@
 package preflight_test
 
 import (
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -13,18 +12,20 @@ func TestPlanSaysWhetherMembersCanRunTheSteps(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)
 	s.do(fsm.FinalizeFormat{Format: fsm.Format})
-	says := func(result preflight.Result, want string) {
+	want := func(result preflight.Result, unable, missing []string) {
 		t.Helper()
 		p := s.plan(fsm.Planned)
-		last := p.Checks[len(p.Checks)-1]
-		if got := explain.Finding(last.Finding, p.Mode, explain.IDs{}).Message; last.Result != result || !strings.Contains(got, want) || p.To != "site-b" {
-			t.Errorf("to %q: got %s, %q, want %s, %q", p.To, last.Result, got, result, want)
+		wantIn(t, p, checkWith("steps", result, func(f preflight.Steps) bool {
+			return slices.Equal(f.Names, []string{"flush", "failover"}) && slices.Equal(f.Unable, unable) && slices.Equal(f.Missing, missing)
+		}))
+		if last := p.Checks[len(p.Checks)-1]; last.Name != "steps" || p.To != "site-b" {
+			t.Errorf("to %q, the last check is %s", p.To, last.Name)
 		}
 	}
 	s.do(fsm.AnnounceSteps{Host: hosts[0], Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "flush", Kind: fsm.StepBefore}}}})
-	says(preflight.Passed, "flush, failover")
+	want(preflight.Passed, nil, nil)
 	s.do(fsm.AnnounceSteps{Host: hosts[1], Offer: fsm.Offer{Steps: []fsm.StepOffer{{Name: "flush", Kind: fsm.StepBefore, Missing: true}}}})
-	says(preflight.Warning, "missing on n2@files")
+	want(preflight.Warning, nil, hosts[1:])
 	s.Live[hosts[0]] = false
-	says(preflight.Warning, "no member that is up can run flush")
+	want(preflight.Warning, []string{"flush"}, hosts[1:])
 }

@@ -1,11 +1,9 @@
 package preflight_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -21,11 +19,15 @@ func TestAForcedFailoverWarnsOfDamageSinceTheLastVerification(t *testing.T) {
 
 	pass := fsm.VerificationReport{VolumeID: "v", Site: "site-b", Pass: fsm.VerificationPass{BeganIn: 1}, Ended: true, AtRisk: true}
 	s.do(fsm.ReportVerification{Host: hosts[0], Epoch: 1, Reports: []fsm.VerificationReport{pass}})
+	verifiedAt := fsm.TimeOf(s.Now)
 	s.wantCheck(fsm.Planned, "copies", preflight.Passed)
 	s.lose()
-	s.wantCheck(fsm.Forced, "copies", preflight.Warning, "may have damaged up to 1 replica", "2026-01-01 03:00:00 UTC", "rescue")
-	if _, target := s.survey(); !strings.Contains(explain.Loss(target.Loss(), explain.IDs{}), "up to 1 replica that replication has damaged") {
-		t.Errorf("a forced failover loses %s", explain.Loss(target.Loss(), explain.IDs{}))
+	wantIn(t, s.plan(fsm.Forced), checkWith("copies", preflight.Warning, func(c preflight.Copies) bool {
+		return c.DamageRisk == fsm.DamageRisk{Volumes: 1, VerifiedAt: verifiedAt}
+	}))
+	s.wantCheck(fsm.Forced, "copies", preflight.Warning, "rescue") // the remedy exists only in words
+	if _, target := s.survey(); target.Loss().AtRisk != 1 {
+		t.Errorf("a forced failover loses %+v", target.Loss())
 	}
 }
 
