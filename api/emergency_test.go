@@ -113,7 +113,7 @@ func TestARejectedServiceAccountIsNotCalledAnOutage(t *testing.T) {
 		{"an outage", 500, 500, "temporarily unavailable"},
 		{"a wrong password", 401, 401, rejected},
 		{"a missing role", 201, 403, rejected},
-		{"a repaired account", 201, 404, "Authentication required"},
+		{"a repaired account", 201, 404, `"code":"unauthorized"`},
 		{"a password that changes later", 401, 401, rejected},
 	} {
 		statusByMethod = map[string]int{http.MethodPost: step.login, http.MethodGet: step.validation}
