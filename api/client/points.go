@@ -325,7 +325,8 @@ type PointRestore struct {
 }
 
 // RestorePoint locks the stopped instances of a set in Nova, and begins to return their volumes to a point.
-// Call [Client.UnlockRestored] once the rollback has ended. Until then, a repeat only returns that rollback.
+// The nodes unlock them some seconds after the rollback has ended, and [Client.UnlockRestored] does so at once.
+// Until then, a repeat only returns that rollback.
 func (c *Client) RestorePoint(ctx context.Context, h PointHistory, p Point) (Rollback, error) {
 	body := PointRestore{Point: p.ID, Volumes: append([]string{}, p.Restores...)}
 	return ask[Rollback](ctx, c, request{method: http.MethodPost, path: h.path() + "/rollback", body: body, needs: PointsTime})

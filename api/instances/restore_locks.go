@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/fsm"
 )
 
 // restoreLockPrefix begins the reason of each lock that [RestoreLocks] sets. The name of a rollback follows.
@@ -25,6 +28,7 @@ type Locker interface {
 
 // RestoreLocks keeps instances stopped while their disks return to a recovery point. It never changes the lock
 // of somebody else, which Nova could not give back to its owner. Without instances, it does nothing.
+// A [LockSweeper] removes the locks that a request has left.
 type RestoreLocks struct {
 	Nova      Locker
 	Instances []string
@@ -42,6 +46,17 @@ func (e *NotStoppedError) Error() string {
 	s := &e.Server
 	return fmt.Sprintf("instance %s is %s, and must be SHUTOFF or shelved: type 'openstack server stop %s', and then repeat this command",
 		cmp.Or(s.Name, s.ID), cmp.Or(s.Task, s.Status, s.State), s.ID)
+}
+
+// ForeignLockError says that somebody else has locked an instance. She could lift that lock, and start the instance on
+// disks that are half returned.
+type ForeignLockError struct{ Server Server }
+
+// Error implements error.
+func (e *ForeignLockError) Error() string {
+	s := &e.Server
+	return fmt.Sprintf("instance %s is locked, and a restore needs a lock of its own: type 'openstack server unlock %s', and then repeat this command",
+		cmp.Or(s.Name, s.ID), s.ID)
 }
 
 // LockStopped locks the instances for a rollback, and then makes sure that all are stopped. After an error,
@@ -91,8 +106,10 @@ func (l RestoreLocks) isOnLostHost(ctx context.Context, s *Server) (bool, error)
 // Lock locks the instances for a rollback, whatever their state.
 func (l RestoreLocks) Lock(ctx context.Context, rollback string) error {
 	return l.each(ctx, func(s *Server, lockedFor string) error {
-		isForeign := s.Locked && lockedFor == ""
-		if isForeign || lockedFor == rollback {
+		if s.Locked && lockedFor == "" { //mutant:restore-trusts-a-foreign-lock
+			return &ForeignLockError{*s}
+		}
+		if lockedFor == rollback {
 			return nil
 		}
 		return l.Nova.Lock(ctx, s.ID, restoreLockPrefix+rollback)
@@ -108,14 +125,65 @@ func (l RestoreLocks) AreFor(ctx context.Context, rollback string) (found bool, 
 	return found, err
 }
 
-// Unlock removes the locks of all rollbacks.
-func (l RestoreLocks) Unlock(ctx context.Context) error {
+// Release removes each lock of a restore, unless its instance has a disk that a rollback blocks. Current must return
+// the state with every entry that is committed.
+func (l RestoreLocks) Release(ctx context.Context, current func() (*fsm.State, error)) error {
 	return l.each(ctx, func(s *Server, lockedFor string) error {
 		if lockedFor == "" {
 			return nil
 		}
-		return l.Nova.Unlock(ctx, s.ID)
+		return releaseLock(ctx, l.Nova, s.ID, current)
 	})
+}
+
+func releaseLock(ctx context.Context, nova Locker, instance string, current func() (*fsm.State, error)) error {
+	state, err := current()
+	if err != nil || blockingRollback(state, instance) != "" { //mutant:blocked-instance-is-unlocked
+		return err
+	}
+	if err := nova.Unlock(ctx, instance); err != nil {
+		return err
+	}
+
+	// Another request may have begun a rollback meanwhile.
+	if state, err = current(); err != nil {
+		return err
+	}
+	if rollback := blockingRollback(state, instance); rollback != "" {
+		return nova.Lock(ctx, instance, restoreLockPrefix+rollback)
+	}
+	return nil
+}
+
+// rollbacksOf yields each disk of an instance with each of its histories that has a rollback.
+func rollbacksOf(state *fsm.State, instance string) iter.Seq2[string, fsm.PointHistory] {
+	return func(yield func(string, fsm.PointHistory) bool) {
+		var disks []string
+		for a := range state.InstanceAttachments(instance, 0) {
+			disks = append(disks, a.VolumeID)
+		}
+		for _, v := range state.DisksOf(instance) {
+			disks = append(disks, v.ID)
+		}
+
+		for _, id := range disks {
+			for _, h := range state.PointHistoriesOf(id) {
+				if h.Rollback != nil && !yield(id, h) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// blockingRollback returns the name of an open or interrupted rollback that blocks a disk of an instance, or "".
+func blockingRollback(state *fsm.State, instance string) string {
+	for disk, h := range rollbacksOf(state, instance) {
+		if slices.Contains(h.Rollback.Volumes, disk) || slices.Contains(state.InterruptedVolumes(&h), disk) {
+			return h.Rollback.KeepAs
+		}
+	}
+	return ""
 }
 
 // each visits the instances that Nova knows, with the rollback for which each is locked, if any.
@@ -129,19 +197,25 @@ func (l RestoreLocks) each(ctx context.Context, visit func(s *Server, lockedFor 
 			continue
 		}
 
-		var reason string
-		if s.Locked {
-			if reason, err = l.Nova.LockReason(ctx, id); err != nil {
-				return err
-			}
-		}
-		lockedFor, isOurs := strings.CutPrefix(reason, restoreLockPrefix)
-		if !isOurs {
-			lockedFor = ""
+		lockedFor, err := rollbackOfLock(ctx, l.Nova, &s)
+		if err != nil {
+			return err
 		}
 		if err := visit(&s, lockedFor); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rollbackOfLock returns the name of the rollback for which a server is locked, or "".
+func rollbackOfLock(ctx context.Context, nova Locker, s *Server) (string, error) {
+	if !s.Locked {
+		return "", nil
+	}
+	reason, err := nova.LockReason(ctx, s.ID)
+	if rollback, isOurs := strings.CutPrefix(reason, restoreLockPrefix); isOurs {
+		return rollback, err
+	}
+	return "", err
 }

@@ -31,7 +31,7 @@ paths:
       answers: {200: rollback}
     post:
       summary: Return the disks of stopped instances to a recovery point
-      description: "`volumes` must be the point's `restores`. The instances are locked in Nova until `unlock`. Until then, a repeat answers with the same rollback."
+      description: "`volumes` must be the point's `restores`. The instances are locked in Nova until some seconds after the end, or until `unlock`. Until then, a repeat answers with the same rollback."
       body: points_restore
       answers: {202: rollback}
   /v1/clusters/{name}/points/{set}/unlock:

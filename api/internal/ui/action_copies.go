@@ -26,7 +26,7 @@ const (
 	mayUndelete     = "lockstep:deleted_volumes:restore"
 )
 
-// A restore waits for its rollback, also if the user has closed the page, because it must then release Nova's locks.
+// The form of a restore waits for its rollback.
 const (
 	restoreTime      = 15 * time.Minute
 	restoreLookEvery = 500 * time.Millisecond
@@ -122,10 +122,7 @@ func findPoints(ctx context.Context, c *client.Client, subject, id string) ([]co
 		return copies.UpTo(ctx, c, subject, at)
 	}
 	found, err := c.Points(ctx, subject)
-	if chosen := copies.WithID(found, id); err != nil || len(chosen) > 0 {
-		return chosen, err
-	}
-	return copies.OfLastRollback(found, id), nil
+	return copies.WithID(found, id), err
 }
 
 // consent returns a checkbox without which a form is refused.
@@ -199,7 +196,7 @@ func restore(ctx context.Context, s submission, p copies.Choice) error {
 // awaitRollback returns a rollback once it has ended. It gives up when a try fails for a new cause, so that the user
 // learns of it.
 func awaitRollback(ctx context.Context, c *client.Client, p copies.Choice, begun client.Rollback) (client.Rollback, error) {
-	const next = "the instance stays locked; to wait again and then unlock it, send this form again"
+	const next = "the instance stays locked until its disks have returned"
 	ticker := time.NewTicker(restoreLookEvery)
 	defer ticker.Stop()
 	for {
@@ -209,12 +206,12 @@ func awaitRollback(ctx context.Context, c *client.Client, p copies.Choice, begun
 		case err != nil || len(now.Remaining) == 0:
 			return now, err
 		case now.Problem != "" && now.Problem != begun.Problem:
-			return now, fmt.Errorf("%s; %s", advice.RollbackProgress(now), next)
+			return now, fmt.Errorf("%s; the members keep trying, and %s", advice.RollbackProgress(now), next)
 		}
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			return now, errors.New("the disks are still returning, and " + next)
+			return now, errors.New("the restore continues, and " + next)
 		}
 	}
 }

@@ -164,29 +164,21 @@ func (h *Handlers) unlockRestored(x *web.Exchange) error {
 	return nil
 }
 
-// releaseUnused removes the locks of a set, unless a rollback needs them.
+// releaseUnused removes the locks of a set that no rollback needs.
 func releaseUnused(x *web.Exchange, locks instances.RestoreLocks) error {
-	rollback := func() *fsm.Rollback { return x.State.PointHistory(x.Param("name"), x.Param("set")).Rollback }
-	if len(locks.Instances) == 0 {
-		return nil
+	current := func() (*fsm.State, error) {
+		err := x.Refresh()
+		return x.State, err
 	}
-	if err := x.Refresh(); err != nil || rollback().IsOpen() {
-		return err
-	}
-	if err := locks.Unlock(x.Context()); err != nil {
-		return lockFault(err)
-	}
-
-	// Another request may have begun a rollback meanwhile.
-	if err := x.Refresh(); err != nil || !rollback().IsOpen() {
-		return err
-	}
-	return lockFault(locks.Lock(x.Context(), rollback().KeepAs))
+	return lockFault(locks.Release(x.Context(), current))
 }
 
 func lockFault(err error) error {
 	if running, ok := errors.AsType[*instances.NotStoppedError](err); ok {
 		return web.NewFault(http.StatusConflict, "%s", running.Error())
+	}
+	if locked, ok := errors.AsType[*instances.ForeignLockError](err); ok {
+		return web.NewFault(http.StatusConflict, "%s", locked.Error())
 	}
 	if err != nil {
 		return novaFault("lock or unlock the instances, so repeat the command", err)

@@ -90,6 +90,13 @@ func (c *pointCloud) history(t *testing.T) client.PointHistory {
 
 func (c *pointCloud) edit(do func(*novatest.Guest)) { c.nova.Edit(apitest.PointInstance, do) }
 
+func (c *pointCloud) lockFor(reason string) {
+	c.edit(func(g *novatest.Guest) {
+		g.Locked = true
+		g.LockReason = reason
+	})
+}
+
 func (c *pointCloud) wantLock(t *testing.T, want string) {
 	t.Helper()
 	c.edit(func(g *novatest.Guest) {
@@ -161,10 +168,7 @@ func TestAnInstanceStaysLockedUntilItsRollbackHasEnded(t *testing.T) {
 	wantPhrases(t, c.steps(t), "keeps the writes from before 1 rollback")
 
 	// A lock that is left from another attempt does not pass for that rollback.
-	c.edit(func(g *novatest.Guest) {
-		g.Locked = true
-		g.LockReason = "lockstep points restore: kept-never-committed"
-	})
+	c.lockFor("lockstep points restore: kept-never-committed")
 	if second := must(c.RestorePoint(t.Context(), h, h.Points[0])); second.KeptAs == begun.KeptAs {
 		t.Error("a later restore to the same point has done nothing")
 	}
@@ -190,6 +194,11 @@ func TestARollbackThatALostLogHasInterruptedIsShownAndCanBeRepeated(t *testing.T
 	apitest.NewClient(t, c.server).Do(http.MethodPost, "/v1/unconfirmed-volumes/confirm", confirmation)
 	wantPhrases(t, c.steps(t), "is blocked", "lockstep points list data")
 	wantPhrases(t, c.history(t).Rollback.Problem, "lockstep points restore "+h.Set+" p1")
+
+	if err := c.UnlockRestored(t.Context(), h); err != nil {
+		t.Fatal(err)
+	}
+	c.wantLock(t, begun.KeptAs)
 
 	// Nova cannot stop an instance on a lost host.
 	c.edit(func(g *novatest.Guest) { g.State = instances.Active })
@@ -217,21 +226,18 @@ func TestAnInstanceThatStartsBeforeItsLockIsNotRestored(t *testing.T) {
 	}
 }
 
-func TestARestoreLeavesTheLockOfAnOwner(t *testing.T) {
+func TestARestoreIsRefusedUnderTheLockOfAnOwner(t *testing.T) {
 	t.Parallel()
 	c := newPointCloud(t)
 	c.node.TakePoint(t, "p1", time.Now())
-	c.edit(func(g *novatest.Guest) {
-		g.Locked = true
-		g.LockReason = "mine"
-	})
+	c.lockFor("mine")
 	h := c.history(t)
-	must(c.RestorePoint(t.Context(), h, h.Points[0]))
-	c.node.TryRollback(t, "")
-	if err := c.UnlockRestored(t.Context(), h); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.RestorePoint(t.Context(), h, h.Points[0])
+	wantPhrases(t, err, "openstack server unlock")
 	c.wantLock(t, "mine")
+	if r := c.history(t).Rollback; r != nil {
+		t.Errorf("got the rollback %+v", r)
+	}
 }
 
 func TestThePointsOfADeletedInstanceCanOnlyBeCopied(t *testing.T) {

@@ -34,17 +34,6 @@ func WithID(found client.PointHistories, typed string) (matches []Choice) {
 	return matches
 }
 
-// OfLastRollback is like [WithID] for the point of the last rollback. That point may have expired when the rollback
-// ended, and repeating an interrupted restore must still unlock the instance.
-func OfLastRollback(found client.PointHistories, typed string) []Choice {
-	for _, h := range found.Histories {
-		if h.Rollback != nil && isPointID(h.Rollback.Point, typed) {
-			return []Choice{{ID: h.Rollback.Point, History: h}}
-		}
-	}
-	return nil
-}
-
 // UpTo returns the point that stands for a time in each cluster of a subject.
 func UpTo(ctx context.Context, c *client.Client, subject string, until time.Time) (chosen []Choice, err error) {
 	found, err := c.PointsAt(ctx, subject, until)
@@ -137,7 +126,7 @@ func (p Choice) CheckVolume() error {
 // RestoreStakes returns what a user must know before a restore. The moment is that of the point, in the screen's words.
 func (p Choice) RestoreStakes(moment string) []string {
 	if len(p.Restores) == 0 {
-		return []string{"That point changes no disk. This only finishes an interrupted restore, if there is one."}
+		return []string{"That point changes no disk."}
 	}
 	lines := []string{fmt.Sprintf("This returns %s to %s: %s.", explain.Count(len(p.Restores), "disk"), moment, p.DiskNames(p.Restores))}
 	if warning := p.GapWarning(); warning != "" {
@@ -157,16 +146,14 @@ func (p Choice) DiscardStakes(subject string) string {
 	return fmt.Sprintf("This destroys what %s had written until %s. Copies of it stay.", subject, explain.Clock(p.At))
 }
 
-// RestoreCommand returns the command that begins the restore, or finishes an interrupted one.
-func (p Choice) RestoreCommand() string {
-	return WayOf(client.ActionRestorePoint, client.Copy{Set: p.History.Set, ID: p.ID}).Command
-}
+// ListCommand returns the command that shows how the restore goes.
+func (p Choice) ListCommand() string { return "lockstep points list " + p.History.Set }
 
 // Progress returns the present state of the rollback that [client.Client.RestorePoint] has begun.
 func (p Choice) Progress(ctx context.Context, c *client.Client, begun client.Rollback) (client.Rollback, error) {
 	now, err := c.Rollback(ctx, p.History)
 	if err == nil && now.KeptAs != begun.KeptAs {
-		err = fmt.Errorf("another rollback has replaced this one; type: lockstep points list %s", p.History.Set)
+		err = fmt.Errorf("another rollback has replaced this one; type: %s", p.ListCommand())
 	}
 	return now, err
 }
@@ -175,10 +162,10 @@ func (p Choice) Progress(ctx context.Context, c *client.Client, begun client.Rol
 func (p Choice) Finish(ctx context.Context, c *client.Client, ended client.Rollback) error {
 	outcome := advice.RollbackProgress(ended)
 	if err := c.UnlockRestored(ctx, p.History); err != nil {
-		return errors.Join(errors.New(outcome), err, errors.New("the instance may still be locked; to unlock it, type: "+p.RestoreCommand()))
+		return errors.Join(errors.New(outcome), err, errors.New("the nodes unlock the instance once Nova lets them"))
 	}
 	if ended.Problem != "" {
-		return fmt.Errorf("%s; type: lockstep points list %s", outcome, p.History.Set)
+		return fmt.Errorf("%s; type: %s", outcome, p.ListCommand())
 	}
 	return nil
 }

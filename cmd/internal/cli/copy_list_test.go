@@ -64,6 +64,6 @@ func TestAFailedRestoreGivesItsCauseEvenIfTheUnlockFails(t *testing.T) {
 	t.Cleanup(server.Close)
 
 	screens{t, server.URL}.expect("points restore i1 aaaaaaaa --yes", term.ExitRefused, map[string]int{
-		"a guest has the disk open": 1, "Nova has refused": 1, "lockstep points restore i1 aaaaaaaa": 1,
+		"a guest has the disk open": 1, "Nova has refused": 1, "the nodes unlock": 1,
 	})
 }

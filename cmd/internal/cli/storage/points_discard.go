@@ -52,7 +52,7 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 }
 
 func discardKept(a *term.App, cmd *cobra.Command, args []string, consent term.Consent) error {
-	p, err := findPoint(a, cmd, args, nil)
+	p, err := findPoint(a, cmd, args, false)
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func pointsRestoreCommand(a *term.App) *cobra.Command {
 point of its own, so a second restore undoes the first.
 
 The instance is locked in Nova until its disks have returned. If the command is interrupted,
-the disks still return; repeat it to unlock the instance.
+the disks still return, and the nodes unlock the instance.
 
 A time in a gap of the history, and a point that lacks a disk, each need your consent: at
 the prompt, or with their flag. --yes does not give it.
@@ -40,7 +40,7 @@ the prompt, or with their flag. --yes does not give it.
 ` + pointHelp,
 		Example: "  openstack server stop db\n  lockstep points restore db 2h\n  openstack server start db",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := findPoint(a, cmd, args, pointsToRestore)
+			p, err := findPoint(a, cmd, args, true)
 			if err != nil {
 				return err
 			}
@@ -89,19 +89,11 @@ func refusePartial(p copies.Choice) error {
 		"to restore the others, pass --allow-partial", copies.ShortPointID(p.ID), p.DiskNames(p.Lacks)))
 }
 
-// pointsToRestore is a [pointFinder] that also finds the point of the last rollback.
-func pointsToRestore(ctx context.Context, c *client.Client, found client.PointHistories, typed string) ([]copies.Choice, error) {
-	if last := copies.OfLastRollback(found, typed); last != nil {
-		return last, nil
-	}
-	return pointsUpTo(ctx, c, found, typed)
-}
-
 func restorePoint(ctx context.Context, a *term.App, c *client.Client, p copies.Choice) error {
 	h := p.History
 	begun, err := c.RestorePoint(ctx, h, p.Point)
 	if client.Passing(err) {
-		a.Caveat = "the instance may be locked, and its restore may have begun; to finish it, type: " + p.RestoreCommand()
+		a.Caveat = "the restore may have begun, and then ends by itself; to find out, type: " + p.ListCommand()
 	}
 	if err != nil {
 		return err
@@ -132,7 +124,7 @@ func awaitRollback(ctx context.Context, a *term.App, c *client.Client, p copies.
 	var said string
 	var saidAt time.Time
 
-	err := term.AwaitStatus(ctx, "the restore of "+p.History.Set, open, p.RestoreCommand(), func() (string, error) {
+	err := term.AwaitStatus(ctx, "the restore of "+p.History.Set, open, p.ListCommand(), func() (string, error) {
 		now, err := p.Progress(ctx, c, r)
 		switch {
 		case err != nil:
@@ -165,7 +157,7 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 ` + pointHelp,
 		Example: `  lockstep points copy db "2027-01-31 14:05" --wait`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := findPoint(a, cmd, args, pointsUpTo)
+			p, err := findPoint(a, cmd, args, true)
 			if err != nil {
 				return err
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/lockstep-storage/lockstep/api"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/scheduler"
 	"github.com/lockstep-storage/lockstep/cmd/internal/config"
 	"github.com/lockstep-storage/lockstep/cmd/internal/node/audit"
@@ -150,6 +151,10 @@ func addLastParts(parts *lifecycle, cfg config.Config, node *apiNode, serviceLea
 		copier := &openstack.ShelvedImageCopier{Nova: nova, Leads: node.Leads, State: node.Applied, Logger: logger.Named("glance")}
 		parts.add("shelved images", copier.Run)
 		parts.add("restored volumes", confirmUses(node.Process, accounts.cloud.compute(), logger.Named("nova")))
+	}
+	if nova, canLock := accounts.cloud.compute().(instances.Locker); canLock && len(cfg.Backends) > 0 {
+		sweeper := &instances.LockSweeper{Nova: nova, Log: node.Process, Logger: logger.Named("nova")}
+		parts.add("restore locks", sweeper.Run)
 	}
 	if monitor := accounts.cloud.catalog; monitor != nil {
 		parts.add("catalog", monitor.Run)

@@ -243,3 +243,21 @@
   rule: a member's restore locks and unlocks only her own instances
   new: 'if server.State == instances.Deleted {'
   tests: [./api/internal/v1 TestG29]
+
+- name: restore-trusts-a-foreign-lock
+  guarantee: G27
+  rule: a restore is refused under a lock that its owner could lift
+  new: 'if false {'
+  tests: [./api/internal/v1 TestARestoreIsRefusedUnder]
+
+- name: blocked-instance-is-unlocked
+  guarantee: G27
+  rule: an instance stays locked while a rollback blocks one of its disks
+  new: 'if err != nil || state == nil {'
+  tests: [./api/internal/v1 TestARollbackThatALostLog]
+
+- name: sweeper-unlocks-before-the-commit
+  guarantee: G27
+  rule: a lock stays while its request may still commit the rollback
+  new: 'return time.Since(l.since) >= 0'
+  tests: [./api/internal/v1 TestALockWithoutARollback]
