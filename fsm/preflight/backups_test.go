@@ -105,7 +105,7 @@ func TestARescueRepeatsARestoreThatFailedWithItsSite(t *testing.T) {
 	s.failed(fsm.CreateVolume{Volume: fsm.Volume{ID: "new", ProjectID: "p", Size: 1, Host: hosts[0]}, BackupID: "first"})
 	s.aMinuteLater()
 	s.loseSiteWithLag()
-	if f := preflight.FallbackOf(s.state, cluster, "new"); !f.Torn || f.Backup.ID != "first" {
+	if f, _ := preflight.RescueStranded.FallbackOf(s.state, cluster, "new"); !f.Torn || f.Backup.ID != "first" {
 		t.Errorf("got %+v", f)
 	}
 }

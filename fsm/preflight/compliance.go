@@ -83,10 +83,7 @@ func (e Evidence) drillMustWait(cl *fsm.Cluster, st fsm.Standing, h Health) bool
 	return h == Broken
 }
 
-// Replicates reports whether a cluster has a volume that a drill could test.
-func Replicates(state *fsm.State, cluster string) bool { return ReplicatesTo(state, cluster, "") }
-
-// ReplicatesTo is like [Replicates], for a drill of one site.
+// ReplicatesTo reports whether a cluster has a volume that a drill of a site could test.
 func ReplicatesTo(state *fsm.State, cluster, site string) bool {
 	for v := range state.ReplicatedVolumes(cluster) {
 		if v.Site != site && v.HasTenantData() {

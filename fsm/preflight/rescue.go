@@ -88,12 +88,6 @@ func Fallbacks(state *fsm.State, cluster string) []Fallback {
 	return RescueStranded.Fallbacks(state, cluster)
 }
 
-// FallbackOf returns one of [Fallbacks], or the zero value.
-func FallbackOf(state *fsm.State, cluster, volume string) Fallback {
-	f, _ := RescueStranded.FallbackOf(state, cluster, volume)
-	return f
-}
-
 // Fallbacks returns one for each volume in the scope. It chooses by the records, and asks no store.
 func (scope RescueScope) Fallbacks(state *fsm.State, cluster string) (all []Fallback) {
 	finder := backupFinder{state, state.BackupStores()}

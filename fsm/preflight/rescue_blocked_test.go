@@ -19,7 +19,8 @@ func TestABlockedVolumeFallsBackOnABackupFromAfterItsRestore(t *testing.T) {
 		s.backUp("later", "p", laterSite)
 
 		s.loseSiteWithLag()
-		if got := preflight.FallbackOf(s.state, cluster, "logs").Backup.ID; got != want {
+		f, _ := preflight.RescueStranded.FallbackOf(s.state, cluster, "logs")
+		if got := f.Backup.ID; got != want {
 			t.Errorf("with a later backup at %s: got %q, want %q", laterSite, got, want)
 		}
 	}
