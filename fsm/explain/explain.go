@@ -140,6 +140,15 @@ func Count[N int | uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
+// Names lists the names that a text has room for, and counts the rest of a total, as in "a, b and 3 more".
+func Names[N int | uint64](named []string, total N) string {
+	list := strings.Join(named, ", ")
+	if shown := N(len(named)); total > shown {
+		list += fmt.Sprintf(" and %d more", total-shown)
+	}
+	return list
+}
+
 // agree returns the form of a verb that agrees with a number.
 func agree(n int, singular, plural string) string {
 	if n == 1 {

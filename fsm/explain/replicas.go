@@ -41,16 +41,12 @@ func replicas(r preflight.Replicas, mode fsm.Mode) Words {
 	return w
 }
 
-// listOf joins the first names of a list that has count items.
+// listOf is like [Names], but counts the items if none has a name.
 func listOf(names []string, count int, noun string) string {
 	if len(names) == 0 {
 		return Count(count, noun)
 	}
-	list := strings.Join(names, ", ")
-	if count > len(names) {
-		list += fmt.Sprintf(" and %d more", count-len(names))
-	}
-	return list
+	return Names(names, count)
 }
 
 // SetupProblem says what is wrong at a site, and what follows from it.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
@@ -114,10 +113,7 @@ func (c *Census) describeImage(image *instances.StoredImage) string {
 }
 
 func missingImagesWarning(store string, names []string) string {
-	list := strings.Join(names[:min(len(names), maxNamedImages)], ", ")
-	if len(names) > maxNamedImages {
-		list += fmt.Sprintf(" and %d more", len(names)-maxNamedImages)
-	}
+	list := explain.Names(names[:min(len(names), maxNamedImages)], len(names))
 	return "Glance's store " + store + " lacks " + explain.Count(len(names), "image") + ", which the loss of the other site would take: " +
 		list + "; to copy one, run `openstack image import ID --method copy-image --store " + store + "`"
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -56,10 +55,7 @@ func describeUnreplicated(state *fsm.State, p *client.Plan, count int) string {
 			break
 		}
 	}
-	text := "not replicated: " + strings.Join(names, ", ")
-	if count > len(names) {
-		text += fmt.Sprintf(" and %d more", count-len(names))
-	}
+	text := "not replicated: " + explain.Names(names, count)
 	if p.Mode == client.Planned {
 		text += "; to take a volume along, first give it a replicated type: lockstep volume retype VOLUME TYPE --migrate --wait"
 	}

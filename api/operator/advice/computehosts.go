@@ -1,9 +1,6 @@
 package advice
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -13,10 +10,7 @@ func DownComputeHosts(hosts []string) string { return downComputeHosts(hosts).Pr
 
 func downComputeHosts(hosts []string) Finding {
 	const maxNamed = 10
-	names := strings.Join(hosts[:min(len(hosts), maxNamed)], ", ")
-	if len(hosts) > maxNamed {
-		names += fmt.Sprintf(" and %d more", len(hosts)-maxNamed)
-	}
+	names := explain.Names(hosts[:min(len(hosts), maxNamed)], len(hosts))
 	return Finding{Code: "compute_host_down", Level: Warn, Summary: "Nova reports " + explain.Count(len(hosts), "compute host") + " down", Detail: names}
 }
 

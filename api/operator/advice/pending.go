@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // namedPending is how many pending volumes a step names.
@@ -62,10 +62,7 @@ func namePending(p client.PendingVolumes) string {
 	for _, v := range p.Volumes[:min(len(p.Volumes), namedPending)] {
 		names = append(names, cmp.Or(v.Name, v.ID))
 	}
-	text := strings.Join(names, ", ")
-	if more := p.Count - len(names); more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
+	text := explain.Names(names, p.Count)
 	if i := slices.IndexFunc(p.Volumes, func(v client.FailedVolume) bool { return v.Reason != "" }); i >= 0 {
 		text += " (" + p.Volumes[i].Reason + ")"
 	}

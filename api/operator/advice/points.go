@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -252,12 +251,7 @@ func stuckRollbacks(f client.Failover) []client.Rollback {
 
 // someSets lists the first of a number of sets.
 func someSets(sets []string, count uint64) string {
-	named := sets[:min(len(sets), namedBlocked)]
-	text := strings.Join(named, ", ")
-	if more := count - uint64(len(named)); more > 0 {
-		text += fmt.Sprintf(" and %d more", more)
-	}
-	return text
+	return explain.Names(sets[:min(len(sets), namedBlocked)], count)
 }
 
 // returningNotes says which instances are still blocked after a failover, and why.

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
+	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 // novaTimeout is the usual time limit of a command that makes a node ask Nova.
@@ -213,10 +214,7 @@ func (all *notes) add(server, text string) {
 func (all *notes) print(w *term.Screen) {
 	const most = 5
 	for _, n := range *all {
-		names := strings.Join(n.servers[:min(len(n.servers), most)], ", ")
-		if more := len(n.servers) - most; more > 0 {
-			names += fmt.Sprintf(" and %d more", more)
-		}
+		names := explain.Names(n.servers[:min(len(n.servers), most)], len(n.servers))
 		w.Line("  " + names + ": " + n.text) // unbroken, because it may end with a command
 	}
 }
