@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
+	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
@@ -72,10 +73,12 @@ func summaryOf(state *fsm.State, f *fsm.Failover) *client.FailoverSummary {
 		summary.AttachedClients = f.AttachedClients
 		return summary
 	}
-	record := client.Failover{Contact: contactOf(f), Recovery: web.RecoveryOf(f)}
+	record := client.Failover{
+		Contact: contactOf(f), Recovery: web.RecoveryOf(f), Blocked: blockedBy(state, f),
+		ChangedSnapshotCount: f.ChangedSnapshotCount, DamageRisk: damageRiskOf(f.DamageRisk),
+	}
 	summary.Lag, _ = record.LostWrites()
-	hasExceptions := record.Recovery != nil && (record.Recovery.ExceptionCount > 0 || record.Recovery.Unmeasured)
-	summary.MayLoseMore = hasExceptions || blockedBy(state, f).Count > 0 || f.ChangedSnapshotCount > 0 || f.DamageRisk.Volumes > 0
+	summary.MayLoseMore = advice.MayLoseMore(record)
 	return summary
 }
 

@@ -5,13 +5,18 @@ import "github.com/lockstep-storage/lockstep/api/client"
 // NeverBegan reports whether a run is the only record of a requested failover, as after a hook has failed.
 func NeverBegan(r client.Run) bool { return r.Kind == client.KindFailover && r.Failover == "" }
 
+// MayLoseMore reports whether a forced failover may have cost some volumes more than the writes of its lag.
+func MayLoseMore(f client.Failover) bool {
+	hasExceptions := f.Recovery != nil && (f.Recovery.ExceptionCount > 0 || f.Recovery.Unmeasured)
+	return hasExceptions || f.Blocked.Count > 0 || f.ChangedSnapshotCount > 0 || f.DamageRisk.Volumes > 0
+}
+
 // summaryOfLoss returns what a failover has lost, or false unless it has switched sites.
 func summaryOfLoss(f client.Failover) (client.FailoverSummary, bool) {
 	summary := client.FailoverSummary{Mode: f.Mode}
 	if f.Mode == client.Forced {
 		summary.Lag, _ = f.LostWrites()
-		hasExceptions := f.Recovery != nil && (f.Recovery.ExceptionCount > 0 || f.Recovery.Unmeasured)
-		summary.MayLoseMore = hasExceptions || f.Blocked.Count > 0 || f.ChangedSnapshotCount > 0 || f.DamageRisk.Volumes > 0
+		summary.MayLoseMore = MayLoseMore(f)
 	} else {
 		summary.AttachedClients = f.AttachedClients
 	}

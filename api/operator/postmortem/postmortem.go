@@ -59,7 +59,7 @@ func (r record) requested() string {
 
 func (r record) ended() string {
 	switch {
-	case r.unneeded():
+	case advice.Unneeded(r.Failover):
 		return r.Subject() + " was already active at " + r.SiteName(r.Target) + ", so nothing changed."
 	case r.Phase == client.PhaseDone:
 		return fmt.Sprintf("%s promoted %s in attempt %d, and the failover was done after %s.", r.Executor, r.SiteName(r.Target), r.Attempt, r.after(r.FinishedAt))
@@ -75,7 +75,7 @@ func (r record) ended() string {
 
 func (r record) followed() string {
 	switch {
-	case r.unneeded():
+	case advice.Unneeded(r.Failover):
 		return "No member had to switch."
 	case r.Phase == client.PhaseFailed && r.Unknown:
 		return fmt.Sprintf("An attempt may have promoted %s, so no member serves either site until another failover succeeds.", r.SiteName(r.Target))
@@ -113,17 +113,12 @@ func (r record) countLeftBehind(n uint64) string {
 	return fmt.Sprintf("%d volumes or disks", n)
 }
 
-// unneeded reports whether the target was already the active site, and the cluster was not held.
-func (r record) unneeded() bool {
-	return r.Phase == client.PhaseDone && r.From == r.Target && r.Attempt == 0
-}
-
 // lost returns what the failover has cost: data, and time without service.
 func (r record) lost(servers []client.RunServer) []string {
 	var lost []string
 	lag, measuredAt := r.UnreplicatedWrites()
 	switch {
-	case r.unneeded():
+	case advice.Unneeded(r.Failover):
 		return []string{fmt.Sprintf("This request switched no site, so it does not show what an earlier failover to %s has lost. "+
 			"To find that failover, type: lockstep history failovers list", r.SiteName(r.Target))}
 	case r.Phase == client.PhaseFailed && r.Unknown:
