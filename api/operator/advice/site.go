@@ -88,6 +88,11 @@ func SiteNames(cl client.Cluster) []string {
 	return names
 }
 
+// InactiveSites is [SiteNames] without the active site.
+func InactiveSites(cl client.Cluster) []string {
+	return filter(SiteNames(cl), func(name string) bool { return name != cl.ActiveBackendID })
+}
+
 // SiteLabels returns the sites of a cluster as a user types them, the primary first.
 func SiteLabels(cl client.Cluster) []string { return cl.SiteLabels(SiteNames(cl)) }
 

@@ -82,7 +82,7 @@ func unfinishedFailover(cl client.Cluster) string {
 // targetOf returns the site that a cluster can switch to. Unlike a node, it never takes
 // the active site for the target.
 func targetOf(cl client.Cluster, to string) (string, error) {
-	others := slices.DeleteFunc(advice.SiteNames(cl), func(site string) bool { return site == cl.ActiveBackendID })
+	others := advice.InactiveSites(cl)
 	list := strings.Join(cl.SiteLabels(others), ", ")
 
 	var problem string

@@ -60,7 +60,7 @@ func switchOver(a *term.App, cmd *cobra.Command, name string, f failoverFlags) e
 	if len(clusters) > 0 && f.group == "" {
 		cl := clusters[0]
 		f.defaultToWorkingCloud(cmd, cl)
-		others := slices.DeleteFunc(advice.SiteNames(cl), func(site string) bool { return site == cl.ActiveBackendID })
+		others := advice.InactiveSites(cl)
 		if f.target == "" && len(others) == 1 {
 			f.target = others[0]
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,7 +28,7 @@ func checkTargetSite(a *term.App, cmd *cobra.Command, cluster, site string) erro
 		return nil // the command's own request reports the error
 	}
 
-	inactive := inactiveSites(cl)
+	inactive := advice.InactiveSites(cl)
 	choices := strings.Join(cl.SiteLabels(inactive), " or ")
 	switch {
 	case site == "" && len(inactive) > 1:
@@ -38,10 +37,6 @@ func checkTargetSite(a *term.App, cmd *cobra.Command, cluster, site string) erro
 		return term.Exit(term.ExitRefused, fmt.Errorf("%s has no site %q: name %s", cluster, site, choices))
 	}
 	return nil
-}
-
-func inactiveSites(cl client.Cluster) []string {
-	return slices.DeleteFunc(advice.SiteNames(cl), func(name string) bool { return name == cl.ActiveBackendID })
 }
 
 // withSiteChoices adds the valid sites to a refusal, if the user has omitted or mistyped the site.
