@@ -28,7 +28,7 @@ func proposeBackupRescue(ctx context.Context, c *client.Client, t advice.Task) (
 	if err != nil {
 		return proposal{}, err
 	}
-	due := slices.DeleteFunc(slices.Clone(all), func(f client.Fallback) bool { return f.BackupID == "" || f.RescuedID != "" })
+	due := slices.DeleteFunc(slices.Clone(all), func(f client.Fallback) bool { return !advice.AwaitsRestore(f) })
 	if len(due) == 0 {
 		return nothingToDo(clusterPath(t.Cluster), "No volume of %s waits for a rescue from its backups.", t.Cluster)
 	}

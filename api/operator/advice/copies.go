@@ -34,6 +34,9 @@ func Unrescued(copies []client.LostCopy) int {
 	return len(filter(copies, func(c client.LostCopy) bool { return c.RescuedID == "" }))
 }
 
+// AwaitsRestore reports whether a lost volume has a restorable backup, and no new volume from it yet.
+func AwaitsRestore(f client.Fallback) bool { return f.BackupID != "" && f.RescuedID == "" }
+
 // AlreadyRescued says why a rescue has made no volume.
 func AlreadyRescued(outcome client.RescueOutcome) string {
 	return "this copy is already rescued as " + cmp.Or(outcome.Name, outcome.VolumeID) + ", so no volume was made"

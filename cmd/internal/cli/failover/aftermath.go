@@ -197,7 +197,7 @@ func showFallbacks(ctx context.Context, a *term.App, c *client.Client, cluster s
 		if f.Torn {
 			a.Err.Printf("volume %s was restored just before the failover, and may have only a part of its backup\n", cmp.Or(f.VolumeName, f.VolumeID))
 		}
-		if f.BackupID != "" && f.RescuedID == "" {
+		if advice.AwaitsRestore(f) {
 			restorable++
 		}
 	}

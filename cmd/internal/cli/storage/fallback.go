@@ -165,14 +165,14 @@ func (r *backupRescue) selectVolumes(ctx context.Context) ([]client.Fallback, er
 	if err != nil {
 		return nil, err
 	}
-	if isLost(cl) {
+	if cl.Down() || hasLostSite(cl) {
 		return nil, fmt.Errorf("%s is down, and nothing was rescued: fail over first, or add --all --into CLUSTER", r.cluster)
 	}
 	return list, nil
 }
 
-func isLost(cl client.Cluster) bool {
-	return cl.Down() || slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost })
+func hasLostSite(cl client.Cluster) bool {
+	return slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost })
 }
 
 // confirmBlocking says that a rescue into another cluster blocks the originals. It gets the consent that the node asks for.
@@ -213,7 +213,7 @@ func (r *backupRescue) checkAndStart(ctx context.Context, f *client.Fallback) (e
 	*f = checked[0]
 	request.BackupID = f.BackupID
 
-	if !r.plan && f.BackupID != "" && f.RescuedID == "" {
+	if !r.plan && advice.AwaitsRestore(*f) {
 		f.RescuedID, err = r.StartBackupRescue(ctx, r.cluster, request)
 	}
 	return err

@@ -94,7 +94,7 @@ func PrintLostCopies(w *term.Screen, cl client.Cluster, all []client.LostCopy) {
 		w.Blank()
 	}
 
-	if slices.ContainsFunc(all, func(c client.LostCopy) bool { return c.RescuedID == "" }) {
+	if advice.Unrescued(all) > 0 {
 		w.Line("A rescue saves a copy as a new volume, and leaves the volume in use unchanged.")
 		w.Printf("next: lockstep lost-writes rescue %s NAME --wait\n", cl.Name)
 		if len(all) > 1 {

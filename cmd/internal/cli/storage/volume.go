@@ -244,7 +244,7 @@ func printClusterProblems(ctx context.Context, w *term.Screen, c *client.Client,
 }
 
 func lostSiteSteps(cl client.Cluster) []advice.Step {
-	if !slices.ContainsFunc(advice.Sites(cl), func(s advice.Site) bool { return s.Lost }) {
+	if !hasLostSite(cl) {
 		return nil
 	}
 	return []advice.Step{{
