@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
 	"time"
 
@@ -75,13 +74,10 @@ func protection(ctx context.Context, a *term.App, c *client.Client, q client.Pro
 	}
 
 	// The exit code tells the result, unless the answer is outdated.
-	switch {
-	case a.Outdated != nil, p.Verdict == client.Protected:
+	if a.Outdated != nil {
 		return nil //nolint:nilerr // Outdated is not this function's error
-	case p.Verdict == client.Unprotected:
-		return term.Exit(term.ExitUnprotected, errors.New("not everything is protected"))
 	}
-	return term.Exit(term.ExitUnchecked, errors.New("not everything could be checked"))
+	return term.ExitForVerdict(p.Verdict)
 }
 
 // printProtection prints the summary, each cause with its remedy, and the tables of volumes and instances.

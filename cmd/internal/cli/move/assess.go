@@ -14,7 +14,6 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/assess"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cinder/move/convert"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/openrc"
@@ -220,13 +219,10 @@ func (f *assessFlags) showReport(a *term.App, r *assess.Report) error {
 			w.Say("The full report is in " + f.html + ".")
 		}
 	})
-	switch err := errors.Join(errPage, errShow); {
-	case err != nil, r.Verdict == client.Protected:
+	if err := errors.Join(errPage, errShow); err != nil {
 		return err
-	case r.Verdict == client.Unprotected:
-		return term.Exit(term.ExitUnprotected, errors.New("not everything is protected"))
 	}
-	return term.Exit(term.ExitUnchecked, errors.New("not everything could be checked"))
+	return term.ExitForVerdict(r.Verdict)
 }
 
 func (f *assessFlags) writePage(r *assess.Report) error {

@@ -53,6 +53,17 @@ func ExitCodesTopic() *cobra.Command {
 	}
 }
 
+// ExitForVerdict returns the error that ends a command with a verdict on protection. It is nil for [client.Protected].
+func ExitForVerdict(verdict string) error {
+	switch verdict {
+	case client.Protected:
+		return nil
+	case client.Unprotected:
+		return Exit(ExitUnprotected, errors.New("not everything is protected"))
+	}
+	return Exit(ExitUnchecked, errors.New("not everything could be checked"))
+}
+
 // exitError is an error with its own exit code.
 type exitError struct {
 	code int
