@@ -35,7 +35,10 @@ type hostReturn struct {
 	client  *client.Client
 	began   time.Time
 
-	queuedOn map[string]bool // see [hostsWithHarmfulQueues]
+	// queuedOn has the hosts on which only an operator may start nova-compute. A fence keeps a queued request
+	// from starting a guest, but not from changing Nova's records.
+	queuedOn map[string]bool
+
 	progress map[string]*hostProgress
 	said     map[string]bool
 
@@ -63,24 +66,26 @@ func (g *guidedFailback) restoreHosts(clusters []client.Cluster) error {
 		return err
 	}
 	defer cancel()
-	r := hostReturn{
-		guidedFailback: g, covered: clusters, client: c, began: time.Now(), progress: map[string]*hostProgress{}, said: map[string]bool{},
-	}
-	if r.queuedOn, err = hostsWithHarmfulQueues(ctx, c); err != nil {
-		return fmt.Errorf("look for requests that wait for the hosts: %w", err)
+	r, err := g.newHostReturn(ctx, c, clusters)
+	if err != nil {
+		return err
 	}
 	return r.run(ctx)
 }
 
-// hostsWithHarmfulQueues returns the hosts on which only an operator may start nova-compute. A fence keeps a
-// queued request from starting a guest, but not from changing Nova's records.
-func hostsWithHarmfulQueues(ctx context.Context, c *client.Client) (map[string]bool, error) {
-	list, err := c.Guards(ctx)
-	hosts := map[string]bool{}
-	for _, host := range list.HarmfulQueues {
-		hosts[host] = true
+func (g *guidedFailback) newHostReturn(ctx context.Context, c *client.Client, clusters []client.Cluster) (*hostReturn, error) {
+	r := &hostReturn{
+		guidedFailback: g, covered: clusters, client: c, began: time.Now(),
+		queuedOn: map[string]bool{}, progress: map[string]*hostProgress{}, said: map[string]bool{},
 	}
-	return hosts, err
+	guards, err := c.Guards(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("look for requests that wait for the hosts: %w", err)
+	}
+	for _, host := range guards.HarmfulQueues {
+		r.queuedOn[host] = true
+	}
+	return r, nil
 }
 
 // confirmReturn asks before any host changes.

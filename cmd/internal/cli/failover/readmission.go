@@ -22,12 +22,10 @@ func WorkOffQueues(ctx context.Context, a *term.App, c *client.Client, names []s
 	if !slices.ContainsFunc(clusters, func(cl client.Cluster) bool { return cl.Nova }) {
 		return names, nil
 	}
-	r := hostReturn{
-		guidedFailback: &guidedFailback{App: a}, covered: clusters, client: c, began: time.Now(),
-		progress: map[string]*hostProgress{}, said: map[string]bool{},
-	}
-	if r.queuedOn, err = hostsWithHarmfulQueues(ctx, c); err != nil {
-		return nil, fmt.Errorf("look for requests that wait for the hosts: %w", err)
+	g := &guidedFailback{App: a}
+	r, err := g.newHostReturn(ctx, c, clusters)
+	if err != nil {
+		return nil, err
 	}
 
 	for {
