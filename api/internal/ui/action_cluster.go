@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -156,9 +155,9 @@ func proposeCompletion(ctx context.Context, c *client.Client, t advice.Task) (pr
 		asked.Situation = plan.Situation
 		f, err := s.api.RequestRun(ctx, asked, s.Key)
 		s.mayHaveBegun()
-		s.Back = root + "/failovers/" + url.PathEscape(f.ID)
+		s.Back = failoverPath(f.ID)
 		if f.Run != "" {
-			s.Back = root + "/runs/" + url.PathEscape(f.Run)
+			s.Back = runPath(f.Run)
 		}
 		return err
 	}

@@ -82,7 +82,7 @@ func (l *look) formButton(cl client.Cluster, t advice.Task) *button {
 	if t.Site != "" {
 		query = "?site=" + url.QueryEscape(t.Site)
 	}
-	run := root + "/runs/" + url.PathEscape(t.ID)
+	run := runPath(t.ID)
 	form, found := map[advice.TaskKind]struct{ label, policy, link string }{
 		advice.TaskServers:    {"Recover instances", mayFollow, at + "/servers?leave=" + url.QueryEscape(strings.Join(spared(cl), ","))},
 		advice.TaskEnable:     {"Enable " + t.Cluster, mayEnable, at + "/enable"},
@@ -120,7 +120,6 @@ func (l *look) actionButton(t advice.Task) *button {
 
 // pageButton returns the button for a task that only shows something, or nil.
 func pageButton(t advice.Task) *button {
-	id := url.PathEscape(t.ID)
 	page, found := map[advice.TaskKind]struct{ label, link string }{
 		advice.TaskAttachments: {"Show the attachments", root + "/attachments"},
 
@@ -134,7 +133,7 @@ func pageButton(t advice.Task) *button {
 		advice.TaskShowAllProtection: {"Show the causes", linkTo("protection", client.ProtectionQuery{})},
 		advice.TaskShowCause:         {"Show the volumes", linkTo("volumes", client.ProtectionQuery{Cluster: t.Cluster, Cause: t.ID})},
 		advice.TaskShowDrill:         {"Show the drill", drillPath(t.ID)},
-		advice.TaskShowFailover:      {"Show the record", root + "/failovers/" + id},
+		advice.TaskShowFailover:      {"Show the record", failoverPath(t.ID)},
 		advice.TaskShowInstances:     {"Show the instances", clusterPath(t.Cluster) + "/servers"},
 		advice.TaskShowNodes:         {"Show the nodes", root + "/nodes"},
 		advice.TaskShowPolicy:        {"Show the policy", policiesPath},
@@ -143,8 +142,8 @@ func pageButton(t advice.Task) *button {
 		advice.TaskShowStatus:    {"Show the overview", root},
 		advice.TaskShowVolume:    {"Show the volume", pathOfVolume(t.ID)},
 		advice.TaskWatchDrill:    {"Show the drill", drillPath(t.ID)},
-		advice.TaskWatchFailover: {"Show the record", root + "/failovers/" + id},
-		advice.TaskWatchRun:      {"Show the run", root + "/runs/" + id},
+		advice.TaskWatchFailover: {"Show the record", failoverPath(t.ID)},
+		advice.TaskWatchRun:      {"Show the run", runPath(t.ID)},
 	}[t.Kind]
 
 	if !found || (t.ID == "" && page.link == copiesPath("")) { // the page of each instance has the list

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"fmt"
-	"net/url"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -63,9 +62,9 @@ func detailsOf(cluster string, fact advice.Fact) string {
 	case fact.Name == advice.FactPolicy:
 		return root + "/auto"
 	case fact.Name == advice.FactDrill && fact.ID != "":
-		return root + "/drills/" + url.PathEscape(fact.ID)
+		return drillPath(fact.ID)
 	case fact.Name == advice.FactFailover && fact.ID != "":
-		return root + "/failovers/" + url.PathEscape(fact.ID)
+		return failoverPath(fact.ID)
 	case fact.Name == advice.FactFailover:
 		return root + "/failovers"
 	}

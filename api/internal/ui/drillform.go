@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"net/url"
 	"strconv"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -60,5 +59,5 @@ func sendDrill(ctx context.Context, c *client.Client, e *entry) (string, error) 
 		return "", err
 	}
 	r, err := c.RequestDrill(ctx, asked, e.Key)
-	return root + "/drills/" + url.PathEscape(r.ID), err
+	return drillPath(r.ID), err
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ type historyRow struct {
 }
 
 func failoverRow(f client.Failover) historyRow {
-	link := root + "/failovers/" + url.PathEscape(f.ID)
+	link := failoverPath(f.ID)
 	return historyRow{
 		Say: advice.Failover(f), Link: link, Export: link + "/postmortem.md", Loss: advice.FailoverLoss(f),
 		Route:       fmt.Sprintf("%s → %s, %s", f.SiteName(f.From), f.SiteName(f.Target), f.Mode),
@@ -50,7 +49,7 @@ func failoverRow(f client.Failover) historyRow {
 
 func runRow(r client.Run) historyRow {
 	return historyRow{
-		Say: advice.Run(r), Link: root + "/runs/" + url.PathEscape(r.ID),
+		Say: advice.Run(r), Link: runPath(r.ID),
 		Route:       fmt.Sprintf("no switch to %s, %s", r.SiteName(r.Target), r.Mode),
 		RequestedBy: r.RequestedBy, Reason: r.Reason, RequestedAt: r.RequestedAt,
 	}

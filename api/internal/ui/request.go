@@ -214,9 +214,9 @@ func (h *Handlers) sendRequest(x *web.Exchange, form url.Values) error {
 
 	switch {
 	case err == nil && f.Run != "":
-		return redirect(x, root+"/runs/"+url.PathEscape(f.Run))
+		return redirect(x, runPath(f.Run))
 	case err == nil:
-		return redirect(x, root+"/failovers/"+url.PathEscape(f.ID))
+		return redirect(x, failoverPath(f.ID))
 	}
 	r.mayHaveBegun()
 	return r.reopen(x, err, func(status int) error { return h.askRequest(x, r, status) })
@@ -232,7 +232,7 @@ func (h *Handlers) abort(x *web.Exchange, _ url.Values) error {
 	if _, err := c.AbortFailover(x.Context(), id); err != nil {
 		return faultOf(err)
 	}
-	return redirect(x, root+"/failovers/"+url.PathEscape(id))
+	return redirect(x, failoverPath(id))
 }
 
 // checkLevel returns how bad the result of a plan's check is.

@@ -75,8 +75,8 @@ func (h *Handlers) steer(do func(*client.Client, context.Context, string) (clien
 			return faultOf(err)
 		}
 		if r.Drill != nil {
-			return redirect(x, root+"/drills/"+url.PathEscape(r.ID))
+			return redirect(x, drillPath(r.ID))
 		}
-		return redirect(x, root+"/runs/"+url.PathEscape(r.ID))
+		return redirect(x, runPath(r.ID))
 	})
 }

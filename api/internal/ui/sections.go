@@ -77,4 +77,7 @@ func recordPath(kind, id string) string {
 	}
 	return root + "/" + kind + "/" + url.PathEscape(id)
 }
-func drillPath(id string) string { return root + "/drills/" + url.PathEscape(id) }
+
+func drillPath(id string) string    { return root + "/drills/" + url.PathEscape(id) }
+func failoverPath(id string) string { return root + "/failovers/" + url.PathEscape(id) }
+func runPath(id string) string      { return root + "/runs/" + url.PathEscape(id) }

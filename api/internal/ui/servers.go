@@ -159,7 +159,7 @@ func (h *Handlers) sendFollow(x *web.Exchange, form url.Values) error {
 		r, err = c.FollowServers(x.Context(), f.Asked, f.Key)
 	}
 	if err == nil {
-		return redirect(x, root+"/runs/"+url.PathEscape(r.ID))
+		return redirect(x, runPath(r.ID))
 	}
 	f.mayHaveBegun()
 	return f.reopen(x, err, func(status int) error { return h.askFollow(x, f, status) })

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -57,9 +56,9 @@ func departureOf(cl client.Cluster, site string, last client.Failover) departed 
 	case !here && last.From != site:
 		return departed{}
 	case !running && r != nil && (!r.Finished() || !r.RequestedAt.Before(last.RequestedAt) && advice.Run(*r).Level != advice.Good):
-		return departed{Say: advice.Run(*r), Link: root + "/runs/" + url.PathEscape(r.ID)}
+		return departed{Say: advice.Run(*r), Link: runPath(r.ID)}
 	case last.From == site && (!here || last.Phase != client.PhaseDone):
-		return departed{Say: advice.Failover(last), Link: root + "/failovers/" + url.PathEscape(last.ID)}
+		return departed{Say: advice.Failover(last), Link: failoverPath(last.ID)}
 	}
 	return departed{Say: advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s still uses %s.", cl.Name, cl.SiteName(site))}, Link: clusterPath(cl.Name)}
 }
