@@ -23,14 +23,8 @@ func (h *Handlers) verificationRoutes() []web.Route {
 
 // existingCluster returns the name in the path, if that cluster exists.
 func existingCluster(x *web.Exchange) (string, error) {
-	if err := x.EnsureFresh(); err != nil {
-		return "", err
-	}
 	name := x.Param("name")
-	if _, ok := x.State.Cluster(name); !ok {
-		return "", noCluster(x.State, "cluster", web.Cut(name))
-	}
-	return name, nil
+	return name, knownCluster(x, name)
 }
 
 // showVerification answers GET /v1/clusters/{name}/verification.
