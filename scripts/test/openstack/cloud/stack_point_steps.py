@@ -1,4 +1,5 @@
 """The steps of suite_disks.py about recovery points. The points of one guest are counted while the other steps run."""
+import time
 from datetime import UTC, datetime
 
 from lab import PATIENCE, expect, say, until
@@ -17,6 +18,7 @@ GARBAGE = "encrypted"
 
 class PointSteps:
     ledger: Ledger  # of the instance "whole"
+    deleted_volume: str
 
     def __init__(self, cloud: Cloud, instances: dict[str, ProtectedInstance]) -> None:
         self.cloud = cloud
@@ -94,22 +96,52 @@ class PointSteps:
         until("the kept writes to go", lambda: rollback["kept_as"] not in pool.rbd(HOME, "snap", "ls", f"{NOVA_POOL}/{instance.root}"))
         say("ok   a guest that had overwritten its disks runs on an earlier point, and its later writes were kept until their discard")
 
+    def restore_without_client(self) -> None:
+        """The request is all that a client has done before it died."""
+        instance = self.instances["overwritten"]
+        points = Points(instance)
+        instance.act("os-stop", then="SHUTOFF")
+        point = points.usable(HOME)[-1]
+        path = f"/v1/clusters/{self.console.name}/points/{instance.id}/rollback"
+        self.cloud.admin.must("lockstep", "POST", path, {"point": point["id"], "volumes": point["restores"]})
+
+        refusal = self.cloud.tenant.ask("nova", "POST", f"/servers/{instance.id}/action", {"os-start": None})
+        expect(refusal.status_code == 409, f"Nova answers the owner's start with {refusal.status_code}")
+        until("the disks to return", lambda: not self.console.get(path)["remaining"])
+        returned_at = time.monotonic()
+        until("the nodes to unlock the instance", lambda: not instance.show()["locked"])
+        took = time.monotonic() - returned_at
+
+        instance.act("os-start", then="ACTIVE")
+        instance.expect_intact()
+        self.console.type("points", "discard", instance.name, self.console.get(path)["kept_as"], "--yes")
+        say(f"ok   a restore without a client has ended by itself, and its lock {took:.0f} s later")
+
+    def retained(self) -> list[str]:
+        return [volume["id"] for volume in self.console.get("/v1/deleted-volumes")["volumes"]]
+
     def delete_instance(self) -> None:
-        pool = NovaPool(self.cloud)
+        """The hold has pinned points of both disks."""
         instance = self.instances.pop("overwritten")
         volume = instance.volumes["vdb"]
         instance.delete()
-        until("the deleted disk to be in the trash", lambda: instance.root in pool.trash(HOME))
         self.cloud.await_volume(volume, "available")
         self.delete_volume(volume)
-        until("the replicas to go", lambda: not self.cloud.ceph.nova_disks(TARGET, instance.id) and not self.cloud.ceph.tail(volume, TARGET))
-        say("ok   an instance and a volume with points are deleted")
+
+        until("the disk and the volume to be retained", lambda: volume in self.retained() and len(self.retained()) > 1)
+        until("the disk's former replica to go", lambda: not self.cloud.ceph.nova_disks(TARGET, instance.id))
+        self.deleted_volume = volume
+        say("ok   a deleted instance and its volume are retained for their points")
 
     def purge_trash(self) -> None:
         """Ceph purges no image that has a snapshot. The trash also has the disks from before the rebuild and the shelve."""
         until("the purge of Nova's trash", lambda: NovaPool(self.cloud).purge_trash(HOME))
+        expect(self.deleted_volume in self.retained(), "the deleted volume has gone during the hold")
+
         self.set_policy("--hold=false")
-        say("ok   Nova's trash is purged")
+        until("the retained disks to expire", lambda: not self.retained(), 2 * PATIENCE)
+        until("the volume's replica to go", lambda: not self.cloud.ceph.tail(self.deleted_volume, TARGET))
+        say("ok   Nova's trash is purged, and the retained disks have gone with the hold")
 
     def count_points(self) -> None:
         while (count := self.ledger.consistent_points()) < WANTED_POINTS:

@@ -59,9 +59,10 @@ class DiskStory:
 
     def steps(self) -> list[Callable[[], None]]:
         points = self.points
-        return [self.create_instances, self.protect, points.begin_points, points.back_up, points.restore_earlier_point, points.delete_instance,
-                self.live_through_a_drill, self.migrate_live, self.revert_in_time, self.confirm_resize, points.purge_trash, points.count_points,
-                self.cut_replication, self.change_disks_unreplicated, points.end_count, self.lose_site, points.check_recovered_guest,
+        return [self.create_instances, self.protect, points.begin_points, points.back_up, points.restore_earlier_point,
+                points.restore_without_client, points.delete_instance, self.live_through_a_drill, self.migrate_live, self.revert_in_time,
+                self.confirm_resize, points.purge_trash, points.count_points, self.cut_replication, self.change_disks_unreplicated,
+                points.end_count, self.lose_site, points.check_recovered_guest,
                 self.accept_outdated_disks, self.reprotect, self.fail_back, self.switch_over]
 
     def each(self, *names: str) -> list[ProtectedInstance]:
