@@ -140,10 +140,11 @@ func (th *throttle) review(placement *serviceHealth) {
 	}
 }
 
-// sentSinceAdvance returns the recent requests that were sent after a host last took a server promptly.
+// sentSinceAdvance returns the recent requests that were sent after a host last took a server promptly. It returns none
+// for a short pause, because a refusal shows sooner than a success.
 func (th *throttle) sentSinceAdvance() []*sentRequest {
 	first := slices.IndexFunc(th.recent, func(r *sentRequest) bool { return r.sentAt.After(th.advancedAt) })
-	if first < 0 {
+	if first < 0 || time.Since(th.advancedAt) <= slowWait {
 		return nil
 	}
 	return th.recent[first:]

@@ -74,6 +74,11 @@ func TestEarlierSuccessesDoNotHideAnOverloadByTheLastServers(t *testing.T) {
 		th.raise()
 		time.Sleep(time.Second)
 		send(30, ErrNotNow)
+		if th.limit < 200 {
+			t.Errorf("the limit is %v after one burst of refusals, want 200", th.limit)
+		}
+		time.Sleep(slowWait)
+		send(30, ErrNotNow)
 		if th.limit != 15 {
 			t.Errorf("the limit is %v after all of the last 30 servers were turned away, want 15", th.limit)
 		}
