@@ -145,21 +145,35 @@ func volumesOfUser(state *fsm.State, id string) []fsm.Volume {
 	return volumes
 }
 
-// findCopySubject returns the subject with an ID, or else with a name, or else with an ID that starts so.
-func (h *Handlers) findCopySubject(x *web.Exchange, typed string) (copySubject, error) {
+// subjectsMeant returns the subject with an ID, or else those with a name, or else those with an ID that starts so.
+// The error says that Nova has not told its names, so an instance may be missing.
+func (h *Handlers) subjectsMeant(x *web.Exchange, typed string) ([]copySubject, error) {
 	if subject, exists := h.subjectWithID(x, typed); exists {
-		return subject, nil
+		return []copySubject{subject}, nil
 	}
-	missing := notFound("subject", typed, fmt.Sprintf("%q names no instance, group or volume that you may see; type: lockstep volume list", typed))
 	if uuid.Validate(typed) == nil {
-		return copySubject{}, missing
+		return nil, nil
 	}
 
-	ids, novaErr := h.idsNamed(x, typed)
-	found := h.subjectsWithIDs(x, ids)
-	if len(found) == 0 {
-		found = h.subjectsWithIDs(x, searchSubjects(x, typed))
+	named, begun := searchSubjects(x, typed)
+	err := h.addNamed(x, typed, named)
+	if err != nil {
+		err = novaFault("find an instance by its name, so give its ID", err)
 	}
+	if found := h.subjectsWithIDs(x, named); len(found) > 0 {
+		return found, err
+	}
+
+	// The start of an ID must work without Nova.
+	if found := h.subjectsWithIDs(x, begun); len(found) > 0 {
+		return found, nil
+	}
+	return nil, err
+}
+
+// findCopySubject returns the one subject that a user means. The list changes nothing, so it does not insist on Nova.
+func (h *Handlers) findCopySubject(x *web.Exchange, typed string) (copySubject, error) {
+	found, novaErr := h.subjectsMeant(x, typed)
 
 	// An instance and its volume often have the same name. The list of the instance has the copies of both.
 	for _, subject := range found {
@@ -170,13 +184,11 @@ func (h *Handlers) findCopySubject(x *web.Exchange, typed string) (copySubject, 
 			return subject, nil
 		}
 	}
-	switch {
-	case len(found) > 0:
+	if len(found) > 0 {
 		return copySubject{}, ambiguousSubject(typed, found)
-	case novaErr != nil:
-		return copySubject{}, novaFault("find an instance by its name, so give its ID", novaErr)
 	}
-	return copySubject{}, missing
+	missing := notFound("subject", typed, fmt.Sprintf("%q names no instance, group or volume that you may see; type: lockstep volume list", typed))
+	return copySubject{}, cmp.Or(novaErr, missing)
 }
 
 func ambiguousSubject(typed string, found []copySubject) error {
@@ -200,16 +212,10 @@ func (h *Handlers) subjectsWithIDs(x *web.Exchange, names map[string]string) (fo
 	return found
 }
 
-// idsNamed returns the volumes and instances with a name. If Nova fails, it still returns the volumes.
-func (h *Handlers) idsNamed(x *web.Exchange, name string) (map[string]string, error) {
-	names := map[string]string{}
-	for v := range x.State.VolumesWith(fsm.ByName, name, 0) {
-		if v.Name == name && x.Sees(v.ProjectID) {
-			names[v.ID] = name
-		}
-	}
-	if x.Allowed("lockstep:servers:get") != nil {
-		return names, nil
+// addNamed adds Nova's instances with a name.
+func (h *Handlers) addNamed(x *web.Exchange, name string, names map[string]string) error {
+	if x.Allowed("lockstep:servers:get") != nil && x.Allowed("lockstep:points:get") != nil {
+		return nil
 	}
 
 	// Nova may be lost with a site, and must not delay the list of a volume for long.
@@ -223,7 +229,7 @@ func (h *Handlers) idsNamed(x *web.Exchange, name string) (map[string]string, er
 	for _, id := range ids {
 		names[id] = name
 	}
-	return names, err
+	return err
 }
 
 func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []string, err error) {
@@ -239,19 +245,23 @@ func (h *Handlers) instancesNamed(ctx context.Context, name string) (ids []strin
 	return ids, err
 }
 
-// searchSubjects finds what no index has: the start of an ID, and the names of groups, deleted volumes and deleted
-// instances. It reads all volumes that the caller may see.
-func searchSubjects(x *web.Exchange, typed string) map[string]string {
+// searchSubjects returns the subjects that the log knows by a name, and those whose ID starts so. Both map IDs to names.
+// It reads all volumes that the caller may see.
+func searchSubjects(x *web.Exchange, typed string) (named, begun map[string]string) {
 	state := x.State
 	sources := []iter.Seq[fsm.Volume]{state.VolumesWith(fsm.ByProject, x.Project, 0)}
 	if x.Admin {
 		sources = []iter.Seq[fsm.Volume]{state.Volumes(0), state.Disks(), state.RetainedVolumes()}
 	}
 
-	names := map[string]string{}
+	named = map[string]string{}
+	begun = map[string]string{}
 	consider := func(id, name string) {
-		if id != "" && (name == typed || (len(typed) >= shortestID && strings.HasPrefix(id, typed))) {
-			names[id] = name
+		switch {
+		case name == typed:
+			named[id] = name
+		case len(typed) >= shortestID && strings.HasPrefix(id, typed):
+			begun[id] = cmp.Or(name, begun[id])
 		}
 	}
 	for _, volumes := range sources {
@@ -265,7 +275,10 @@ func searchSubjects(x *web.Exchange, typed string) map[string]string {
 			for _, a := range state.Attachments(v.ID) {
 				consider(strings.ToLower(a.Instance), "")
 			}
+			for _, h := range state.PointHistoriesOf(v.ID) {
+				consider(h.Set, "")
+			}
 		}
 	}
-	return names
+	return named, begun
 }

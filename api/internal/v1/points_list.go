@@ -30,21 +30,23 @@ func setOfHistory(state *fsm.State, h *fsm.PointHistory) *fsm.PointSet {
 		if slices.Contains(set.Instances, h.Set) || slices.Contains(set.Groups, h.Set) {
 			return &set
 		}
-		if successor == nil && slices.ContainsFunc(state.HistoriesOfSet(&set), sameHistory(h)) {
+		if successor == nil && hasHistory(state.HistoriesOfSet(&set), *h) {
 			successor = &set
 		}
 	}
 	return successor
 }
 
-func sameHistory(h *fsm.PointHistory) func(fsm.PointHistory) bool {
-	return func(other fsm.PointHistory) bool { return other.Cluster == h.Cluster && other.Set == h.Set }
+func isSameHistory(a, b fsm.PointHistory) bool { return a.Cluster == b.Cluster && a.Set == b.Set }
+
+func hasHistory(all []fsm.PointHistory, h fsm.PointHistory) bool {
+	return slices.ContainsFunc(all, func(other fsm.PointHistory) bool { return isSameHistory(h, other) })
 }
 
 // historiesOf returns those of a subject's present sets, even without a point, and then those that name the subject.
 func historiesOf(state *fsm.State, subject copySubject) (all []fsm.PointHistory) {
 	add := func(h fsm.PointHistory) {
-		if !slices.ContainsFunc(all, sameHistory(&h)) {
+		if !hasHistory(all, h) {
 			all = append(all, h)
 		}
 	}
@@ -70,6 +72,33 @@ func historiesOf(state *fsm.State, subject copySubject) (all []fsm.PointHistory)
 	return all
 }
 
+// findPointSubject returns the one subject whose points a user means. Commands overwrite and discard by that
+// answer, so it refuses a name that may also be that of another instance.
+func (h *Handlers) findPointSubject(x *web.Exchange, typed string) (copySubject, error) {
+	found, err := h.subjectsMeant(x, typed)
+	if err != nil { //mutant:name-selects-without-nova
+		return copySubject{}, err
+	}
+
+	// A user may mean an instance that has no points, but hardly such a volume or group.
+	found = slices.DeleteFunc(found, func(s copySubject) bool {
+		_, isGroup := x.State.Group(s.id)
+		return (s.isVolume || isGroup) && len(historiesOf(x.State, s)) == 0
+	})
+	if len(found) == 0 {
+		return copySubject{}, noPointSubject(typed)
+	}
+
+	// An instance and its volume often have the same name, and then mean the same points.
+	first := historiesOf(x.State, found[0])
+	for _, other := range found[1:] {
+		if !slices.EqualFunc(first, historiesOf(x.State, other), isSameHistory) {
+			return copySubject{}, ambiguousSubject(typed, found)
+		}
+	}
+	return found[0], nil
+}
+
 // listPoints answers GET /v1/points.
 func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 	typed, err := typedSubject(x)
@@ -83,7 +112,7 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 	if err := x.Within(h.Timeout, x.EnsureFresh); err != nil {
 		return nil, err
 	}
-	subject, err := h.findCopySubject(x, typed)
+	subject, err := h.findPointSubject(x, typed)
 	if err != nil {
 		return nil, err
 	}

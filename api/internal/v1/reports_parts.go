@@ -175,7 +175,7 @@ func (r *reporter) points(volumes []string, sets ...string) []client.PointHistor
 	state := r.x.State
 	var added []fsm.PointHistory
 	add := func(h fsm.PointHistory, set *fsm.PointSet) {
-		if !slices.ContainsFunc(added, sameHistory(&h)) && (len(h.Points) > 0 || h.Problem != "") {
+		if !hasHistory(added, h) && (len(h.Points) > 0 || h.Problem != "") {
 			added = append(added, h)
 			all = append(all, historyView(state, h, set, presentDisks(state, set)))
 		}
