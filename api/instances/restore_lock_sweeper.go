@@ -29,18 +29,22 @@ type LockSweeper struct {
 	}
 	Logger hclog.Logger
 
-	locks map[string]seenLock // by instance
+	locks    map[string]seenLock // by instance
+	unlocked map[string]bool     // instances that have yet to be checked for a rollback that began meanwhile
 }
 
 // seenLock is the lock of an instance, as of one change of that instance.
 type seenLock struct {
+	restoreLock
+
 	updatedAt string
-	rollback  string // empty for the lock of somebody else
-	since     time.Time
+	since     time.Time // zero until its reason has been read
+	hasFailed bool
 }
 
 // Run works until ctx ends.
 func (w *LockSweeper) Run(ctx context.Context) error {
+	w.unlocked = map[string]bool{}
 	for pause(ctx, sweepInterval) == nil {
 		w.sweep(ctx)
 	}
@@ -48,64 +52,90 @@ func (w *LockSweeper) Run(ctx context.Context) error {
 }
 
 func (w *LockSweeper) sweep(ctx context.Context) {
+	// After an error, the next round tries again.
+	for instance := range w.unlocked {
+		bounded, cancel := context.WithTimeout(ctx, sweepTimeout)
+		_ = w.recheck(bounded, instance)
+		cancel()
+	}
+
 	earlier := w.locks
 	w.locks = map[string]seenLock{}
 	for _, s := range InventoryOf(w.Nova).lockedServers() {
-		w.locks[s.ID] = earlier[s.ID]
-
-		// One instance that Nova fails for must not keep the others locked.
+		lock := earlier[s.ID]
 		bounded, cancel := context.WithTimeout(ctx, sweepTimeout)
-		err := w.sweepInstance(bounded, &s)
+		err := w.sweepInstance(bounded, &s, &lock)
 		cancel()
-		if err != nil {
-			w.Logger.Debug("lock not checked; the next round tries again", "instance", s.ID, "error", err)
+
+		if err != nil && !lock.hasFailed && ctx.Err() == nil {
+			w.Logger.Warn("lock of an instance not checked or not removed", "instance", s.ID, "error", err)
 		}
+		lock.hasFailed = err != nil
+		w.locks[s.ID] = lock
 	}
 }
 
-func (w *LockSweeper) sweepInstance(ctx context.Context, s *Server) error {
+func (w *LockSweeper) sweepInstance(ctx context.Context, s *Server, lock *seenLock) error {
 	// Nova is asked for the reason of a lock once, and then only before a release.
-	lock := w.locks[s.ID]
 	isKnown := !lock.since.IsZero() && lock.updatedAt == s.UpdatedAt
 	if isKnown && !lock.isLeftOver(w.Log.Applied(), s.ID) {
 		return nil
 	}
-	rollback, err := rollbackOfLock(ctx, w.Nova, s)
-	if err != nil && !errors.Is(err, ErrRefused) {
+	found, err := readLock(ctx, w.Nova, s)
+	if err != nil {
 		return err
 	}
-	if lock.since.IsZero() || rollback != lock.rollback {
-		lock.since = time.Now()
+	if lock.since.IsZero() || found != lock.restoreLock {
+		*lock = seenLock{restoreLock: found, since: time.Now()}
 	}
-	lock.rollback = rollback
 	lock.updatedAt = s.UpdatedAt
-	w.locks[s.ID] = lock
 	if !lock.isLeftOver(w.Log.Applied(), s.ID) {
 		return nil
 	}
 
-	current := func() (*fsm.State, error) {
+	isAsked, err := unlockUnlessBlocked(ctx, w.Nova, s.ID, w.currentState(ctx))
+	if !isAsked {
+		return err
+	}
+	if err == nil {
+		w.Logger.Info("instance unlocked after its restore", "instance", s.ID, "rollback", lock.rollback)
+	}
+	w.unlocked[s.ID] = true
+	return errors.Join(err, w.recheck(ctx, s.ID))
+}
+
+func (w *LockSweeper) recheck(ctx context.Context, instance string) error {
+	err := relockIfBlocked(ctx, w.Nova, instance, w.currentState(ctx))
+	if err == nil {
+		delete(w.unlocked, instance)
+	}
+	return err
+}
+
+func (w *LockSweeper) currentState(ctx context.Context) func() (*fsm.State, error) {
+	return func() (*fsm.State, error) {
 		err := w.Log.Linearize(ctx)
 		return w.Log.Applied(), err
 	}
-	if err := releaseLock(ctx, w.Nova, s.ID, current); err != nil {
-		return err
-	}
-	w.Logger.Info("instance unlocked after its restore", "instance", s.ID, "rollback", rollback)
-	return nil
 }
 
 // isLeftOver reports whether the lock is that of a rollback that has ended, or that has never begun.
-func (l seenLock) isLeftOver(state *fsm.State, instance string) bool {
-	if l.rollback == "" || blockingRollback(state, instance) != "" {
+func (l *seenLock) isLeftOver(state *fsm.State, instance string) bool {
+	disks := disksOfInstance(state, instance)
+	if l.rollback == "" || len(disks) == 0 || isBlockedByRollback(state, instance) {
 		return false
 	}
-	for _, h := range rollbacksOf(state, instance) {
-		if h.Rollback.KeepAs == l.rollback {
-			return true
+	for _, disk := range disks {
+		for _, h := range state.PointHistoriesOf(disk) {
+			if h.Rollback != nil && h.Rollback.KeepAs == l.rollback {
+				return !h.Rollback.IsOpen()
+			}
 		}
 	}
-	return time.Since(l.since) > orphanAge //mutant:sweeper-unlocks-before-the-commit
+
+	// A log that was recovered since may have lost the rollback. Then only the lock keeps the guest from its disks.
+	isLogWhole := l.restoreLock == restoreLockIn(state, l.rollback) //mutant:lost-rollback-counts-as-never-begun
+	return isLogWhole && time.Since(l.since) > orphanAge            //mutant:sweeper-unlocks-before-the-commit
 }
 
 // lockedServers returns the listed servers that are locked.

@@ -3,16 +3,34 @@ package instances
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"iter"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-// restoreLockPrefix begins the reason of each lock that [RestoreLocks] sets. The name of a rollback follows.
-const restoreLockPrefix = "lockstep points restore: "
+// The reason of each lock that [RestoreLocks] sets has the name of a rollback, and the incarnation of the log.
+const (
+	restoreLockPrefix = "lockstep points restore: "
+	beforeIncarnation = ", incarnation "
+)
+
+// restoreLock is what the reason of a lock says. It is zero for the lock of somebody else.
+type restoreLock struct {
+	rollback    string
+	incarnation string // empty if an earlier release has set the lock
+}
+
+func restoreLockIn(state *fsm.State, rollback string) restoreLock {
+	return restoreLock{rollback: rollback, incarnation: strconv.FormatUint(state.Incarnation(), 10)}
+}
+
+func (l restoreLock) reason() string {
+	return restoreLockPrefix + l.rollback + beforeIncarnation + l.incarnation
+}
 
 // Locker is a [Compute] that can lock a server, so that only an administrator can start it.
 type Locker interface {
@@ -32,6 +50,7 @@ type Locker interface {
 type RestoreLocks struct {
 	Nova      Locker
 	Instances []string
+	State     *fsm.State
 
 	// AreBlocked says that the disks are blocked by an earlier rollback. After a failover, an instance with such disks
 	// is still on its lost host, where Nova cannot stop it.
@@ -112,7 +131,7 @@ func (l RestoreLocks) Lock(ctx context.Context, rollback string) error {
 		if lockedFor == rollback {
 			return nil
 		}
-		return l.Nova.Lock(ctx, s.ID, restoreLockPrefix+rollback)
+		return l.Nova.Lock(ctx, s.ID, restoreLockIn(l.State, rollback).reason())
 	})
 }
 
@@ -132,58 +151,56 @@ func (l RestoreLocks) Release(ctx context.Context, current func() (*fsm.State, e
 		if lockedFor == "" {
 			return nil
 		}
-		return releaseLock(ctx, l.Nova, s.ID, current)
+		isAsked, err := unlockUnlessBlocked(ctx, l.Nova, s.ID, current)
+		if !isAsked {
+			return err
+		}
+		return errors.Join(err, relockIfBlocked(ctx, l.Nova, s.ID, current))
 	})
 }
 
-func releaseLock(ctx context.Context, nova Locker, instance string, current func() (*fsm.State, error)) error {
+// unlockUnlessBlocked reports whether it has asked Nova to unlock an instance. [relockIfBlocked] must then follow.
+func unlockUnlessBlocked(ctx context.Context, nova Locker, instance string, current func() (*fsm.State, error)) (bool, error) {
 	state, err := current()
-	if err != nil || blockingRollback(state, instance) != "" { //mutant:blocked-instance-is-unlocked
-		return err
+	if err != nil || isBlockedByRollback(state, instance) { //mutant:blocked-instance-is-unlocked
+		return false, err
 	}
-	if err := nova.Unlock(ctx, instance); err != nil {
-		return err
-	}
+	return true, nova.Unlock(ctx, instance)
+}
 
-	// Another request may have begun a rollback meanwhile.
-	if state, err = current(); err != nil {
+// relockIfBlocked restores the lock of a rollback that another request has begun during an unlock.
+func relockIfBlocked(ctx context.Context, nova Locker, instance string, current func() (*fsm.State, error)) error {
+	state, err := current()
+	if err != nil {
 		return err
 	}
-	if rollback := blockingRollback(state, instance); rollback != "" {
-		return nova.Lock(ctx, instance, restoreLockPrefix+rollback)
+	for _, disk := range disksOfInstance(state, instance) {
+		if h, isOpen := state.OpenRollbackOf(disk); isOpen {
+			return nova.Lock(ctx, instance, restoreLockIn(state, h.Rollback.KeepAs).reason())
+		}
 	}
 	return nil
 }
 
-// rollbacksOf yields each disk of an instance with each of its histories that has a rollback.
-func rollbacksOf(state *fsm.State, instance string) iter.Seq2[string, fsm.PointHistory] {
-	return func(yield func(string, fsm.PointHistory) bool) {
-		var disks []string
-		for a := range state.InstanceAttachments(instance, 0) {
-			disks = append(disks, a.VolumeID)
-		}
-		for _, v := range state.DisksOf(instance) {
-			disks = append(disks, v.ID)
-		}
-
-		for _, id := range disks {
-			for _, h := range state.PointHistoriesOf(id) {
-				if h.Rollback != nil && !yield(id, h) {
-					return
-				}
-			}
-		}
+// disksOfInstance returns the IDs of its volumes and of its own disks.
+func disksOfInstance(state *fsm.State, instance string) (ids []string) {
+	for a := range state.InstanceAttachments(instance, 0) {
+		ids = append(ids, a.VolumeID)
 	}
+	for _, v := range state.DisksOf(instance) {
+		ids = append(ids, v.ID)
+	}
+	return ids
 }
 
-// blockingRollback returns the name of an open or interrupted rollback that blocks a disk of an instance, or "".
-func blockingRollback(state *fsm.State, instance string) string {
-	for disk, h := range rollbacksOf(state, instance) {
-		if slices.Contains(h.Rollback.Volumes, disk) || slices.Contains(state.InterruptedVolumes(&h), disk) {
-			return h.Rollback.KeepAs
-		}
-	}
-	return ""
+// isBlockedByRollback reports whether a disk of an instance may be half returned. After the loss of a part of the log,
+// no history may have the rollback any more.
+func isBlockedByRollback(state *fsm.State, instance string) bool {
+	return slices.ContainsFunc(disksOfInstance(state, instance), func(disk string) bool {
+		v, _ := state.Volume(disk)
+		_, isOpen := state.OpenRollbackOf(disk)
+		return isOpen || v.Blocked.Has(fsm.CauseRollback)
+	})
 }
 
 // each visits the instances that Nova knows, with the rollback for which each is locked, if any.
@@ -197,25 +214,24 @@ func (l RestoreLocks) each(ctx context.Context, visit func(s *Server, lockedFor 
 			continue
 		}
 
-		lockedFor, err := rollbackOfLock(ctx, l.Nova, &s)
+		lock, err := readLock(ctx, l.Nova, &s)
 		if err != nil {
 			return err
 		}
-		if err := visit(&s, lockedFor); err != nil {
+		if err := visit(&s, lock.rollback); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// rollbackOfLock returns the name of the rollback for which a server is locked, or "".
-func rollbackOfLock(ctx context.Context, nova Locker, s *Server) (string, error) {
+func readLock(ctx context.Context, nova Locker, s *Server) (lock restoreLock, _ error) {
 	if !s.Locked {
-		return "", nil
+		return lock, nil
 	}
 	reason, err := nova.LockReason(ctx, s.ID)
-	if rollback, isOurs := strings.CutPrefix(reason, restoreLockPrefix); isOurs {
-		return rollback, err
+	if rest, isOurs := strings.CutPrefix(reason, restoreLockPrefix); isOurs {
+		lock.rollback, lock.incarnation, _ = strings.Cut(rest, beforeIncarnation)
 	}
-	return "", err
+	return lock, err
 }

@@ -142,7 +142,7 @@ func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.Restore
 	}
 
 	areBlocked := history.Rollback.IsOpen() || len(x.State.InterruptedVolumes(&history)) > 0
-	return history, instances.RestoreLocks{Nova: nova, Instances: ids, AreBlocked: areBlocked}, nil
+	return history, instances.RestoreLocks{Nova: nova, Instances: ids, State: x.State, AreBlocked: areBlocked}, nil
 }
 
 // unlockRestored answers POST /v1/clusters/{name}/points/{set}/unlock.

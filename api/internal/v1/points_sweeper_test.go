@@ -3,13 +3,13 @@ package v1_test
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/instances/novatest"
 	"github.com/lockstep-storage/lockstep/api/internal/apitest"
@@ -21,33 +21,65 @@ type sweptNova struct {
 	*novatest.Nova
 
 	inventory *instances.Inventory
-	reads     atomic.Int32
+	reads     int
+
+	refusals     int    // of the next requests for a reason
+	beforeUnlock func() // may be nil
+	isLeaderless bool   // for the next read of the log
 }
 
 func (n *sweptNova) Inventory() *instances.Inventory { return n.inventory }
 
 func (n *sweptNova) LockReason(ctx context.Context, id string) (string, error) {
-	n.reads.Add(1)
+	n.reads++
+	if n.refusals > 0 {
+		n.refusals--
+		return "", instances.ErrRefused
+	}
 	return n.Nova.LockReason(ctx, id)
 }
 
-type sweptLog struct{ *apitest.Node }
+func (n *sweptNova) Unlock(ctx context.Context, id string) error {
+	if n.beforeUnlock != nil {
+		n.beforeUnlock()
+	}
+	return n.Nova.Unlock(ctx, id)
+}
+
+type sweptLog struct {
+	*apitest.Node
+
+	nova *sweptNova
+}
+
+func (l sweptLog) Linearize(ctx context.Context) error {
+	if l.nova.isLeaderless {
+		l.nova.isLeaderless = false
+		return context.DeadlineExceeded
+	}
+	return l.Node.Linearize(ctx)
+}
 
 func (l sweptLog) Applied() *fsm.State { return l.Known() }
 
 // sweep runs a node that has just started, for some time.
-func (c *pointCloud) sweep(t *testing.T, span time.Duration) (reads int32) {
+func (c *pointCloud) sweep(t *testing.T, span time.Duration) {
+	t.Helper()
+	c.sweepWith(t, &sweptNova{}, span)
+}
+
+func (c *pointCloud) sweepWith(t *testing.T, nova *sweptNova, span time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), span)
 	defer cancel()
-	nova := &sweptNova{Nova: c.nova, inventory: instances.NewInventory(c.nova, c.node.Known)}
-	sweeper := &instances.LockSweeper{Nova: nova, Log: sweptLog{c.node}, Logger: hclog.NewNullLogger()}
+	nova.Nova = c.nova
+	nova.inventory = instances.NewInventory(c.nova, c.node.Known)
+	sweeper := &instances.LockSweeper{Nova: nova, Log: sweptLog{c.node, nova}, Logger: hclog.NewNullLogger()}
 
 	var running sync.WaitGroup
 	running.Go(func() { nova.inventory.Run(ctx) })
 	running.Go(func() { _ = sweeper.Run(ctx) })
 	running.Wait()
-	return nova.reads.Load()
 }
 
 func TestARestoreWithoutItsClientEndsByItself(t *testing.T) {
@@ -62,7 +94,7 @@ func TestARestoreWithoutItsClientEndsByItself(t *testing.T) {
 		c.wantLock(t, begun.KeptAs)
 
 		c.node.TryRollback(t, "")
-		c.sweep(t, 20*time.Second)
+		c.sweepWith(t, &sweptNova{refusals: 1}, 20*time.Second)
 		c.wantLock(t, "")
 	})
 }
@@ -71,7 +103,7 @@ func TestALockWithoutARollbackOutlastsOnlyItsRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newPointCloud(t)
-		c.lockFor("lockstep points restore: kept-never-committed")
+		c.lockFor("lockstep points restore: kept-never-committed, incarnation 0")
 		c.sweep(t, 2*time.Minute)
 		c.wantLock(t, "kept-never-committed")
 		c.sweep(t, 4*time.Minute)
@@ -84,9 +116,51 @@ func TestTheLockOfAnOwnerStaysAndIsReadOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPointCloud(t)
 		c.lockFor("mine")
-		if reads := c.sweep(t, time.Hour); reads != 1 {
-			t.Errorf("Nova was asked %d times for its reason, want once", reads)
+		nova := &sweptNova{}
+		c.sweepWith(t, nova, time.Hour)
+		if nova.reads != 1 {
+			t.Errorf("Nova was asked %d times for its reason, want once", nova.reads)
 		}
 		c.wantLock(t, "mine")
+	})
+}
+
+func TestALockOutlastsALogThatHasLostItsRollback(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newPointCloud(t)
+		c.node.TakePoint(t, "p1", time.Now())
+		h := c.history(t)
+		saved := c.node.Known().Clone()
+		begun := must(c.RestorePoint(t.Context(), h, h.Points[0]))
+
+		c.node.Index++
+		c.node.State, _ = fsm.Recover(saved, fsm.Recovery{Incarnation: 1, Node: "vol1", Index: c.node.Index, Backup: true}, fsm.Directory{})
+		c.sweep(t, time.Hour)
+		c.wantLock(t, begun.KeptAs)
+	})
+}
+
+func TestARestoreThatBeginsDuringAnUnlockGetsItsLockBack(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newPointCloud(t)
+		c.node.TakePoint(t, "p1", time.Now())
+		h := c.history(t)
+		must(c.RestorePoint(t.Context(), h, h.Points[0]))
+		c.node.TryRollback(t, "")
+
+		var second client.Rollback
+		nova := &sweptNova{}
+		nova.beforeUnlock = func() {
+			h := c.history(t)
+			second = must(c.RestorePoint(t.Context(), h, h.Points[len(h.Points)-1]))
+			nova.isLeaderless = true
+		}
+		c.sweepWith(t, nova, time.Minute)
+		if second.KeptAs == "" {
+			t.Fatal("the first lock has stayed")
+		}
+		c.wantLock(t, second.KeptAs)
 	})
 }

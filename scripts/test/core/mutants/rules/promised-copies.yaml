@@ -259,5 +259,17 @@
 - name: sweeper-unlocks-before-the-commit
   guarantee: G27
   rule: a lock stays while its request may still commit the rollback
-  new: 'return time.Since(l.since) >= 0'
+  new: 'return isLogWhole'
   tests: [./api/internal/v1 TestALockWithoutARollback]
+
+- name: lost-rollback-counts-as-never-begun
+  guarantee: G27
+  rule: a lock stays if a recovered log may have lost its rollback
+  new: 'isLogWhole := true'
+  tests: [./api/internal/v1 TestALockOutlastsALogThat]
+
+- name: name-selects-without-nova
+  guarantee: G27
+  rule: a name selects no points while Nova may have another instance of that name
+  new: 'if err != nil && len(found) == 0 {'
+  tests: [./api/internal/v1 TestANameSelectsPoints]
