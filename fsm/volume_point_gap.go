@@ -133,7 +133,8 @@ func (s *State) PointAt(histories []PointHistory, site string, at Time, worth fu
 	ageOfTime := s.RetentionClock() - found.Point.Clock - distance
 	exceedsThinning := distance > 2*pointSpacing(ageOfTime)+tolerance //mutant:pinned-point-stands-for-ever
 
-	isMissing := isRecorded || !hasHistory || last.From < at || h.hasLaterUpTo(&found.Point, at, site)
+	// Nor is one recorded after a point outside the history, which stays only for replication.
+	isMissing := isRecorded || !hasHistory || found.Point.Transient || last.From < at || h.hasLaterUpTo(&found.Point, at, site)
 	found.InGap = distance > tolerance && (isMissing || exceedsThinning)
 	return found, true
 }

@@ -287,3 +287,18 @@ func TestG28_ASecondDeletedDiskLeavesTheFirstAtItsTarget(t *testing.T) {
 	equal(t, "the point has the first disk", hasFirst, true)
 	equal(t, "disks", len(p.Disks), 1)
 }
+
+func TestAPointOutsideTheHistoryDoesNotStandForALaterTime(t *testing.T) {
+	t.Parallel()
+	l := withHistory(t)
+	l.do(fsm.DiscardHistory{Cluster: dev, Set: "db"})
+	l.passes(40 * time.Minute)
+	asked := l.now
+
+	// The targets are away, so p1 stays as the base of their next comparison.
+	l.passes(oneDay)
+	l.takesPoint("p2", "default")
+	cover := l.s.PointCover(l.db(), "default", fsm.RecoveryMoment{Before: asked})
+	equal(t, "the point", cover.Point.ID, "p1")
+	equal(t, "in a gap", cover.InGap, true)
+}
