@@ -22,17 +22,23 @@ func TestOutlookOfTheSites(t *testing.T) {
 		states          string
 		planned, forced error // why a failover to the target cannot work
 	}{
-		"all is well":          {func(*scene) {}, "working following", nil, nil},
-		"one member fails":     {func(s *scene) { s.report(hosts[0], "no route") }, "working following", nil, nil},
-		"the link is down":     {func(s *scene) { s.target.Healthy = false }, "working behind", nil, nil},
-		"the target is away":   {func(s *scene) { s.target.Reachable = false }, "working away", away, away},
-		"an old measurement":   {func(s *scene) { s.Now = s.Now.Add(time.Hour) }, "working unknown", nil, nil},
-		"the site is lost":     {(*scene).lose, "lost standby", cannotClose, nil},
-		"the site is full":     {func(s *scene) { s.lose(); s.target.SourceAnswers = true }, "failing behind", nil, nil},
-		"both are lost":        {func(s *scene) { s.lose(); s.target.Reachable = false }, "lost away", away, away},
-		"no member is up":      {func(s *scene) { clear(s.Live) }, "unknown following", preflight.ErrNoLiveMember, preflight.ErrNoLiveMember},
-		"no leader":            {func(s *scene) { s.Live = nil }, "working following", preflight.ErrNoLeader, preflight.ErrNoLeader},
-		"lost with the leader": {func(s *scene) { s.loseUnreported(); s.Live = nil }, "lost standby", preflight.ErrNoLeader, preflight.ErrNoLeader},
+		"all is well":        {func(*scene) {}, "working following", nil, nil},
+		"one member fails":   {func(s *scene) { s.report(hosts[0], "no route") }, "working following", nil, nil},
+		"the link is down":   {func(s *scene) { s.target.Healthy = false }, "working behind", nil, nil},
+		"the target is away": {func(s *scene) { s.target.Reachable = false }, "working away", away, away},
+		"an old measurement": {func(s *scene) { s.Now = s.Now.Add(time.Hour) }, "working unknown", nil, nil},
+		"the site is lost":   {(*scene).lose, "lost standby", cannotClose, nil},
+		"the site is full": {func(s *scene) {
+			s.lose()
+			s.target.SourceAnswers = true
+		}, "failing behind", nil, nil},
+		"both are lost":   {func(s *scene) { s.lose(); s.target.Reachable = false }, "lost away", away, away},
+		"no member is up": {func(s *scene) { clear(s.Live) }, "unknown following", preflight.ErrNoLiveMember, preflight.ErrNoLiveMember},
+		"no leader":       {func(s *scene) { s.Live = nil }, "working following", preflight.ErrNoLeader, preflight.ErrNoLeader},
+		"lost with the leader": {func(s *scene) {
+			s.loseUnreported()
+			s.Live = nil
+		}, "lost standby", preflight.ErrNoLeader, preflight.ErrNoLeader},
 		"lost with a member": {
 			func(s *scene) { s.loseUnreported(); s.report(hosts[0], "no route"); s.Live[hosts[1]] = false },
 			"lost standby", cannotClose, nil,

@@ -26,7 +26,7 @@ func TestTheNameOfThePrimarySiteFindsItsVoters(t *testing.T) {
 		_, target := s.survey()
 		got := target.NotReady()
 		if (got.Err == nil) != (want == "") ||
-			got.Err != nil && (got.Code != preflight.CodeNoSurvivingQuorum || !strings.Contains(got.Err.Error(), want)) {
+			(got.Err != nil && (got.Code != preflight.CodeNoSurvivingQuorum || !strings.Contains(got.Err.Error(), want))) {
 			t.Errorf("with the name %q: got %s (%v), want %q", name, got.Code, got.Err, want)
 		}
 	}

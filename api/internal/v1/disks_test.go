@@ -193,7 +193,7 @@ func TestTheDryRunRefusesTheNameOfAProjectAndWarnsOfWhatSelectsNothing(t *testin
 	} {
 		plan, err := d.api.PlanDisks(t.Context(), apitest.ClusterAA, try.selection)
 		if len(plan.Warnings) != try.warnings || (err == nil) != (try.refused == "") ||
-			err != nil && !refusesField(err, client.CodeInvalid, "projects", try.refused) {
+			(err != nil && !refusesField(err, client.CodeInvalid, "projects", try.refused)) {
 			t.Errorf("%+v: got %q and %v", try.selection, plan.Warnings, err)
 		}
 	}

@@ -72,7 +72,7 @@ func TestBadDrillsAndPromisesNameTheirCause(t *testing.T) {
 		{promise(client.Terms{MaxLoss: "5"}), client.CodeInvalid, "max_loss", "5", nil},
 	} {
 		got := refusalIn(tc.err)
-		if !refusesField(tc.err, tc.code, tc.field, tc.value) || tc.allowed != nil && !slices.Equal(got.Allowed, tc.allowed) {
+		if !refusesField(tc.err, tc.code, tc.field, tc.value) || (tc.allowed != nil && !slices.Equal(got.Allowed, tc.allowed)) {
 			t.Errorf("got %+v, want %+v", got, tc)
 		}
 	}

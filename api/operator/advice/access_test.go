@@ -29,7 +29,7 @@ func TestStatusShowsWhatLiveNodesReportOfOpenStack(t *testing.T) {
 				{ID: "n3", Suffrage: "voter", Alive: alive, Upkeep: &tc.report},
 			}
 			steps := advice.QuorumOf(client.Status{Leader: "n1"}, peers).Next()
-			if step, shown := stepWith(steps, tc.code); shown != alive || shown && !mentions(step, tc.facts...) {
+			if step, shown := stepWith(steps, tc.code); shown != alive || (shown && !mentions(step, tc.facts...)) {
 				t.Errorf("%s with %q, node alive: %v: got %s", tc.code, tc.facts, alive, lines(steps))
 			}
 		}

@@ -126,7 +126,7 @@ func TestASlowDiskIsNamedInPlaceOfTheNetwork(t *testing.T) {
 			t.Errorf("without a leader: %s", more)
 		}
 		step, warns := stepWith(q.Steps(), "slow_disk")
-		if q.Node(slow).Level != level || warns != (level == advice.Warn) || warns && !mentions(step, "b", took) {
+		if q.Node(slow).Level != level || warns != (level == advice.Warn) || (warns && !mentions(step, "b", took)) {
 			t.Errorf("at %s: %+v, and the steps %q", took, q.Node(slow), lines(q.Steps()))
 		}
 	}
