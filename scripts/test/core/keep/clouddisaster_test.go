@@ -221,7 +221,11 @@ func (h *cloudHistory) checkIntactCopiesStayed(b backend) {
 		if v.cluster() != b.cluster() {
 			continue
 		}
-		if v.isIntactAtLostSite && v.Status == "error" && h.call(operator, "GET /v1/volumes/"+v.ID+"/block", nil) {
+
+		// A replica that was only unconfirmed has the last write, so the former site had nothing more.
+		number, err := readNumber(h.pathOf(v))
+		lacksWrite := err != nil || number != v.number()
+		if v.isIntactAtLostSite && lacksWrite && v.Status == "error" && h.call(operator, "GET /v1/volumes/"+v.ID+"/block", nil) {
 			h.fail("discarded: the failback has taken the only intact copy of the blocked volume %s", v.ID)
 		}
 		v.isIntactAtLostSite = false
