@@ -78,11 +78,11 @@ func (g *guidedFailback) newHostReturn(ctx context.Context, c *client.Client, cl
 		guidedFailback: g, covered: clusters, client: c, began: time.Now(),
 		queuedOn: map[string]bool{}, progress: map[string]*hostProgress{}, said: map[string]bool{},
 	}
-	guards, err := c.Guards(ctx)
+	list, err := c.Guards(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("look for requests that wait for the hosts: %w", err)
 	}
-	for _, host := range guards.HarmfulQueues {
+	for _, host := range list.HarmfulQueues {
 		r.queuedOn[host] = true
 	}
 	return r, nil

@@ -12,6 +12,9 @@ import (
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
 )
 
+// pointFinder returns the points that a text means.
+type pointFinder func(ctx context.Context, c *client.Client, found client.PointHistories, typed string) ([]copies.Choice, error)
+
 // findHistories resolves the argument INSTANCE of a command that changes something.
 func findHistories(ctx context.Context, c *client.Client, typed string) (client.PointHistories, error) {
 	found, err := c.Points(ctx, typed)
@@ -22,8 +25,9 @@ func findHistories(ctx context.Context, c *client.Client, typed string) (client.
 	return found, err
 }
 
-// findPoint resolves the arguments INSTANCE and POINT. With takesTime, POINT may also be a time.
-func findPoint(a *term.App, cmd *cobra.Command, args []string, takesTime bool) (copies.Choice, error) {
+// findPoint resolves the arguments INSTANCE and POINT. If POINT is not the ID of a point, it calls the function otherwise,
+// which may be nil.
+func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFinder) (copies.Choice, error) {
 	c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 	if err != nil {
 		return copies.Choice{}, err
@@ -35,8 +39,8 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, takesTime bool) (
 	}
 
 	matches := copies.WithID(found, args[1])
-	if len(matches) == 0 && takesTime {
-		if matches, err = pointsUpTo(ctx, c, found, args[1]); err != nil {
+	if len(matches) == 0 && otherwise != nil {
+		if matches, err = otherwise(ctx, c, found, args[1]); err != nil {
 			return copies.Choice{}, err
 		}
 	}
@@ -51,7 +55,7 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, takesTime bool) (
 	return copies.Choice{}, term.Usage("%[2]q matches several recovery points: name one from 'lockstep points list %[1]s'", args[0], args[1])
 }
 
-// pointsUpTo returns the point that stands for a time in each cluster.
+// pointsUpTo is a [pointFinder] for the point that stands for a time in each cluster.
 func pointsUpTo(ctx context.Context, c *client.Client, found client.PointHistories, typed string) ([]copies.Choice, error) {
 	until, err := client.ParseMoment(typed, time.Now())
 	switch {

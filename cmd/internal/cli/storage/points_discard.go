@@ -52,7 +52,7 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 }
 
 func discardKept(a *term.App, cmd *cobra.Command, args []string, consent term.Consent) error {
-	p, err := findPoint(a, cmd, args, false)
+	p, err := findPoint(a, cmd, args, nil)
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ the prompt, or with their flag. --yes does not give it.
 ` + pointHelp,
 		Example: "  openstack server stop db\n  lockstep points restore db 2h\n  openstack server start db",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := findPoint(a, cmd, args, true)
+			p, err := findPoint(a, cmd, args, pointsUpTo)
 			if err != nil {
 				return err
 			}
@@ -157,7 +157,7 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 ` + pointHelp,
 		Example: `  lockstep points copy db "2027-01-31 14:05" --wait`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			p, err := findPoint(a, cmd, args, true)
+			p, err := findPoint(a, cmd, args, pointsUpTo)
 			if err != nil {
 				return err
 			}
