@@ -204,11 +204,12 @@ type sentRequest struct {
 	sentAt      time.Time
 	isUnderLoad bool
 	waitsLong   bool // it was last seen in a slow wait for a host
+	hasStalled  bool // it has timed out while no host took any server, which says nothing about its own
 }
 
 // noteRequest precedes a request for a server.
 func (th *throttle) noteRequest(t *trackedServer, action Action) {
-	if t.request.sign == signOverload {
+	if t.request.sign == signOverload && !t.request.hasStalled {
 		t.evidence++
 	}
 	t.request = &sentRequest{action: action, sentAt: time.Now(), isUnderLoad: th.working > 2*minLimit}
@@ -284,6 +285,7 @@ func (th *throttle) judgeEnd(t *trackedServer) {
 		}
 		if hasTimedOut {
 			r.sign = signOverload
+			r.hasStalled = !hasLostItsTurn
 		}
 		return
 	}

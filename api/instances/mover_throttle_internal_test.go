@@ -93,3 +93,34 @@ func TestEarlierSuccessesDoNotHideAnOverloadByTheLastServers(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLimitKeepsFallingWhileAllMovesTimeOut(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		th := newThrottle(100)
+		servers := make([]trackedServer, 30)
+		for i := range servers {
+			servers[i].request = &sentRequest{}
+			servers[i].evidence = maxEvidencePerServer - 1
+			servers[i].server.State = Broken
+		}
+
+		for range 2 {
+			th.working = min(len(servers), int(th.limit))
+			active := servers[:th.working]
+			for i := range active {
+				th.noteRequest(&active[i], Evacuate)
+				th.judgeAnswer(active[i].request, nil)
+				active[i].request.waitsLong = true
+			}
+			time.Sleep(2 * slowWait)
+			for i := range active {
+				th.judgeEnd(&active[i])
+			}
+			th.review(&serviceHealth{})
+		}
+		if th.limit >= 15 {
+			t.Errorf("the limit is %v after two rounds of timeouts, want less than 15", th.limit)
+		}
+	})
+}
