@@ -135,7 +135,9 @@ func TestALockOutlastsALogThatHasLostItsRollback(t *testing.T) {
 		begun := must(c.RestorePoint(t.Context(), h, h.Points[0]))
 
 		c.node.Index++
-		c.node.State, _ = fsm.Recover(saved, fsm.Recovery{Incarnation: 1, Node: "vol1", Index: c.node.Index, Backup: true}, fsm.Directory{})
+		c.node.State, _ = fsm.Recover(saved, fsm.Recovery{Node: "vol1", Index: c.node.Index, Backup: true}, fsm.Directory{})
+		cl, _ := c.node.State.Cluster(apitest.ClusterAA)
+		c.node.Do(t, fsm.ReportFound{Host: "vol1@aa", Epoch: cl.Epoch, Survey: cl.Survey.AskedIn, Done: true})
 		c.sweep(t, time.Hour)
 		c.wantLock(t, begun.KeptAs)
 	})
