@@ -335,10 +335,20 @@ func (h *cloudHistory) discardKept() bool {
 
 func (h *cloudHistory) discardHistory() bool {
 	g, _ := h.someGuest()
-	if g == nil || h.lockstep("points discard %s --history --yes", g.id).code != 0 {
+	if g == nil {
 		return false
 	}
-	h.release(func(p *toldPoint, _ string) bool { return p.set == g.id && !p.Kept && !p.isPinned })
+
+	// The consent covers each listed history, also that of a former instance whose volume this one has got.
+	var listed client.PointHistories
+	h.call(operator, "GET /v1/points?subject="+g.id, &listed)
+	if h.lockstep("points discard %s --history --yes", g.id).code != 0 {
+		return false
+	}
+	h.release(func(p *toldPoint, _ string) bool {
+		isListed := slices.ContainsFunc(listed.Histories, func(history client.PointHistory) bool { return history.Set == p.set })
+		return isListed && !p.Kept && !p.isPinned
+	})
 	g.promisesNothingUntil = time.Now().Add(time.Hour + 2*pointInterval)
 	return true
 }
