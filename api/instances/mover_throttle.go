@@ -204,7 +204,7 @@ type sentRequest struct {
 	sentAt      time.Time
 	isUnderLoad bool
 	waitsLong   bool // it was last seen in a slow wait for a host
-	hasStalled  bool // it has timed out while no host took any server, which says nothing about its own
+	hasStalled  bool // it has timed out while no host took any server, so its own server is not to blame
 }
 
 // noteRequest precedes a request for a server.
