@@ -271,6 +271,8 @@ func (s *State) switchPoints(f *Failover, m Meta) {
 				p.keepOnlyAt(f.Target)
 			}
 		}
+		next.failOpenSave(SaveInterrupted)
+		s.noteLostSaves(next, h.Points, m)
 		if next.Rollback.IsOpen() {
 			next = s.switchRollback(next, f, moves)
 		}

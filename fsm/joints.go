@@ -126,6 +126,13 @@ func (s *State) serves(cl *Cluster) error {
 	return nil
 }
 
+// isRecovering reports whether a cluster has an unfinished failover, or a run at work.
+func (s *State) isRecovering(cluster string) bool {
+	_, isFailingOver := s.unfinished(cluster)
+	r, isOpen := s.OpenRun(cluster)
+	return isFailingOver || (isOpen && r.State == RunRunning)
+}
+
 // refuseStranding rejects an unreplicated volume of a type while a run prepares a move that would strand it.
 // The run would otherwise fail after it has stopped the servers.
 func (s *State) refuseStranding(cluster, volumeType string) error {

@@ -87,6 +87,7 @@ func bounds() map[string]int {
 		"RecordUnselected.Instances": fsm.MaxUnselectedOfHost, "DiskSelection.Projects": 1000, "DiskSelection.Property": 511,
 		"NewPoint.Volumes": fsm.MaxPointDisks, "SetRollback.Volumes": fsm.MaxPointDisks, "RequestRollback.Volumes": fsm.MaxPointDisks,
 		"ReportRollback.Volumes": fsm.MaxPointDisks, "ReportRollback.Problem": 1024, "PointReport.Problem": 1024, "NoPoints": 1024,
+		"SavePoint.Volumes": fsm.MaxPointDisks, "ReportSave.Problem": 1024,
 		"ReportRollback.Untouched": fsm.MaxPointDisks, "ReportPoints.Reports": 1000, "Renewals": 1000, "Rollbacks": 1000,
 		"ReportUses.Volumes": fsm.MaxVolumeUses, "VolumeUse.Servers": 1000, "VolumeUse.Ended": 1000, "ConfirmVolumes.IDs": 1000, "RevokeTokens.IDs": 1000,
 		"Silent": 1000, "Add": fsm.MaxGroupVolumes, "Remove": fsm.MaxGroupVolumes, "Limits": fsm.MaxLimits, "Part": fsm.MaxBackupPart,

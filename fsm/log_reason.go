@@ -542,9 +542,20 @@ const (
 	VolumeHasHistory    Reason = "volume_has_history"
 	HistoryHeld         Reason = "history_held"
 	HistoryNotAtTarget  Reason = "history_not_at_target"
-	NoEarlierPoint      Reason = "no_earlier_point"
-	PointInGap          Reason = "point_in_gap"
-	DiskNotUndeleted    Reason = "disk_not_undeleted"
+
+	DisksNotSavable      Reason = "disks_not_savable"
+	KeptByOperator       Reason = "kept_by_operator"
+	PointNameTaken       Reason = "point_name_taken"
+	RecoveryUnderWay     Reason = "recovery_under_way"
+	SavedJustNow         Reason = "saved_just_now"
+	SetSpansProjects     Reason = "set_spans_projects"
+	TooManyRestores      Reason = "too_many_restores"
+	TooManySavedPoints   Reason = "too_many_saved_points"
+	VolumeHasOwnersPoint Reason = "volume_has_owners_point"
+
+	NoEarlierPoint   Reason = "no_earlier_point"
+	PointInGap       Reason = "point_in_gap"
+	DiskNotUndeleted Reason = "disk_not_undeleted"
 
 	// The disks that Nova keeps itself.
 	CannotReplicateDisks Reason = "cannot_replicate_disks"

@@ -10,10 +10,12 @@ import (
 // RollbacksInOrder returns the sets of a cluster that have an open rollback, in the order in which members take them.
 //
 // An operator's request comes first. Then come the instances in the order in which the open run recovers them, and
-// then those that no run lists. A rollback that has had two tries yields to the others.
+// then those that no run lists. Owners' requests come last, the oldest first. Otherwise, a rollback that has had two tries
+// yields to the others.
 func (s *State) RollbacksInOrder(cluster string) []string {
 	type place struct {
 		set      string
+		class    int
 		tries    uint64
 		position uint64
 	}
@@ -24,10 +26,15 @@ func (s *State) RollbacksInOrder(cluster string) []string {
 		if h.Rollback.Failover != "" {
 			p.position = s.firstPosition(&run, h.Rollback.Volumes)
 		}
+		if h.Rollback.Owner != "" { //mutant:owners-restore-delays-a-failover
+			kept, _ := h.Point(h.Rollback.KeepAs)
+			p.class = 1
+			p.position = uint64(kept.At)
+		}
 		places = append(places, p)
 	}
 	slices.SortStableFunc(places, func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.tries, b.tries), cmp.Compare(a.position, b.position))
+		return cmp.Or(cmp.Compare(a.class, b.class), cmp.Compare(a.tries, b.tries), cmp.Compare(a.position, b.position))
 	})
 
 	sets := make([]string, len(places))

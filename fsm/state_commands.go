@@ -246,6 +246,9 @@ var commands = [...]declaration{
 	223: bounded(theService[MeasureRetained]).since(8),
 	224: bounded(aUser[DismissOwnerNote]).since(8),
 	225: bounded(aUser[RevokeTokens]).since(8),
+	226: grows(aUser[SavePoint]).since(8),
+	227: bounded(theService[BeginSave]).since(8),
+	228: bounded(theService[ReportSave]).since(8),
 }
 
 // declaration defines the rules for one type of command. The zero value is the strictest:

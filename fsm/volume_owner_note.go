@@ -19,9 +19,12 @@ const (
 	NoteTakenBack   NoteKind = "taken_back"   // an operator has accepted a volume whose transfer had not replicated
 	NoteGivenBack   NoteKind = "given_back"   // the same, for the former owner
 	NotePurgedEarly NoteKind = "purged_early" // a limit has ended the retention of a deleted volume
+
+	NoteOwnerRestored NoteKind = "owner_restored" // a user of the project has returned the disk to a point
+	NoteSaveLost      NoteKind = "save_lost"      // a forced failover has lost a saved point, whose name the note has
 )
 
-// OwnerNote records a change of a project's data that none of its users has asked for. It outlasts the volume.
+// OwnerNote records a change of a project's data that its users may not know of. It outlasts the volume.
 type OwnerNote struct {
 	Number    uint64   `cbor:"1,keyasint"` // in the order of [Failure].Number
 	Kind      NoteKind `cbor:"2,keyasint"`
@@ -123,8 +126,11 @@ func (s *State) addOwnerNote(n *OwnerNote, m Meta) {
 // Nova's disks. A volume gets its message about a failover from the failover's record.
 func (s *State) noteReturn(h *PointHistory, volumes []string, failover string, m Meta) {
 	kind := NoteRestored
-	if failover != "" {
+	switch {
+	case failover != "":
 		kind = NoteRecovered
+	case h.Rollback.Owner != "":
+		kind = NoteOwnerRestored
 	}
 	hasMessage := map[string]bool{} // by instance
 	for _, id := range volumes {

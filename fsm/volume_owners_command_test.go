@@ -28,9 +28,12 @@ func TestG29_TheLogRefusesAnotherProjectsCommand(t *testing.T) {
 	l.do(fsm.UndeleteVolume{ID: "log", Owner: owner})
 	equal(t, "owns the history", l.s.OwnsHistory(owner, dev, "db"), true)
 
+	l.refused(fsm.DiscardHistory{Cluster: dev, Set: "db", Owner: owner}, fsm.ErrConflict)
+
 	// The history now spans two projects, so it is for operators.
 	l.do(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: "t", VolumeID: "log", ProjectID: owner}}, fsm.AcceptTransfer{ID: "t", ProjectID: "heir"})
 	l.refused(fsm.DiscardHistory{Cluster: dev, Set: "db", Owner: owner}, fsm.ErrNotFound)
 	l.refused(fsm.DiscardHistory{Cluster: dev, Set: "db", Owner: "heir"}, fsm.ErrNotFound)
+	l.refused(fsm.RequestRollback{Cluster: dev, Set: "db", Point: "p1", Volumes: []string{"data"}, KeepAs: "kept-1", Owner: owner}, fsm.ErrNotFound)
 	l.do(fsm.DiscardHistory{Cluster: dev, Set: "db"})
 }

@@ -23,6 +23,8 @@ import (
 //	volume_point_gap.go       where a history lacks points, and which point stands for a time
 //	volume_point_rollback.go  volumes return to a point, and new volumes are copied from one
 //	volume_point_claims.go    members share the rollbacks
+//	volume_point_save.go      somebody asks for a point, under a name
+//	volume_point_owner.go     the limits of an owner's requests
 //	failover_points.go        what a failover does with points
 
 // PointHistory has the recovery points of one [PointSet]. It outlasts the set while it has a point.
@@ -38,6 +40,9 @@ type PointHistory struct {
 
 	// PausedUntil is the reading of the retention clock until which no point joins the history, see [DiscardHistory].
 	PausedUntil time.Duration `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
+
+	Saves   []PointSave `cbor:"22,keyasint,omitempty" json:",omitempty" since:"8"` // open and failed ones, oldest first
+	SavedAt Time        `cbor:"23,keyasint,omitempty" json:",omitempty" since:"8"` // of the last request
 }
 
 // Point is a recovery point.
@@ -51,7 +56,7 @@ type Point struct {
 	// Transient keeps it out of the history, as when the storage was short of space.
 	Transient bool `cbor:"6,keyasint,omitempty"`
 
-	// Kept says that it has the data from before a [Rollback]. It stays until an operator has Discarded it.
+	// Kept says that it has the data from before a [Rollback]. It stays until somebody has Discarded it.
 	Kept      bool `cbor:"7,keyasint,omitempty"`
 	Discarded bool `cbor:"8,keyasint,omitempty"`
 
@@ -66,7 +71,13 @@ type Point struct {
 
 	// Unchecked are the new replicas of the disks that Nova has deleted. Each counts once a check has found it equal.
 	Unchecked []DiskReplica `cbor:"25,keyasint,omitempty" json:",omitempty" since:"8"`
+
+	Name  string     `cbor:"26,keyasint,omitempty" json:",omitempty" since:"8"` // only of a saved point, which stays like kept writes
+	Maker PointMaker `cbor:"27,keyasint,omitempty" json:",omitempty" since:"8"` // unless it is scheduled
 }
+
+// IsScheduled reports whether a point is neither a saved one, nor kept writes.
+func (p *Point) IsScheduled() bool { return !p.Kept && p.Name == "" }
 
 // DiskReplica is the copy that a site has of a disk.
 type DiskReplica struct {
@@ -198,9 +209,10 @@ func (h *PointHistory) indexOf(id string) int {
 	return slices.IndexFunc(h.Points, func(p Point) bool { return p.ID == id })
 }
 
-// Volumes returns the IDs of the volumes that have any of the points, sorted.
+// Volumes returns the IDs of the volumes that have any of the points, or wait for a saved one, sorted.
 func (h *PointHistory) Volumes() []string {
-	var ids []string
+	open, _ := h.OpenSave()
+	ids := open.Volumes()
 	for _, p := range h.Points {
 		for _, d := range p.Disks {
 			if !slices.Contains(ids, d.VolumeID) {
@@ -231,6 +243,7 @@ func (h *PointHistory) editRollback() *PointHistory {
 type pointTable struct {
 	pointHistories tree.Map[string, *PointHistory] // cluster/set
 	openRollbacks  tree.Map[string, *PointHistory] // those of them with an open rollback
+	openSaves      tree.Map[string, *PointHistory] // those with an open request for a saved point
 	pointsOfVolume tree.Map[string, string]        // volume id/cluster/set -> cluster/set
 	clusterPoints  tree.Map[string, *ClusterPoints]
 }
@@ -238,6 +251,7 @@ type pointTable struct {
 func (t *pointTable) copyFrom(s *State) {
 	t.pointHistories = tree.Copy(s.pointHistories)
 	t.openRollbacks = tree.Copy(s.openRollbacks)
+	t.openSaves = tree.Copy(s.openSaves)
 	t.pointsOfVolume = tree.Copy(s.pointsOfVolume)
 	t.clusterPoints = tree.Copy(s.clusterPoints)
 }
@@ -254,11 +268,12 @@ func (t *pointTable) putPointHistory(h *PointHistory) {
 	key := h.key()
 	if old, ok := t.pointHistories.Delete(key); ok {
 		t.openRollbacks.Delete(key)
+		t.openSaves.Delete(key)
 		for _, id := range old.Volumes() {
 			t.pointsOfVolume.Delete(tree.ChildKey(id, key))
 		}
 	}
-	if len(h.Points) == 0 && h.Problem == "" {
+	if len(h.Points) == 0 && len(h.Saves) == 0 && h.Problem == "" {
 		return
 	}
 
@@ -276,6 +291,9 @@ func (t *pointTable) putPointHistory(h *PointHistory) {
 	t.pointHistories.Set(key, h)
 	if h.Rollback.IsOpen() {
 		t.openRollbacks.Set(key, h)
+	}
+	if _, isOpen := h.OpenSave(); isOpen {
+		t.openSaves.Set(key, h)
 	}
 	for _, id := range h.Volumes() {
 		t.pointsOfVolume.Set(tree.ChildKey(id, key), key)
@@ -353,10 +371,14 @@ func (s *State) currentDisks(p *Point) (count int) {
 	return count
 }
 
-// outdatePoints keeps a failover from returning a volume to the points that it has now.
+// outdatePoints keeps a failover from returning a volume to the points that it has now, and fails one that is being saved.
 func (s *State) outdatePoints(volume string) {
 	for _, h := range s.PointHistoriesOf(volume) {
-		s.putPointHistory(h.outdated(func(id string) bool { return id == volume }))
+		next := h.outdated(func(id string) bool { return id == volume })
+		if open, _ := h.OpenSave(); slices.Contains(open.Volumes(), volume) { //mutant:save-outlasts-an-overwrite
+			next.failOpenSave(SaveOutdated)
+		}
+		s.putPointHistory(next)
 	}
 }
 
@@ -392,6 +414,7 @@ func (s *State) distrustPoints(cluster string, isLongLoss bool) {
 	for _, h := range slices.Collect(s.PointHistories(cluster)) {
 		next := h.outdated(func(string) bool { return isLongLoss || h.Rollback.IsOpen() })
 		next.Rollback = s.interruptedRollback(&h) //mutant:recovery-repeats-a-rollback
+		next.failOpenSave(SaveInterrupted)
 		s.putPointHistory(next)
 	}
 }

@@ -82,7 +82,7 @@ func (p ProtectedPoint) isRecent(policy PointPolicy) bool {
 func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string) (overdue []Point) {
 	lastArrived := -1
 	for i, p := range h.Points {
-		if p.UsableAt(target) && !p.Kept {
+		if p.UsableAt(target) && p.IsScheduled() {
 			lastArrived = i
 		}
 	}
@@ -107,7 +107,8 @@ func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string
 		}
 		isOnItsWay = isOnItsWay || (i > lastArrived && s.isCurrentPoint(&p))
 		isRecent := s.RetentionClock()-p.Clock <= inFlightFor
-		if p.Kept || (!isOnItsWay && !isRecent) {
+		mustArrive := p.Kept && p.Maker != MadeByOwner // or else an owner could delay the failover again and again
+		if mustArrive || (!isOnItsWay && !isRecent) {
 			overdue = append(overdue, p)
 		}
 	}

@@ -80,7 +80,7 @@ func (s *State) pointDueIn(h *PointHistory, volumes []string, interval time.Dura
 }
 
 // isCurrentPoint reports whether a failover may return any disk to a point by itself, once it has arrived.
-func (s *State) isCurrentPoint(p *Point) bool { return !p.Kept && s.currentDisks(p) > 0 }
+func (s *State) isCurrentPoint(p *Point) bool { return p.IsScheduled() && s.currentDisks(p) > 0 }
 
 // newestCurrent returns the index of the newest current point of a history, or -1.
 func (s *State) newestCurrent(h *PointHistory) int {
@@ -293,6 +293,7 @@ func (c ReportPoints) apply(s *State, _ Meta) error {
 
 		s.recordPointReport(next, report)
 		next.Points = s.neededPoints(next)
+		next.dropSaves(s.isForgottenSave)
 		s.putPointHistory(next)
 	}
 	return nil
@@ -323,13 +324,13 @@ func (s *State) recordPointReport(h *PointHistory, report PointReport) {
 		if isNew {
 			s.noteGapBefore(h, at)
 		}
-		if s.isAtAllSites(h.Cluster, p) && !p.Kept {
+		if s.isAtAllSites(h.Cluster, p) && p.IsScheduled() {
 			h.Problem = ""
 		}
 	case s.IsLeftOver(h, p), p.Discarded: //mutant:kept-writes-dropped-unasked
 		h.Points = slices.Delete(h.Points, at, at+1)
 		h.Problem = cmp.Or(report.Problem, h.Problem)
-	case s.currentDisks(p) > 0:
+	case s.currentDisks(p) > 0 && p.Name == "":
 		h.Problem = cmp.Or(report.Problem, h.Problem)
 		if len(p.Sites) == 1 { // no other target has it either, but the history may keep it for its own site
 			*p = p.outdated(everyVolume)

@@ -31,7 +31,7 @@ func (s *State) GapTolerance(cluster string) time.Duration {
 	return 2*achieved + gapGrace
 }
 
-func (p *Point) isInHistory() bool { return !p.Kept && !p.Transient && !p.IsUntaken() }
+func (p *Point) isInHistory() bool { return p.IsScheduled() && !p.Transient && !p.IsUntaken() }
 
 // GapAfter returns the gap that follows the last of some points that is in the history, and whether any is.
 func (s *State) GapAfter(cluster string, points []Point) (HistoryGap, bool) {
@@ -96,13 +96,13 @@ type PointAtTime struct {
 
 // PointAt returns the last point of some histories up to a time that a site has. Of points from about the same
 // time, it prefers the one with the greatest worth, and it skips those without any. It also skips kept writes, because
-// their disks may not match.
+// their disks may not match, and saved points, which are chosen by their names.
 func (s *State) PointAt(histories []PointHistory, site string, at Time, worth func(*Point) int) (found PointAtTime, ok bool) {
 	var candidates []PointAtTime
 	var newest Time
 	for _, h := range histories {
 		for _, p := range h.Points {
-			if !p.Kept && p.At <= at && p.UsableAt(site) && worth(&p) > 0 {
+			if p.IsScheduled() && p.At <= at && p.UsableAt(site) && worth(&p) > 0 {
 				candidates = append(candidates, PointAtTime{Point: p, History: h.Set})
 				newest = max(newest, p.At)
 			}

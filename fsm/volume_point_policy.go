@@ -42,12 +42,17 @@ func (c RecoveryChoice) check() error {
 const (
 	DefaultPointInterval = 5 * time.Minute
 	DefaultPointRate     = 20
+	defaultSavedPoints   = 4
 
 	MinPointInterval = 5 * time.Second
 	maxPointInterval = time.Hour
 	maxPointHistory  = 30 * 24 * time.Hour
 	MaxPointRate     = 10_000
+	maxSavedPoints   = 32
 )
+
+// NoSavedPoints is the [PointPolicy].Saved that allows no new saved point.
+const NoSavedPoints = -1
 
 // PointPolicy has the settings of a cluster's recovery points. The zero value has the defaults.
 type PointPolicy struct {
@@ -56,7 +61,12 @@ type PointPolicy struct {
 	History  time.Duration  `cbor:"3,keyasint,omitempty"` // how long older points stay; with any, every instance has points
 	Rate     int            `cbor:"4,keyasint,omitempty"` // the most snapshots per second; 0: [DefaultPointRate]
 	Hold     bool           `cbor:"5,keyasint,omitempty"` // the points that existed when it began do not expire
+
+	Saved int `cbor:"6,keyasint,omitempty" json:",omitempty" since:"8"` // see [PointPolicy.SavedLimit]
 }
+
+// SavedLimit returns how many saved points a disk may have.
+func (p PointPolicy) SavedLimit() int { return max(cmp.Or(p.Saved, defaultSavedPoints), 0) }
 
 // SnapshotRate returns the most snapshots that the cluster takes per second.
 func (p PointPolicy) SnapshotRate() int { return cmp.Or(p.Rate, DefaultPointRate) }
@@ -70,6 +80,9 @@ func (p PointPolicy) ShortestInterval(snapshots int) time.Duration {
 func (p PointPolicy) check() error {
 	if p.Rate < 0 || p.Rate > MaxPointRate {
 		return refuseField(ErrInvalid, RuleInvalid, "rate", p.Rate).allowing(fmt.Sprint("1 to ", MaxPointRate))
+	}
+	if p.Saved < NoSavedPoints || p.Saved > maxSavedPoints {
+		return refuseField(ErrInvalid, RuleInvalid, "saved", p.Saved).allowing(fmt.Sprint("0 to ", maxSavedPoints))
 	}
 	return cmp.Or(
 		p.Recovery.check(),

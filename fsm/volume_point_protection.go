@@ -19,6 +19,7 @@ type PointProtection uint8
 // The protections.
 const (
 	Unprotected        PointProtection = iota
+	ProtectedForOwner                  // until she discards it, or deletes its volumes
 	ProtectedByHistory                 // until it expires, or the thinning keeps another in its place
 	ProtectedByHold                    // until the hold ends
 	ProtectedAsKept                    // until an operator discards it
@@ -29,7 +30,11 @@ func (s *State) protectionOf(policy PointPolicy, p *Point) PointProtection {
 	isYoung := policy.History > 0 && s.RetentionClock()-p.Clock <= policy.History+maxClockStep
 	switch {
 	case p.Discarded, p.IsUntaken():
-	case p.Kept:
+	case p.Maker == MadeByOwner && policy.Hold:
+		return ProtectedByHold
+	case p.Maker == MadeByOwner:
+		return ProtectedForOwner
+	case !p.IsScheduled():
 		return ProtectedAsKept
 	case p.Transient:
 	case policy.Hold && !p.JoinedOnHold: //mutant:hold-pins-nothing
@@ -67,9 +72,15 @@ func (s *State) ProtectedPointOf(volume string) (found ProtectedPoint) {
 	return found
 }
 
-// HasProtectedPoints reports whether the data of a volume must outlast its deletion.
+// HasProtectedPoints reports whether the data of a volume must outlast its deletion. An owner's points count only for
+// a disk of Nova, which a shelve or a rebuild deletes without her consent. Otherwise she could escape her quota.
 func (s *State) HasProtectedPoints(volume string) bool {
-	return s.has(protectsPoints) && s.ProtectedPointOf(volume).Protection != Unprotected
+	protection := s.ProtectedPointOf(volume).Protection
+	if protection == ProtectedForOwner { //mutant:owners-point-outlasts-the-retention
+		v, _ := s.stored(volume)
+		return v.Role == RoleDisk
+	}
+	return s.has(protectsPoints) && protection != Unprotected
 }
 
 // refusal returns why a change must not delete the points of a volume, or nil.
@@ -81,6 +92,8 @@ func (p ProtectedPoint) refusal(volume string) error {
 		return refuseField(ErrConflict, VolumeHasHeldPoints, "volume_id", volume, p.Cluster)
 	case ProtectedByHistory:
 		return refuseField(ErrConflict, VolumeHasHistory, "volume_id", volume)
+	case ProtectedForOwner:
+		return refuseField(ErrConflict, VolumeHasOwnersPoint, "volume_id", volume, p.ID)
 	case Unprotected:
 	}
 	return nil
@@ -139,7 +152,7 @@ func (s *State) pinPoints(cluster string) {
 }
 
 // DiscardHistory is an operator's consent to lose the history of a set. No point joins it for an hour, in which its
-// volumes can migrate or stop replicating. Kept writes stay, and so do the points that a failover needs.
+// volumes can migrate or stop replicating. Kept writes and saved points stay, as do the points that a failover needs.
 type DiscardHistory struct {
 	Cluster string `cbor:"1,keyasint"`
 	Set     string `cbor:"2,keyasint"`
@@ -152,6 +165,9 @@ func (c DiscardHistory) apply(s *State, _ Meta) error {
 	if !exists {
 		return refuseField(ErrNotFound, PointNotFound, "point", "", c.Set)
 	}
+	if c.Owner != "" { //mutant:owner-discards-the-history
+		return refuseField(ErrConflict, KeptByOperator, "set", c.Set)
+	}
 	policy := s.ClusterPoints(c.Cluster).Policy
 	isPinned := func(p Point) bool { return s.protectionOf(policy, &p) == ProtectedByHold }
 	if s.isRetentionLocked() || slices.ContainsFunc(h.Points, isPinned) { //mutant:held-history-discarded
@@ -160,7 +176,7 @@ func (c DiscardHistory) apply(s *State, _ Meta) error {
 
 	next := h.edit()
 	for i := range next.Points {
-		next.Points[i].Transient = !next.Points[i].Kept
+		next.Points[i].Transient = next.Points[i].IsScheduled()
 	}
 	next.Gaps = nil
 	next.PausedUntil = s.RetentionClock() + historyPause

@@ -43,6 +43,7 @@ func (l *log) outlivesDisks() {
 		l.do(fsm.BeginPoints{Host: member, Epoch: 1, At: at, Points: []fsm.NewPoint{{Set: "shelved", ID: id, Volumes: []string{"shelved-disk"}}}},
 			fsm.ReportPoints{Host: member, Epoch: 1, Reports: []fsm.PointReport{{Set: "shelved", ID: id, Sites: []string{"default", "far"}}}})
 	}
+	l.savesAndFails(member)
 	l.do(fsm.RetainDisk{Host: member, Epoch: 1, ID: "shelved-disk", As: fsm.FoundDisk{ID: "retained-disk", Name: "retained_disk", Size: 2}},
 		fsm.ConfirmRetainedDisk{Host: member, Epoch: 1, ID: "retained-disk"})
 	checked := fsm.PointReport{Set: "shelved", ID: "s1", Sites: []string{"default", "far"}, Retained: []string{"retained-disk"}}

@@ -47,6 +47,16 @@ type Rollback struct {
 	Interrupted []string `cbor:"15,keyasint,omitempty" since:"8"`
 
 	AsOf Time `cbor:"16,keyasint,omitempty" since:"8"` // the moment to which the volumes return
+
+	Owner string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"8"` // the project that has asked for it
+}
+
+// maker returns the maker of its kept writes.
+func (r *Rollback) maker() PointMaker {
+	if r.Failover != "" {
+		return MadeByFailover
+	}
+	return makerOf(r.Owner)
 }
 
 // rollbackEnd is how the rollback of a set has ended.
@@ -82,10 +92,10 @@ func (c RequestRollback) apply(s *State, m Meta) error {
 	if h.indexOf(c.KeepAs) >= 0 && strings.HasPrefix(c.KeepAs, KeptPrefix) {
 		return nil
 	}
-	if err := c.check(s, &h); err != nil {
+	if err := cmp.Or(c.check(s, &h), c.checkOwnersLimits(s)); err != nil {
 		return err
 	}
-	r := &Rollback{Point: c.Point, KeepAs: c.KeepAs, Volumes: sortedSet(slices.Clone(c.Volumes)), RequestedBy: c.RequestedBy}
+	r := &Rollback{Point: c.Point, KeepAs: c.KeepAs, Volumes: sortedSet(slices.Clone(c.Volumes)), RequestedBy: c.RequestedBy, Owner: c.Owner}
 	r.Needed = slices.ContainsFunc(r.Volumes, func(id string) bool { return s.RefuseBlocked(id) != nil })
 
 	// The volumes may have points under another ID too. No failover must undo the rollback with one of those.
@@ -185,6 +195,7 @@ func (s *State) beginRollback(h *PointHistory, r *Rollback, requested, dataAt Ti
 	if s.has(notesOutcomes) {
 		p, _ := h.Point(r.Point)
 		r.AsOf = p.AsOf(requested)
+		kept.Maker = r.maker()
 		kept.At = max(dataAt, p.At) //mutant:kept-writes-dated-by-their-rollback
 	}
 	for _, id := range r.Volumes {
@@ -207,6 +218,7 @@ func (s *State) beginRollback(h *PointHistory, r *Rollback, requested, dataAt Ti
 	if s.has(sharesRollbacks) {
 		next.Points = s.withoutUntaken(h) // a point that is being taken could get half-returned disks
 	}
+	next.failOpenSave(SaveOutdated)
 	next.Points = append(next.Points, kept)
 	next.Rollback = r
 	s.putPointHistory(next)
@@ -368,7 +380,7 @@ func (c ReportRollback) apply(s *State, m Meta) error {
 	return nil
 }
 
-// tellOwners gives each owner a note about an operator's rollback. A failover has written its notes in the switch.
+// tellOwners gives each owner a note about a requested rollback. A failover has written its notes in the switch.
 func (c ReportRollback) tellOwners(s *State, h *PointHistory, m Meta) {
 	switch {
 	case h.Rollback.Failover == "": //mutant:restore-leaves-no-message
@@ -419,7 +431,8 @@ func (c ReportRollback) failed(s *State, h *PointHistory) *PointHistory {
 	return next
 }
 
-// DiscardKeptWrites gives up the data from before a rollback. A member then removes them from the storage.
+// DiscardKeptWrites gives up the data from before a rollback, a saved point, or the request for one. A member then
+// removes the data from the storage.
 type DiscardKeptWrites struct {
 	Cluster string `cbor:"1,keyasint"`
 	Set     string `cbor:"2,keyasint"`
@@ -430,17 +443,24 @@ type DiscardKeptWrites struct {
 
 func (c DiscardKeptWrites) apply(s *State, _ Meta) error {
 	h := s.PointHistory(c.Cluster, c.Set)
-	at := h.indexOf(c.Point)
+	p, exists := h.PointOrSave(c.Point)
 	switch {
-	case at < 0:
+	case !exists:
 		return refuseField(ErrNotFound, PointNotFound, "point", c.Point, c.Set)
-	case !h.Points[at].Kept:
+	case p.IsScheduled():
 		return refuseField(ErrConflict, PointNotKept, "point", c.Point, c.Cluster)
-	case s.isPointInUse(&h, &h.Points[at]):
+	case s.isPointInUse(&h, &p):
 		return refuseField(ErrConflict, PointInUse, "point", c.Point, c.Set)
 	}
+	if err := s.RefuseOwnersDiscard(&h, &p); err != nil && c.Owner != "" {
+		return err
+	}
+
 	next := h.edit()
-	next.Points[at].Discarded = true
+	next.dropSaves(func(r PointSave) bool { return r.ID == c.Point })
+	if at := h.indexOf(c.Point); at >= 0 {
+		next.Points[at].Discarded = true
+	}
 	s.putPointHistory(next)
 	return nil
 }

@@ -352,10 +352,10 @@ func (s *State) HistoriesOfSet(set *PointSet) []PointHistory {
 }
 
 // newestUsable returns the newest point at a site that has several current disks of a set, and those disks. It
-// skips kept writes, because only an operator may return disks to those.
+// skips kept writes and saved points, to which disks return only on request.
 func (s *State) newestUsable(h *PointHistory, set *PointSet, site string) (*Point, []string) {
 	for _, p := range slices.Backward(h.Points) {
-		if p.Kept || !p.UsableAt(site) { //mutant:unconfirmed-point-is-used
+		if !p.IsScheduled() || !p.UsableAt(site) { //mutant:unconfirmed-point-is-used
 			continue
 		}
 		if volumes := p.volumesOf(set, s.isCurrent); len(volumes) > 1 {
@@ -378,4 +378,15 @@ func (p *Point) volumesOf(set *PointSet, passes func(PointDisk) bool) (volumes [
 // ReturnableVolumes returns the volumes of a set that an operator can return to a point.
 func (s *State) ReturnableVolumes(set *PointSet, p *Point) []string {
 	return p.volumesOf(set, s.canReturn)
+}
+
+// DisksUsedBy returns the IDs of the volumes that an instance has attached, and of its own disks.
+func (s *State) DisksUsedBy(instance string) (ids []string) {
+	for a := range s.InstanceAttachments(instance, 0) {
+		ids = append(ids, a.VolumeID)
+	}
+	for _, v := range s.DisksOf(instance) {
+		ids = append(ids, v.ID)
+	}
+	return sortedSet(ids)
 }

@@ -143,6 +143,7 @@ func (g *generator) points(s *fsm.State) fsm.Command {
 	h := s.PointHistory(dev, "db")
 	p := pick(g, append(slices.Clone(h.Points), fsm.Point{ID: "p"})...)
 	keepAs := fmt.Sprint("kept-", s.Index())
+	save, _ := h.OpenSave()
 	commands := []fsm.Command{
 		takesPoints(g.host()), keepHistory(pick(g, 0, time.Hour)),
 		fsm.BeginPoints{Host: g.host(), Epoch: g.off(cl.Epoch), Points: []fsm.NewPoint{{Set: "db", ID: fmt.Sprint("p", s.Index()), Volumes: volumes}}},
@@ -150,6 +151,9 @@ func (g *generator) points(s *fsm.State) fsm.Command {
 		fsm.RequestRollback{Cluster: dev, Set: "db", Point: p.ID, Volumes: h.Volumes(), KeepAs: keepAs},
 		fsm.DiscardKeptWrites{Cluster: dev, Set: "db", Point: p.ID},
 		fsm.DiscardHistory{Cluster: dev, Set: "db"},
+		fsm.SavePoint{Cluster: dev, Set: "db", ID: fmt.Sprint("s", s.Index()), Name: pick(g, "a", "b"), Volumes: volumes},
+		fsm.BeginSave{Host: g.host(), Epoch: cl.Epoch, Set: "db", ID: save.ID, Tries: save.Tries},
+		fsm.ReportSave{Host: g.host(), Epoch: cl.Epoch, Set: "db", ID: save.ID, Tries: save.Tries, Problem: pick(g, "", "", "broken")},
 		fsm.RetainDisk{Host: g.host(), Epoch: cl.Epoch, ID: volumes[0]},
 		fsm.ConfirmRetainedDisk{Host: g.host(), Epoch: cl.Epoch, ID: volumes[0]},
 		fsm.MeasureRetained{Host: g.host(), ID: volumes[0], Bytes: 1 << 20},

@@ -26,8 +26,10 @@ func pointSpacing(age time.Duration) time.Duration {
 	return day
 }
 
-// HasSurplusPoints reports whether a [PointReport] would drop points of a history.
-func (s *State) HasSurplusPoints(h *PointHistory) bool { return len(s.neededPoints(h)) < len(h.Points) }
+// HasSurplusPoints reports whether a [PointReport] would drop points or failed requests of a history.
+func (s *State) HasSurplusPoints(h *PointHistory) bool {
+	return len(s.neededPoints(h)) < len(h.Points) || slices.ContainsFunc(h.Saves, s.isForgottenSave)
+}
 
 // neededPoints returns the points of a history that stay. Without kept writes and a hold, that is fewer than 100, unless
 // the set keeps changing its disks.
@@ -38,7 +40,7 @@ func (s *State) neededPoints(h *PointHistory) (needed []Point) {
 	h.markBase(stays)
 
 	for i, p := range h.Points {
-		isWanted := stays[i] || p.Kept || p.IsUntaken()
+		isWanted := stays[i] || !p.IsScheduled() || p.IsUntaken() //mutant:saved-point-thinned
 		if (isWanted && s.isOnStorage(&p)) || s.isPointInUse(h, &p) {
 			needed = append(needed, p)
 		}
@@ -74,7 +76,7 @@ func (s *State) isPointInUse(h *PointHistory, p *Point) bool {
 func (s *State) markForFailovers(h *PointHistory, stays []bool) {
 	var current []int
 	for i, p := range h.Points {
-		if !p.Kept && !p.IsUntaken() && s.currentDisks(&p) > 1 {
+		if p.IsScheduled() && !p.IsUntaken() && s.currentDisks(&p) > 1 {
 			current = append(current, i)
 		}
 	}
@@ -97,7 +99,7 @@ func (s *State) markForFailovers(h *PointHistory, stays []bool) {
 // what has changed since, and would otherwise have to read all data.
 func (h *PointHistory) markBase(stays []bool) {
 	for i, p := range slices.Backward(h.Points) {
-		if !p.Kept && len(p.Sites) > 1 {
+		if p.IsScheduled() && len(p.Sites) > 1 {
 			stays[i] = stays[i] || !h.Ended
 			return
 		}
@@ -116,7 +118,7 @@ func (s *State) markForHistory(h *PointHistory, stays []bool) {
 			stays[i] = true
 		case ProtectedByHistory:
 			candidates = append(candidates, i)
-		case Unprotected, ProtectedAsKept:
+		case Unprotected, ProtectedForOwner, ProtectedAsKept:
 		}
 	}
 

@@ -250,6 +250,33 @@ func (s *State) checkQuota(v *Volume, more Usage) error {
 	return s.checkLimits(v.ProjectID, limits[:])
 }
 
+// checkQuotaOfAll is like [State.checkQuota] for volumes that do not count yet, with their snapshots.
+func (s *State) checkQuotaOfAll(project string, volumes []Volume) error {
+	var total Usage
+	ofType := map[string]Usage{}
+	var limits []limited
+	for _, v := range volumes {
+		if limit := s.Limit(project, ResourcePerVolume); limit >= 0 && v.Size > limit {
+			return overQuota(ResourcePerVolume, v.Size, VolumeTooLarge, limit)
+		}
+		s.eachUse(&v, func(_ string, u Usage) {
+			total = total.plus(u)
+			ofType[v.VolumeType] = ofType[v.VolumeType].plus(u)
+		})
+		limits = append(limits, limitsOf("_"+v.VolumeType, s.UsageOfType(project, v.VolumeType), ofType[v.VolumeType])...)
+	}
+	return s.checkLimits(project, append(limitsOf("", s.Usage(project), total), limits...))
+}
+
+// limitsOf returns the resources of a usage. The suffix names a volume type, or is empty for the totals.
+func limitsOf(suffix string, has, more Usage) []limited {
+	return []limited{
+		{ResourceGigabytes + suffix, has.Gigabytes, more.Gigabytes},
+		{ResourceSnapshots + suffix, has.Snapshots, more.Snapshots},
+		{ResourceVolumes + suffix, has.Volumes, more.Volumes},
+	}
+}
+
 // checkTypeQuota returns the usage that a volume and its snapshots would add to a new
 // type. It returns an error if that exceeds the type's quota.
 func (s *State) checkTypeQuota(v *Volume, volumeType string) (more Usage, err error) {
@@ -258,12 +285,7 @@ func (s *State) checkTypeQuota(v *Volume, volumeType string) (more Usage, err er
 			more = more.plus(u)
 		}
 	})
-	has := s.UsageOfType(v.ProjectID, volumeType)
-	return more, s.checkLimits(v.ProjectID, []limited{
-		{ResourceGigabytes + "_" + volumeType, has.Gigabytes, more.Gigabytes},
-		{ResourceSnapshots + "_" + volumeType, has.Snapshots, more.Snapshots},
-		{ResourceVolumes + "_" + volumeType, has.Volumes, more.Volumes},
-	})
+	return more, s.checkLimits(v.ProjectID, limitsOf("_"+volumeType, s.UsageOfType(v.ProjectID, volumeType), more))
 }
 
 // limited is a resource, with the amount that a project has and the amount that it

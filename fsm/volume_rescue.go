@@ -15,6 +15,7 @@ type LostCopy struct {
 
 // RescueVolume requests a new volume with the content of a lost copy. The site keeps that copy until
 // the volume has it. Data come first, so neither a full quota nor a disabled cluster prevents it.
+// An owner's copy of a point, however, is an ordinary creation.
 type RescueVolume struct {
 	Volume Volume   `cbor:"1,keyasint"` // with its Cluster, or the host of a standalone service there
 	From   LostCopy `cbor:"2,keyasint"`
@@ -33,6 +34,9 @@ func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	if err := cmp.Or(v.checkNew(), s.screenType(&v), s.placeVolume(&v, m), c.takeSource(s, &v)); err != nil {
 		return err
 	}
+	if err := s.RefuseOwnersVolumes(c.Owner, []Volume{v}); err != nil { //mutant:owners-copy-ignores-the-quota
+		return err
+	}
 	if v.ImageMetadata, err = setProperties(nil, c.Volume.ImageMetadata); err != nil {
 		return err
 	}
@@ -43,6 +47,23 @@ func (c RescueVolume) apply(s *State, m Meta) (err error) {
 	}
 	s.owe(&Operation{Kind: OpCreateVolume, VolumeID: v.ID, Host: v.Host, Cluster: v.ClusterName(), Lost: c.From, Point: c.Point, Job: Job{BackupID: c.BackupID}}, m)
 	return nil
+}
+
+// RefuseOwnersVolumes returns why a project cannot get some new volumes together. An empty owner is an operator.
+func (s *State) RefuseOwnersVolumes(owner string, volumes []Volume) error {
+	if owner == "" {
+		return nil
+	}
+	for _, v := range volumes {
+		if t, isTyped := s.TypeNamed(v.VolumeType); isTyped && !s.TypeOpenTo(&t, owner) {
+			return refuseField(ErrNotFound, VolumeTypeNotFound, "volume_type", v.VolumeType)
+		}
+		cl, _ := s.Cluster(v.ClusterName())
+		if err := cl.enabled(); err != nil {
+			return err
+		}
+	}
+	return s.checkQuotaOfAll(owner, volumes)
 }
 
 // originalOf returns the volume that a rescue replaces. Of one that is gone, only the id and the project are known.

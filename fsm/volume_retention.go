@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"time"
@@ -183,7 +184,7 @@ func (s *State) retainGroup(g *Group, m Meta) {
 }
 
 // UndeleteVolume gives a retained volume back to its owner, with its snapshots. A volume in a group
-// brings back the whole group. The quota may be exceeded, because a replacement may have used it up.
+// brings back the whole group. An operator may exceed the quota, because a replacement may have used it up.
 type UndeleteVolume struct {
 	ID string `cbor:"1,keyasint"`
 
@@ -211,6 +212,10 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 		return err
 	}
 
+	if err := c.checkQuota(s, v.GroupID, volumes); err != nil { //mutant:owners-undelete-ignores-the-quota
+		return err
+	}
+
 	if g, err := s.editGroup(v.GroupID); err == nil {
 		s.undeleteGroup(g)
 	}
@@ -219,6 +224,22 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	}
 	s.reconcileRetainedTypes()
 	return nil
+}
+
+func (c UndeleteVolume) checkQuota(s *State, group string, ids []string) error {
+	if c.Owner == "" {
+		return nil
+	}
+	var returning []Volume
+	for _, id := range ids {
+		if v, _ := s.Volume(id); v.Retained() {
+			returning = append(returning, v)
+		}
+	}
+	if g, _ := s.Group(group); g.Retained {
+		return cmp.Or(s.checkGroupQuota(c.Owner), s.checkQuotaOfAll(c.Owner, returning))
+	}
+	return s.checkQuotaOfAll(c.Owner, returning)
 }
 
 // editRetained returns a copy of a retained volume.

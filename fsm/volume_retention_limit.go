@@ -46,7 +46,7 @@ func (s *State) purgeBeyondQuota(deleted *Volume, volumeType string, m Meta) {
 		return
 	}
 
-	retained := slices.DeleteFunc(s.retainedVolumesOf(deleted.ProjectID), func(v Volume) bool {
+	retained := slices.DeleteFunc(s.RetainedVolumesOf(deleted.ProjectID), func(v Volume) bool {
 		isOtherType := volumeType != "" && v.VolumeType != volumeType
 		return isOtherType || v.busy() || s.hasExpired(&v, m.At) || s.HasProtectedPoints(v.ID)
 	})
@@ -77,8 +77,11 @@ func (s *State) purgeEarly(id string, m Meta) {
 	s.setExpiry(v, m.At, m)
 }
 
-// retainedVolumesOf returns the retained volumes of a project, in the order of their creation.
-func (s *State) retainedVolumesOf(project string) (retained []Volume) {
+// RetainedVolumesOf returns the retained volumes of a project, in the order of their creation.
+func (s *State) RetainedVolumesOf(project string) (retained []Volume) {
+	if s.volumes.Len() == 0 {
+		return nil
+	}
 	s.indexes[ByProject].Ascend(listed{text: project}, func(entry listed) bool {
 		if CompareText(entry.text, project) != 0 {
 			return false

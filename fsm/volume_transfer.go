@@ -97,6 +97,9 @@ func (c CreateTransfer) apply(s *State, m Meta) error {
 		if _, err := s.transferred(&t, seen, StatusAvailable); err != nil {
 			return err
 		}
+		if err := s.refuseLeavingOwnersPoints(v.ID); err != nil {
+			return err
+		}
 
 		v.Status, v.Nominal = StatusAwaitingTransfer, false
 		t.CreatedAt, t.Index = m.At, s.place(m)

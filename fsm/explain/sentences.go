@@ -439,7 +439,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.PointNotKept: "the recovery point {value} holds no kept writes, and expires by itself; " +
 		"to shorten the history, type: lockstep points set {1} --history DURATION",
 	fsm.PointInUse: "a rollback or a new volume needs the recovery point {value}; to see when that has ended, type: lockstep points list {1}",
-	fsm.VolumeHasKeptWrites: "that would delete writes of volume {value} which were kept when it returned to a recovery point; " +
+	fsm.VolumeHasKeptWrites: "that would delete a saved point of volume {value}, or writes which were kept when it returned to a recovery point; " +
 		"an operator can rescue them, and then type: lockstep points discard {value} {1}",
 	fsm.VolumeHasHeldPoints: "that would delete the recovery points of volume {value}, which are locked or on hold; " +
 		"copy the volume instead, or ask an operator, who can type: lockstep points status {1}",
@@ -456,6 +456,17 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.PointNeedsForce:   "only a forced failover can use recovery points, because a planned one loses no write",
 	fsm.RollbackUnderWay:  "{1} is still returning to the recovery point {value}; to see how far it is, type: lockstep points list {1}",
 	fsm.TooManyKeptPoints: "{1} has kept the writes from before {2} rollbacks; to give some up, type: lockstep points discard {1} POINT",
+
+	fsm.DisksNotSavable:    "a disk of {value} is blocked, or is being replaced or removed; try again when all its disks are in use",
+	fsm.KeptByOperator:     "an operator keeps that data of {value}, and only an operator can discard it",
+	fsm.PointNameTaken:     `{1} has a saved point named "{value}" already; choose another name, or discard that point`,
+	fsm.RecoveryUnderWay:   "a failover is under way, and comes before the restore of {value}; try again when it has ended",
+	fsm.SavedJustNow:       "{value} has just been saved, or is being saved; try again in 10 seconds",
+	fsm.SetSpansProjects:   "{value} shares its disks with another project; ask an operator",
+	fsm.TooManyRestores:    "the project {value} has {1} restores under way; try again when one has ended",
+	fsm.TooManySavedPoints: "volume {value} may have {1} saved points; to discard one, type: lockstep points discard {2} POINT",
+	fsm.VolumeHasOwnersPoint: "volume {value} has a saved point or kept writes, which must go first; " +
+		"type: openstack server recovery point delete {value} {1}",
 
 	// Drills and promises.
 	fsm.DrillNotFound:       `drill "{value}" could not be found; type: lockstep history drills list`,

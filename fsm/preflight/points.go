@@ -118,7 +118,7 @@ func awaitedSince(state *fsm.State, set *fsm.PointSet, h *fsm.PointHistory, targ
 		}
 		if p.Kept {
 			since = max(since, p.At)
-		} else if !p.UsableAt(target) && !slices.ContainsFunc(set.Volumes, lacks) {
+		} else if p.IsScheduled() && !p.UsableAt(target) && !slices.ContainsFunc(set.Volumes, lacks) {
 			return max(since, p.At)
 		}
 	}
