@@ -27,9 +27,8 @@ const (
 type pointPruner struct {
 	*pointSession
 
-	measurements *measurementStore
-	removals     backgroundCalls[removal]
-	retryAt      map[string]time.Time // by volume
+	removals backgroundCalls[removal]
+	retryAt  map[string]time.Time // by volume
 
 	// From the last plan.
 	queue       []removal
@@ -44,12 +43,12 @@ type pointPruner struct {
 type removal struct {
 	volumes   []string
 	isSweep   bool
-	discarded []fsm.PointReport // drops the record of kept writes that an operator has given up
+	discarded []fsm.PointReport // drops the record of kept writes, or of a saved point, that somebody has given up
 	err       error
 }
 
-func newPointPruner(session *pointSession, measurements *measurementStore) *pointPruner {
-	p := &pointPruner{pointSession: session, measurements: measurements, retryAt: map[string]time.Time{}}
+func newPointPruner(session *pointSession) *pointPruner {
+	p := &pointPruner{pointSession: session, retryAt: map[string]time.Time{}}
 	p.removals.owner = &session.goroutines
 	return p
 }
@@ -198,11 +197,16 @@ func prunedVolume(s *fsm.State, v fsm.Volume) driverhost.PrunedVolume {
 			if _, has := point.Disk(v.ID); !has {
 				continue
 			}
-			if point.Discarded {
-				pruned.Discard = append(pruned.Discard, point.ID)
-			} else {
+			if !point.Discarded {
 				pruned.Keep = append(pruned.Keep, point.ID)
+			} else if point.Kept {
+				pruned.Discard = append(pruned.Discard, point.ID)
 			}
+		}
+
+		// The report of a saved point may still be committed after its member has given up waiting.
+		if save, isOpen := h.OpenSave(); isOpen {
+			pruned.Keep = append(pruned.Keep, save.PointID())
 		}
 	}
 	return pruned

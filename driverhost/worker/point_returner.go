@@ -32,7 +32,8 @@ const (
 type rollbackSharer struct {
 	*member
 
-	status *conditionReporter
+	status       *conditionReporter
+	measurements *measurementStore
 }
 
 // run works until ctx ends, if the driver can.
@@ -62,7 +63,7 @@ func (r *rollbackSharer) isNeeded(s *fsm.State) bool {
 // runWithLock works in one epoch, while it is needed. It gives up the lock, and so its claims, only after its last call.
 func (r *rollbackSharer) runWithLock(ctx context.Context, driver driverhost.PointKeeper) error {
 	s := r.cfg.State.Applied()
-	session := &pointSession{member: r.member, driver: driver, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch}
+	session := &pointSession{member: r.member, driver: driver, measurements: r.measurements, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch}
 	wanted, stopWanting := r.state.contextWhile(ctx, func(s *fsm.State) bool { return session.isCurrent(s) && r.isNeeded(s) })
 	defer stopWanting()
 

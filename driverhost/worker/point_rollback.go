@@ -12,7 +12,10 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 )
 
-var errPointUnconfirmed = errors.New("a failover came before this site had all data of the point: choose another point")
+var (
+	errPointUnconfirmed = errors.New("a failover came before this site had all data of the point: choose another point")
+	errShortOfSpace     = errors.New("the storage is nearly full, so only an operator can restore")
+)
 
 // rollbackTry is one try of the rollback of a set.
 type rollbackTry struct {
@@ -25,6 +28,8 @@ type rollbackTry struct {
 	mayLeave bool
 	// isEarlier says that the operator of a failover has asked for the point's time.
 	isEarlier bool
+	// mayYield says that an owner has asked for the rollback, and that no earlier try has changed a volume.
+	mayYield bool
 }
 
 // try rolls back the volumes that the rollback of a history still blocks, and reports the result.
@@ -42,6 +47,10 @@ func (r *pointReturner) try(ctx context.Context, s *fsm.State, h *fsm.PointHisto
 		}
 		if point, _ := h.Point(t.request.ID); !point.UsableAt(t.request.Site) {
 			return errPointUnconfirmed
+		}
+		if stats, _ := r.measurements.lastStats(); t.mayYield && isShortOfSpace(&stats) { //mutant:owners-restore-fills-the-storage
+			t.report.Unchanged = true
+			return errShortOfSpace
 		}
 		t.request.Token = token
 		stopWatching := r.watchForHang(ctx, bounded.Done(), t.report)
@@ -101,6 +110,7 @@ func (r *pointReturner) newTry(s *fsm.State, h *fsm.PointHistory) *rollbackTry {
 		report:    fsm.ReportRollback{Host: r.svc.Host, Epoch: r.epoch, Lock: r.lock, Set: h.Set, KeepAs: rollback.KeepAs},
 		mayLeave:  rollback.Shared && rollback.Failover != "",
 		isEarlier: point.At <= failover.Moment.Before,
+		mayYield:  rollback.Owner != "" && rollback.Tries <= 1 && !rollback.Needed,
 	}
 
 	// After the failover of a group, the volumes can be at two sites. The next try gets the others.

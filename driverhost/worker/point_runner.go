@@ -40,9 +40,10 @@ type pointRunner struct {
 type pointSession struct {
 	*member
 
-	driver  driverhost.PointKeeper
-	cluster string
-	epoch   uint64
+	driver       driverhost.PointKeeper
+	measurements *measurementStore
+	cluster      string
+	epoch        uint64
 
 	goroutines sync.WaitGroup // of the loops and their calls
 	claims     volumeClaims
@@ -133,16 +134,18 @@ func (r *pointRunner) hasCloserRival(s *fsm.State) bool {
 func (r *pointRunner) runSession(ctx context.Context, driver driverhost.PointKeeper) {
 	s := r.cfg.State.Applied()
 	session := &pointSession{
-		member: r.member, driver: driver, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch, unpruned: map[string]time.Time{},
+		member: r.member, driver: driver, measurements: r.measurements, cluster: r.clusterName(s), epoch: tokenOf(s, r.svc.Host).Epoch,
+		unpruned: map[string]time.Time{},
 	}
 	ctx, stop := r.state.contextWhile(ctx, session.isCurrent)
 	defer stop()
 
 	loops := &session.goroutines
-	loops.Go(func() { session.drive(ctx, newPointTaker(session, r.measurements)) })
+	loops.Go(func() { session.drive(ctx, newPointTaker(session)) })
 	loops.Go(func() { session.drive(ctx, newPointChecker(session)) })
-	loops.Go(func() { session.drive(ctx, newPointPruner(session, r.measurements)) })
+	loops.Go(func() { session.drive(ctx, newPointPruner(session)) })
 	loops.Go(func() { newPointReturner(session, 0).run(ctx) })
+	loops.Go(func() { (&pointSaver{pointSession: session, servedAt: map[string]time.Time{}}).run(ctx) })
 	loops.Wait()
 }
 

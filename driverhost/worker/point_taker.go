@@ -35,9 +35,8 @@ const (
 type pointTaker struct {
 	*pointSession
 
-	measurements *measurementStore
-	pacer        *pointPacer
-	progressOf   map[string]*setProgress // by set
+	pacer      *pointPacer
+	progressOf map[string]*setProgress // by set
 
 	// From the last plan. The most overdue points come first.
 	stats     driverhost.Stats
@@ -83,8 +82,8 @@ type pointResult struct {
 	err   error
 }
 
-func newPointTaker(session *pointSession, measurements *measurementStore) *pointTaker {
-	t := &pointTaker{pointSession: session, measurements: measurements, pacer: newPointPacer(session.logger), progressOf: map[string]*setProgress{}}
+func newPointTaker(session *pointSession) *pointTaker {
+	t := &pointTaker{pointSession: session, pacer: newPointPacer(session.logger), progressOf: map[string]*setProgress{}}
 	t.inspections.owner = &session.goroutines
 	t.takes.owner = &session.goroutines
 	return t

@@ -347,7 +347,9 @@ func (w *worker) serveDriver(ctx context.Context, driver driverhost.Process) err
 	wg.Go(func() { confirmer.run(ctx) })
 	wg.Go(func() { points.run(ctx, driver) })
 	wg.Go(func() { w.measureRetained(ctx, driver) })
-	wg.Go(func() { (&rollbackSharer{member: w.member, status: w.status}).run(ctx, driver) })
+	wg.Go(func() {
+		(&rollbackSharer{member: w.member, status: w.status, measurements: w.measurements}).run(ctx, driver)
+	})
 	wg.Go(func() { w.importChecker.run(ctx, driver) })
 	wg.Go(func() { w.requests.run(ctx, driver) })
 	return w.taskRunner.run(ctx, driver)
