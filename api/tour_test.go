@@ -138,6 +138,8 @@ func visit(t *testing.T, n *apitest.Node, h http.Handler, st stop, within string
 		n.AddTwoDisks(t)
 		n.TakePoint(t, "p1", time.Now())
 		ids["instance"] = apitest.PointInstance
+	case "save":
+		n.TrySave(t, "")
 	case "return": // the rollback ends
 		n.TryRollback(t, "")
 		ids["kept"] = n.Known().PointHistory(apitest.ClusterAA, apitest.PointInstance).Rollback.KeepAs

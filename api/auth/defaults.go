@@ -86,6 +86,7 @@ func observation() []string {
 // changes returns the policies for changing a project's own volumes.
 func changes() []string {
 	return []string{
+		"lockstep:own:recover",
 		"volume:create", "volume:update", "volume:delete", "volume:extend", "volume:retype",
 		"volume:create_volume_metadata", "volume:update_volume_metadata", "volume:delete_volume_metadata",
 		"volume:create_snapshot", "volume:update_snapshot", "volume:delete_snapshot", "volume:revert_to_snapshot",
@@ -107,6 +108,7 @@ func changes() []string {
 // reading returns the policies for reading a project's own records and the public ones.
 func reading() []string {
 	return []string{
+		"lockstep:own:get",
 		"volume:get_all", "volume:get", "volume:get_volume_metadata", "volume:get_all_snapshots", "volume:get_snapshot",
 		"volume:get_snapshot_metadata", "volume_extension:volume_encryption_metadata", "volume_extension:type_get_all", "volume_extension:type_get",
 		"volume_extension:types_extra_specs:index", "volume_extension:types_extra_specs:show", "limits_extension:used_limits",
@@ -140,6 +142,8 @@ func counterparts(policy string) []string {
 	switch policy {
 	case "lockstep:failovers:create", "lockstep:failovers:abort", "lockstep:runs:create", "lockstep:runs:update":
 		return []string{update, "volume:failover_host"}
+	case "lockstep:own:get", "lockstep:own:recover": // their routes have Cinder's policies too
+		return nil
 	case "lockstep:status":
 		return []string{"volume_extension:services:index"}
 	case "lockstep:clusters:get":

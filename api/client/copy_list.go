@@ -12,7 +12,7 @@ type CopyList struct {
 	Name    string `json:"name" see:"owner"`  // empty for an unnamed volume, or if Nova has not told it
 	Project string `json:"project_id" see:"owner" owner:"project"`
 
-	// Copies has at most 1000. Kept writes, lost writes and deleted volumes come first, and then the newest data.
+	// Copies has at most 1000. Saved points, kept writes, lost writes and deleted volumes come first, and then the newest data.
 	Copies []Copy `json:"copies" see:"all"`
 
 	Total     int             `json:"total" see:"all"`
@@ -26,7 +26,7 @@ type Copy struct {
 
 	Kind  CopyKind    `json:"kind" see:"all" schema:"copy_kind"`
 	ID    string      `json:"id" see:"owner"`             // of the point, snapshot or backup; otherwise of the volume
-	Name  string      `json:"name,omitempty" see:"owner"` // of a snapshot or a backup
+	Name  string      `json:"name,omitempty" see:"owner"` // of a saved point, a snapshot or a backup
 	Disks []PointDisk `json:"disks" see:"all"`            // whose data it has
 	At    time.Time   `json:"at,omitzero" see:"all"`      // the moment of the data; for lost writes, that of the failover
 	Sites []string    `json:"sites" see:"all"`            // that are known to have it
@@ -52,6 +52,7 @@ type CopyKind string
 //openapi:enum copy_kind
 const (
 	CopyPoint         CopyKind = "point"
+	CopySavedPoint    CopyKind = "saved_point" // one that somebody has asked for, under a name
 	CopyKeptWrites    CopyKind = "kept_writes" // the data from before a return to a point
 	CopyLostWrites    CopyKind = "lost_writes" // the volume as a former primary has it
 	CopySnapshot      CopyKind = "snapshot"
@@ -94,9 +95,9 @@ type CopyAction string
 //
 //openapi:enum copy_action
 const (
-	ActionRestorePoint    CopyAction = "restore_point" // return the disks to it
-	ActionCopyPoint       CopyAction = "copy_point"    // create volumes from it
-	ActionDiscardKept     CopyAction = "discard_kept"
+	ActionRestorePoint    CopyAction = "restore_point"    // return the disks to it
+	ActionCopyPoint       CopyAction = "copy_point"       // create volumes from it
+	ActionDiscardKept     CopyAction = "discard_kept"     // also of a saved point
 	ActionRescue          CopyAction = "rescue"           // create a volume from lost writes
 	ActionRestoreSnapshot CopyAction = "restore_snapshot" // into a new volume
 	ActionRestoreBackup   CopyAction = "restore_backup"   // into a new volume

@@ -40,6 +40,8 @@ type PointPolicy struct {
 	History  string `json:"history,omitempty" see:"all" schema:"required" request:"minLength=1"`          // from 1m to 720h, or [PointHistoryOff]
 	Rate     int    `json:"rate,omitempty" see:"all" schema:"required" request:"minimum=1,maximum=10000"` // the most snapshots per second
 	Hold     *bool  `json:"hold,omitempty" see:"all" schema:"required"`                                   // true: no present point expires, until a change has false
+
+	Saved *int `json:"saved,omitempty" see:"all" request:"minimum=0,maximum=32"` // how many saved points a disk may have
 }
 
 // PointStatus tells how well recovery points cover the instances and the consistent groups of a cluster.
@@ -57,6 +59,7 @@ type PointStatus struct {
 	LowSpace   bool        `json:"low_space,omitempty" see:"all"`                                                // no point joins the history
 	Sites      []SiteCover `json:"sites" see:"all"`                                                              // to which a failover can go
 	Kept       KeptWrites  `json:"kept_writes,omitzero" see:"all"`                                               // the points that hold the data from before rollbacks
+	Saved      int         `json:"saved_points,omitempty" see:"all"`                                             // how many exist
 	Open       []Rollback  `json:"rollbacks,omitempty" see:"all"`                                                // the first 50 that have not ended
 
 	HistoryGap *PointGap `json:"history_gap,omitempty" see:"all"` // the sets whose history has stopped
@@ -112,7 +115,8 @@ type PointGap struct {
 // KeptWrites are the points that hold the data from before rollbacks.
 type KeptWrites struct {
 	Count  int         `json:"count" see:"all"`
-	Points []KeptPoint `json:"points" see:"all"` // a cluster's coverage has only the first 50
+	Owners int         `json:"of_owners,omitempty" see:"all"` // further ones, from the restores of owners, who can discard them
+	Points []KeptPoint `json:"points" see:"all"`              // a cluster's coverage has only the first 50
 }
 
 // KeptPoint is one of [KeptWrites].
@@ -144,10 +148,22 @@ type PointHistory struct {
 	Disks []PointDisk  `json:"disks,omitempty" see:"all"` // that its instances write to now, also unreplicated ones and those of other clusters
 	Gaps  []HistoryGap `json:"gaps,omitempty" see:"all"`  // oldest first
 
+	Unsaved []PointSave `json:"unsaved,omitempty" see:"all"` // oldest first
+
 	// Selected is the point that stands for the time in the query. One history of each cluster may have one.
 	Selected string `json:"selected,omitempty" see:"all"`
 
 	InGap bool `json:"in_gap,omitempty" see:"all"` // that point is much older than the time
+}
+
+// PointSave is a request for a saved point that is still open, or has failed.
+type PointSave struct {
+	ID      string    `json:"id" see:"all"`
+	Name    string    `json:"name" see:"owner"`
+	Project string    `json:"project_id" see:"owner" owner:"project"`
+	At      time.Time `json:"at" see:"all"`
+	Failure string    `json:"failure,omitempty" see:"all" enum:"late,storage,no_space,disks_changed,interrupted,lost"` // empty while it is open
+	Problem string    `json:"problem,omitempty" see:"owner"`                                                           // the driver's words about the last attempt
 }
 
 // HistoryGap is a span for which a history has only much older data.
@@ -172,6 +188,10 @@ type Point struct {
 	Sites []string    `json:"sites" see:"all"`          // that have all its data
 	Kept  bool        `json:"kept,omitempty" see:"all"` // it has the data from before a rollback, and stays until it is discarded
 	Disks []PointDisk `json:"disks" see:"all"`          // that are still on the storage
+
+	// Name is set for a saved point, which stays until it is discarded.
+	Name    string `json:"name,omitempty" see:"owner"`
+	Project string `json:"project_id,omitempty" see:"owner" owner:"project"` // of a saved point
 
 	// TakenAt is set if the point is older than At. The disks had its data from then until At.
 	TakenAt time.Time `json:"taken_at,omitzero" see:"all"`
@@ -357,7 +377,7 @@ func (c *Client) CopyPoint(ctx context.Context, h PointHistory, point, volume st
 	return created.VolumeID, err
 }
 
-// DiscardKeptWrites destroys the data from before a rollback.
+// DiscardKeptWrites destroys the data from before a rollback, or a saved point.
 func (c *Client) DiscardKeptWrites(ctx context.Context, h PointHistory, point string) error {
 	return c.do(ctx, request{method: http.MethodDelete, path: h.path() + "/kept/" + segment(point)}, nil)
 }

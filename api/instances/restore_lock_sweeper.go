@@ -121,7 +121,7 @@ func (w *LockSweeper) currentState(ctx context.Context) func() (*fsm.State, erro
 
 // isLeftOver reports whether the lock is that of a rollback that has ended, or that has never begun.
 func (l *seenLock) isLeftOver(state *fsm.State, instance string) bool {
-	disks := disksOfInstance(state, instance)
+	disks := state.DisksUsedBy(instance)
 	if l.rollback == "" || len(disks) == 0 || isBlockedByRollback(state, instance) {
 		return false
 	}

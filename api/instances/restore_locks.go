@@ -51,10 +51,6 @@ type RestoreLocks struct {
 	Nova      Locker
 	Instances []string
 	State     *fsm.State
-
-	// AreBlocked says that the disks are blocked by an earlier rollback. After a failover, an instance with such disks
-	// is still on its lost host, where Nova cannot stop it.
-	AreBlocked bool
 }
 
 // NotStoppedError says that an instance may have its disks open.
@@ -112,9 +108,10 @@ func (l RestoreLocks) refuseRunning(ctx context.Context) error {
 	return nil
 }
 
-// isOnLostHost reports whether a server with blocked disks is on a host that is down.
+// isOnLostHost reports whether a server with blocked disks is on a host that is down. After a failover, Nova cannot
+// stop it there.
 func (l RestoreLocks) isOnLostHost(ctx context.Context, s *Server) (bool, error) {
-	if !l.AreBlocked {
+	if !isBlockedByRollback(l.State, s.ID) {
 		return false, nil
 	}
 	hosts, err := l.Nova.Hosts(ctx)
@@ -174,7 +171,7 @@ func relockIfBlocked(ctx context.Context, nova Locker, instance string, current 
 	if err != nil {
 		return err
 	}
-	for _, disk := range disksOfInstance(state, instance) {
+	for _, disk := range state.DisksUsedBy(instance) {
 		if h, isOpen := state.OpenRollbackOf(disk); isOpen {
 			return nova.Lock(ctx, instance, restoreLockIn(state, h.Rollback.KeepAs).reason())
 		}
@@ -182,21 +179,10 @@ func relockIfBlocked(ctx context.Context, nova Locker, instance string, current 
 	return nil
 }
 
-// disksOfInstance returns the IDs of its volumes and of its own disks.
-func disksOfInstance(state *fsm.State, instance string) (ids []string) {
-	for a := range state.InstanceAttachments(instance, 0) {
-		ids = append(ids, a.VolumeID)
-	}
-	for _, v := range state.DisksOf(instance) {
-		ids = append(ids, v.ID)
-	}
-	return ids
-}
-
 // isBlockedByRollback reports whether a disk of an instance may be half returned. After the loss of a part of the log,
 // no history may have the rollback any more.
 func isBlockedByRollback(state *fsm.State, instance string) bool {
-	return slices.ContainsFunc(disksOfInstance(state, instance), func(disk string) bool {
+	return slices.ContainsFunc(state.DisksUsedBy(instance), func(disk string) bool {
 		v, _ := state.Volume(disk)
 		_, isOpen := state.OpenRollbackOf(disk)
 		return isOpen || v.Blocked.Has(fsm.CauseRollback)

@@ -47,7 +47,7 @@ paths:
       answers: {202: new_volume}
   /v1/clusters/{name}/points/{set}/kept/{point}:
     delete:
-      summary: Discard the writes that a rollback has kept
+      summary: Discard the writes that a rollback has kept, or a saved point
       answers: {204: }
   /v1/clusters/{name}/points/{set}/history:
     delete:

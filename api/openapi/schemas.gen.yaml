@@ -395,7 +395,7 @@ components:
         ends_at?: {"description":"Only with the end expires.","is":"instant"}
         id: {"description":"Of the point, snapshot or backup; otherwise of the volume.","is":"text"}
         kind: {"is":"copy_kind"}
-        name?: {"description":"Of a snapshot or a backup.","is":"text"}
+        name?: {"description":"Of a saved point, a snapshot or a backup.","is":"text"}
         note?: {"description":"What limits its use.","is":"text"}
         primary_site_name?: {"description":"Empty until an operator has named the site.","is":"text"}
         schedule?: {"description":"That has made a backup.","is":"text"}
@@ -404,7 +404,7 @@ components:
         state: {"is":"copy_state"}
         store?: {"description":"Of a backup.","is":"text"}
     copy_action:
-      description: "The actions on a copy.\n- `restore_point`: return the disks to it\n- `copy_point`: create volumes from it\n- `rescue`: create a volume from lost writes\n- `restore_snapshot`: into a new volume\n- `restore_backup`: into a new volume"
+      description: "The actions on a copy.\n- `restore_point`: return the disks to it\n- `copy_point`: create volumes from it\n- `discard_kept`: also of a saved point\n- `rescue`: create a volume from lost writes\n- `restore_snapshot`: into a new volume\n- `restore_backup`: into a new volume"
       enum: ["restore_point","copy_point","discard_kept","rescue","restore_snapshot","restore_backup","undelete_backup","undelete_volume"]
       type: "string"
     copy_end:
@@ -412,13 +412,13 @@ components:
       enum: ["expires","hold","replaced","deleted","reprotect"]
       type: "string"
     copy_kind:
-      description: "The kinds of a copy.\n- `kept_writes`: the data from before a return to a point\n- `lost_writes`: the volume as a former primary has it\n- `deleted_backup`: a scheduled backup that a user has deleted\n- `deleted_volume`: a retained volume, or a retained disk of Nova"
-      enum: ["point","kept_writes","lost_writes","snapshot","backup","deleted_backup","deleted_volume"]
+      description: "The kinds of a copy.\n- `saved_point`: one that somebody has asked for, under a name\n- `kept_writes`: the data from before a return to a point\n- `lost_writes`: the volume as a former primary has it\n- `deleted_backup`: a scheduled backup that a user has deleted\n- `deleted_volume`: a retained volume, or a retained disk of Nova"
+      enum: ["point","saved_point","kept_writes","lost_writes","snapshot","backup","deleted_backup","deleted_volume"]
       type: "string"
     copy_list:
       description: "Has every copy of the data of an instance, a group or a volume."
       record:
-        copies: {"description":"Has at most 1000. Kept writes, lost writes and deleted volumes come first, and then the newest data.","items":{"is":"copy"},"type":"array"}
+        copies: {"description":"Has at most 1000. Saved points, kept writes, lost writes and deleted volumes come first, and then the newest data.","items":{"is":"copy"},"type":"array"}
         histories: {"items":{"is":"history_status"},"type":"array"}
         name: {"description":"Empty for an unnamed volume, or if Nova has not told it.","is":"text"}
         project_id: {"is":"text"}
@@ -1041,6 +1041,7 @@ components:
       description: "The points that hold the data from before rollbacks."
       record:
         count: {"is":"number"}
+        of_owners?: {"description":"Further ones, from the restores of owners, who can discard them.","is":"number"}
         points: {"description":"A cluster's coverage has only the first 50.","items":{"is":"kept_point"},"type":"array"}
     lag_event:
       description: "A failover that has switched the cluster, or a drill that has passed or failed."
@@ -1243,6 +1244,61 @@ components:
       description: "States of an old site.\n- `unreachable`: it may accept writes when it returns\n- `open`: it accepts writes beside the active site\n- `closed`: it rejects writes, and waits for a request to reprotect it\n- `resyncing`: it follows the active site again, as an operator asked\n- `forgotten`: it waits for new storage"
       enum: ["unreachable","open","closed","resyncing","forgotten"]
       type: "string"
+    own_cause:
+      description: "A reason why an instance is not protected, or why one of its disks cannot be used as usual."
+      record:
+        code: {"is":"text"}
+        message: {"is":"text"}
+        remedy: {"description":"What the owner can do.","is":"text"}
+    own_copies:
+      description: "Has the copies of an owner's data, in the order of a `copy_list`."
+      record:
+        copies: {"items":{"is":"own_copy"},"type":"array"}
+        project_id: {"is":"text"}
+    own_copy:
+      description: "A `copy` as its owner sees it."
+      record:
+        actions: {"description":"That the caller may take now.","items":{"is":"copy_action"},"type":"array"}
+        at?: {"description":"The moment of the data.","is":"instant"}
+        command: {"description":"Of openstack, which gets its data back; empty without one.","is":"text"}
+        disks: {"description":"Their names.","is":"text"}
+        end: {"description":"How long it stays.","is":"text"}
+        id: {"is":"text"}
+        kind: {"is":"copy_kind"}
+        name: {"is":"text"}
+        note: {"description":"What limits its use.","is":"text"}
+        sites: {"description":"That are known to have it.","is":"text"}
+        state: {"is":"copy_state"}
+    own_disk:
+      description: "A volume of an `own_instance`, or a disk that Nova keeps for it."
+      record:
+        data_at?: {"description":"As for the instance.","is":"instant"}
+        drilled_at?: {"description":"Of the last drill that it has passed since the last switch.","is":"instant"}
+        id: {"is":"text"}
+        name: {"is":"text"}
+        size: {"description":"GiB.","is":"number"}
+        verdict: {"is":"protection_verdict"}
+    own_instance:
+      description: "Tells an owner what a site loss would do to her instance."
+      record:
+        causes: {"items":{"is":"own_cause"},"type":"array"}
+        data_at?: {"description":"A time before which the other site has every write to all disks. It is absent if that is unknown.","is":"instant"}
+        disks: {"items":{"is":"own_disk"},"type":"array"}
+        id: {"is":"text"}
+        name: {"is":"text"}
+        project_id: {"is":"text"}
+        verdict: {"is":"protection_verdict"}
+    own_task:
+      description: "The saving of a point, a restore, or the creation of a volume. It continues without its client."
+      record:
+        id: {"is":"text"}
+        message: {"description":"The progress, or the outcome with a next step.","is":"text"}
+        project_id: {"is":"text"}
+        state: {"is":"task_state"}
+    own_tasks:
+      description: "Those that a request has begun."
+      record:
+        tasks: {"items":{"is":"own_task"},"type":"array"}
     peer:
       description: "One node of the deployment."
       record:
@@ -1346,6 +1402,8 @@ components:
         id: {"is":"text"}
         kept?: {"description":"It has the data from before a rollback, and stays until it is discarded.","is":"boolean"}
         lacks?: {"description":"Has the present disks of the instances that a restore would leave as they are.","items":{"is":"text"},"type":"array"}
+        name?: {"description":"Set for a saved point, which stays until it is discarded.","is":"text"}
+        project_id?: {"description":"Of a saved point.","is":"text"}
         restores: {"description":"Has the volumes that a restore would change. It lacks those that were detached, transferred or given another key since.","items":{"is":"text"},"type":"array"}
         sites: {"description":"That have all its data.","items":{"is":"text"},"type":"array"}
         taken_at?: {"description":"Set if the point is older than `at`. The disks had its data from then until `at`.","is":"instant"}
@@ -1386,6 +1444,7 @@ components:
         selected?: {"description":"The point that stands for the time in the query. One history of each cluster may have one.","is":"text"}
         set: {"description":"The ID of one of its instances or groups.","is":"text"}
         site: {"description":"Where the disks are.","is":"text"}
+        unsaved?: {"description":"Oldest first.","items":{"is":"point_save"},"type":"array"}
     point_policy:
       description: "Has the settings of a cluster's recovery points. In a change, an empty field keeps its value."
       record:
@@ -1394,6 +1453,16 @@ components:
         interval: {"description":"From 5s to 1h, or `auto`.","is":"text"}
         rate: {"description":"The most snapshots per second.","is":"number"}
         recovery: {"description":"For instances whose owners have not chosen.","is":"recovery_choice"}
+        saved?: {"description":"How many saved points a disk may have.","is":"number"}
+    point_save:
+      description: "A request for a saved point that is still open, or has failed."
+      record:
+        at: {"is":"instant"}
+        failure?: {"description":"Empty while it is open.","enum":["late","storage","no_space","disks_changed","interrupted","lost"],"type":"string"}
+        id: {"is":"text"}
+        name: {"is":"text"}
+        problem?: {"description":"The driver's words about the last attempt.","is":"text"}
+        project_id: {"is":"text"}
     point_status:
       description: "Tells how well recovery points cover the instances and the consistent groups of a cluster."
       record:
@@ -1409,6 +1478,7 @@ components:
         policy: {"is":"point_policy"}
         primary_site_name?: {"description":"Empty until an operator has named the site.","is":"text"}
         rollbacks?: {"description":"The first 50 that have not ended.","items":{"is":"rollback"},"type":"array"}
+        saved_points?: {"description":"How many exist.","is":"number"}
         sites: {"description":"To which a failover can go.","items":{"is":"site_cover"},"type":"array"}
         slowed_by?: {"description":"Why.","enum":["rate","slow_storage","trim_backlog","failures"],"type":"string"}
         slowed_to?: {"description":"The interval that is achieved, if that is longer.","is":"duration"}
@@ -2035,6 +2105,10 @@ components:
       record:
         count: {"is":"number"}
         volumes: {"description":"The first 1,000.","items":{"is":"stray"},"type":"array"}
+    task_state:
+      description: "The states of a task."
+      enum: ["running","done","failed"]
+      type: "string"
     twin:
       description: "A server that a drill boots. Its times count from when Nova took the request."
       record:

@@ -41,6 +41,17 @@ func (n *Node) RenewPoint(t *testing.T, renewal fsm.PointRenewal) {
 	n.Do(t, fsm.RenewPoints{Host: stepper, Epoch: cl.Epoch, Renewals: []fsm.PointRenewal{renewal}})
 }
 
+// TrySave makes one attempt for their open request for a saved point.
+func (n *Node) TrySave(t *testing.T, problem string) {
+	t.Helper()
+	cl, _ := n.Known().Cluster(ClusterAA)
+	h := n.Known().PointHistory(ClusterAA, PointInstance)
+	r, _ := h.OpenSave()
+	n.Do(t,
+		fsm.BeginSave{Host: stepper, Epoch: cl.Epoch, Set: h.Set, ID: r.ID},
+		fsm.ReportSave{Host: stepper, Epoch: cl.Epoch, Set: h.Set, ID: r.ID, Tries: 1, At: fsm.TimeOf(time.Now()), Problem: problem})
+}
+
 // TryRollback reports a try of their open rollback, which ends it unless there is a problem.
 func (n *Node) TryRollback(t *testing.T, problem string) {
 	t.Helper()

@@ -28,6 +28,7 @@ func PointStatus(state *fsm.State, cluster string, sets []fsm.PointSet, now time
 			History:  cmp.Or(explain.Span(policy.History), client.PointHistoryOff),
 			Rate:     policy.SnapshotRate(),
 			Hold:     &policy.Hold,
+			Saved:    new(policy.SavedLimit()),
 		},
 		Interval: explain.Span(state.PointInterval(cluster)),
 		NoPoints: whyNoPoints(state, cluster),
@@ -144,17 +145,22 @@ func addGap(counts *client.SiteCover, set string, judged *preflight.SetCover, na
 	}
 }
 
-// addRollbacks adds the open rollback of a history, and the writes that earlier ones have kept.
+// addRollbacks adds the open rollback of a history, the writes that earlier ones have kept, and its saved points.
 func addRollbacks(status *client.PointStatus, h *fsm.PointHistory) {
 	if h.Rollback.IsOpen() && len(status.Open) < maxNamedSets {
 		status.Open = append(status.Open, RollbackOf(h))
 	}
 	for _, p := range h.Points {
-		if !p.Kept || !h.IsListed(&p) {
-			continue
+		switch {
+		case p.IsScheduled() || !h.IsListed(&p):
+		case !p.Kept:
+			status.Saved++
+		case p.Maker == fsm.MadeByOwner:
+			status.Kept.Owners++
+		default:
+			status.Kept.Count++
+			status.Kept.Points = append(status.Kept.Points, client.KeptPoint{Set: h.Set, ID: p.ID, At: p.At.Time()})
 		}
-		status.Kept.Count++
-		status.Kept.Points = append(status.Kept.Points, client.KeptPoint{Set: h.Set, ID: p.ID, At: p.At.Time()})
 	}
 }
 

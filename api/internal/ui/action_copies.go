@@ -122,7 +122,7 @@ func findPoints(ctx context.Context, c *client.Client, subject, id string) ([]co
 		return copies.UpTo(ctx, c, subject, at)
 	}
 	found, err := c.Points(ctx, subject)
-	return copies.WithID(found, id), err
+	return copies.Discardable(found, id), err
 }
 
 // consent returns a checkbox without which a form is refused.
@@ -279,11 +279,11 @@ func copyDisks(s submission, p copies.Choice, disks field) error {
 
 func proposeDiscard(p copies.Choice, name string) proposal {
 	id := copies.ShortPointID(p.ID)
-	if !p.Kept {
+	if p.WhatStays() == "" {
 		return proposal{Question: "The recovery point " + id + " has no kept writes, so it cannot be discarded."}
 	}
 	return proposal{
-		Question: "Discard the kept writes " + id + " of " + name + "?",
+		Question: "Discard " + p.WhatStays() + " of " + name + "?",
 		Stakes:   []string{p.DiscardStakes(name)},
 		Confirm:  id,
 		Verb:     "Discard",

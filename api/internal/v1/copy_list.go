@@ -15,6 +15,11 @@ import (
 
 const mayListDeleted = "lockstep:deleted_volumes:get"
 
+// mayListDeletedVolumes reports whether a caller may see the deleted volumes of the projects that she sees.
+func mayListDeletedVolumes(x *web.Exchange) bool {
+	return x.Allowed(mayListDeleted) == nil || x.Allowed("lockstep:own:get") == nil
+}
+
 // listCopies answers GET /v1/copies. It asks no driver, and for a whole ID it reads only the subject's own records.
 func (h *Handlers) listCopies(x *web.Exchange) (any, error) {
 	typed, err := typedSubject(x)
@@ -33,7 +38,14 @@ func (h *Handlers) listCopies(x *web.Exchange) (any, error) {
 
 	// The policies of the parts apply to the project of the subject.
 	x.ActsOn = &auth.Target{Project: subject.project}
-	r := newReporter(x, nil)
+	list := h.copiesOf(newReporter(x, nil), subject)
+	for i := range list.Copies {
+		completeCopy(x, &list.Copies[i])
+	}
+	return list, nil
+}
+
+func (h *Handlers) copiesOf(r *reporter, subject copySubject) client.CopyList {
 	list := client.CopyList{Subject: subject.id, Name: subject.name, Project: subject.project, Copies: []client.Copy{}}
 	histories := r.points(subject.volumes, subject.id)
 	for _, history := range histories {
@@ -51,15 +63,12 @@ func (h *Handlers) listCopies(x *web.Exchange) (any, error) {
 	})
 	list.Total = len(list.Copies)
 	list.Copies = list.Copies[:min(list.Total, web.MaxLimit)]
-	for i := range list.Copies {
-		completeCopy(x, &list.Copies[i])
-	}
-	return list, nil
+	return list
 }
 
 // rankOfCopy puts the copies that wait for a decision before the others, of which there may be hundreds.
 func rankOfCopy(kind client.CopyKind) int {
-	if kind == client.CopyKeptWrites || kind == client.CopyLostWrites || kind == client.CopyDeletedVolume {
+	if slices.Contains([]client.CopyKind{client.CopySavedPoint, client.CopyKeptWrites, client.CopyLostWrites, client.CopyDeletedVolume}, kind) {
 		return 0
 	}
 	return 1
@@ -115,7 +124,6 @@ func (r *reporter) historyStatuses(subject copySubject, histories []client.Point
 // pointCopies returns the points and kept writes of a history that have data of the subject.
 func (r *reporter) pointCopies(subject copySubject, h client.PointHistory) (all []client.Copy) {
 	stored := r.x.State.PointHistory(h.Cluster, h.Set)
-	policy := r.x.State.ClusterPoints(h.Cluster).Policy
 	for _, p := range h.Points {
 		disks := slices.DeleteFunc(slices.Clone(p.Disks), func(d client.PointDisk) bool {
 			return !r.x.Sees(d.ProjectID) || (subject.isVolume && d.VolumeID != subject.id)
@@ -127,11 +135,11 @@ func (r *reporter) pointCopies(subject copySubject, h client.PointHistory) (all 
 		}
 
 		c := client.Copy{
-			Kind: client.CopyPoint, ID: p.ID, Disks: disks, At: p.At, Sites: p.Sites, Cluster: h.Cluster, Set: h.Set,
+			Kind: client.CopyPoint, ID: p.ID, Name: p.Name, Disks: disks, At: p.At, Sites: p.Sites, Cluster: h.Cluster, Set: h.Set,
 			State: client.CopyUnusable, Note: copies.PointNote(h, p),
 		}
 		record, _ := stored.Point(p.ID)
-		c.End, c.EndsAt = endOfPoint(policy, &record)
+		c.End, c.EndsAt = endOfPoint(r.x.State, h.Cluster, &record)
 
 		if len(disks) > 0 && record.UsableAt(h.Site) {
 			c.State = client.CopyUsable
@@ -142,18 +150,42 @@ func (r *reporter) pointCopies(subject copySubject, h client.PointHistory) (all 
 		}
 		if p.Kept {
 			c.Kind = client.CopyKeptWrites
+		}
+		if p.Name != "" {
+			c.Kind = client.CopySavedPoint
+		}
+		if !record.IsScheduled() {
 			c.Actions = append(c.Actions, client.ActionDiscardKept)
 		}
 		all = append(all, c)
 	}
+
+	for _, request := range h.Unsaved {
+		if r.x.Sees(request.Project) {
+			all = append(all, unsavedCopy(&h, request))
+		}
+	}
 	return all
 }
 
+// unsavedCopy returns the row of a request for a saved point that has none.
+func unsavedCopy(h *client.PointHistory, r client.PointSave) client.Copy {
+	c := client.Copy{
+		Kind: client.CopySavedPoint, ID: r.ID, Name: r.Name, Disks: []client.PointDisk{}, At: r.At, Cluster: h.Cluster, Set: h.Set,
+		End: client.EndDeleted, State: client.CopyUnusable, Note: copies.SaveNote(r), Actions: []client.CopyAction{client.ActionDiscardKept},
+	}
+	if r.Failure == "" {
+		c.State = client.CopyBusy
+	}
+	return c
+}
+
 // endOfPoint follows the order of [fsm.PointProtection].
-func endOfPoint(policy fsm.PointPolicy, p *fsm.Point) (client.CopyEnd, time.Time) {
+func endOfPoint(state *fsm.State, cluster string, p *fsm.Point) (client.CopyEnd, time.Time) {
+	policy := state.ClusterPoints(cluster).Policy
 	switch {
-	case p.Kept:
-		return client.EndDeleted, time.Time{}
+	case !p.IsScheduled():
+		return endWithDisks(state, p)
 	case p.Transient:
 	case policy.Hold && !p.JoinedOnHold:
 		return client.EndHold, time.Time{}
@@ -163,10 +195,24 @@ func endOfPoint(policy fsm.PointPolicy, p *fsm.Point) (client.CopyEnd, time.Time
 	return client.EndReplaced, time.Time{}
 }
 
+// endWithDisks returns when the first deleted disk of a point expires. Only an owner's points let that happen.
+func endWithDisks(state *fsm.State, p *fsm.Point) (client.CopyEnd, time.Time) {
+	var expiries []fsm.Time
+	for _, v := range state.StoredVolumes(p) {
+		if expiry := state.ExpiryOf(&v, fsm.TimeOf(time.Now())); v.Retained() && expiry != 0 {
+			expiries = append(expiries, expiry)
+		}
+	}
+	if len(expiries) == 0 {
+		return client.EndDeleted, time.Time{}
+	}
+	return client.EndExpires, slices.Min(expiries).Time()
+}
+
 // volumeCopies returns the copies that belong to one volume. Only backups remain of a volume without a record.
 func (r *reporter) volumeCopies(id string) []client.Copy {
 	v, exists := r.x.State.Volume(id)
-	isVisible := exists && r.x.Sees(v.OwningProject()) && (!v.Retained() || r.may(client.PartDeleted, mayListDeleted))
+	isVisible := exists && r.x.Sees(v.OwningProject()) && (!v.Retained() || r.isForOwner || r.may(client.PartDeleted, mayListDeleted))
 	if !isVisible {
 		return r.backupCopies(&fsm.Volume{ID: id}, r.x.State.BackupsOf(id))
 	}

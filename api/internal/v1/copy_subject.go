@@ -33,6 +33,11 @@ type copySubject struct {
 	isVolume bool
 }
 
+// isIn reports whether the subject is an instance, a group or a volume of a set, which may be nil.
+func (s copySubject) isIn(set *fsm.PointSet) bool {
+	return set != nil && slices.Contains(slices.Concat(set.Instances, set.Groups, set.Volumes), s.id)
+}
+
 // typedSubject returns the parameter subject.
 func typedSubject(x *web.Exchange) (string, error) {
 	const want = "subject must be the ID or the name of an instance, a group or a volume"
@@ -76,7 +81,7 @@ func (h *Handlers) askForName(x *web.Exchange, subject copySubject) string {
 func (h *Handlers) subjectWithID(x *web.Exchange, id string) (copySubject, bool) {
 	state := x.State
 	if v, exists := state.Volume(id); exists {
-		mayList := v.Role == "" || (v.Role == fsm.RoleDisk && x.Admin) || (v.Retained() && x.Allowed(mayListDeleted) == nil)
+		mayList := v.Role == "" || (v.Role == fsm.RoleDisk && x.Admin) || (v.Retained() && mayListDeletedVolumes(x))
 		subject := copySubject{id: id, name: diskOf(&v).Name, project: v.OwningProject(), volumes: []string{id}, isVolume: true}
 		if mayList && x.Sees(subject.project) {
 			return subject, true
@@ -122,10 +127,7 @@ func (h *Handlers) subjectWithID(x *web.Exchange, id string) (copySubject, bool)
 
 // volumesOfUser returns the volumes and disks of an instance or a group, and the deleted ones in its history.
 func volumesOfUser(state *fsm.State, id string) []fsm.Volume {
-	ids := state.GroupVolumes(id)
-	for a := range state.InstanceAttachments(id, 0) {
-		ids = append(ids, a.VolumeID)
-	}
+	ids := append(state.GroupVolumes(id), state.DisksUsedBy(id)...)
 	for cl := range state.Clusters() {
 		history := state.PointHistory(cl.Name, id)
 		for _, former := range history.Volumes() {
@@ -136,7 +138,7 @@ func volumesOfUser(state *fsm.State, id string) []fsm.Volume {
 	}
 	slices.Sort(ids)
 
-	volumes := state.DisksOf(id)
+	var volumes []fsm.Volume
 	for _, id := range slices.Compact(ids) {
 		if v, exists := state.Volume(id); exists {
 			volumes = append(volumes, v)

@@ -243,7 +243,7 @@ func (h *Handlers) Routes() []web.Route {
 		{Method: post, Path: "/v1/restores/:id/parts", Access: web.Needs("lockstep:restore"), Done: gone, Handle: h.takeBackupPart},
 		{Method: post, Path: "/v1/restores/:id", Access: web.Needs("lockstep:restore"), Handle: h.restoreBackup},
 		{Method: get, Path: "/v1/events", Access: web.Needs("lockstep:events"), Waits: true, Handle: h.streamEvents},
-	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.guardRoutes(), h.moveRoutes(), h.retentionRoutes(), h.verificationRoutes(), h.backupStoreRoutes(), h.diskRoutes(), h.pointRoutes(), h.reportRoutes())
+	}, h.runRoutes(), h.drillRoutes(), h.autoRoutes(), h.guardRoutes(), h.moveRoutes(), h.retentionRoutes(), h.verificationRoutes(), h.backupStoreRoutes(), h.diskRoutes(), h.pointRoutes(), h.ownRoutes(), h.reportRoutes())
 	for i, rt := range routes {
 		routes[i] = h.forOwners(rt)
 	}

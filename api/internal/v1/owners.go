@@ -19,10 +19,10 @@ type subjectKind struct {
 	missing  func(*web.Exchange) error
 }
 
-func subjectKinds() []subjectKind {
+func (h *Handlers) subjectKinds() []subjectKind {
 	return []subjectKind{
 		{
-			prefixes: []string{"/v1/volumes/:id", "/v1/deleted-volumes/:id"},
+			prefixes: []string{"/v1/volumes/:id", "/v1/deleted-volumes/:id", ownDeletedPath + "/:id"},
 			isOwn: func(x *web.Exchange) bool {
 				v, _ := x.State.Volume(x.Param("id"))
 				return x.Sees(v.OwningProject())
@@ -56,6 +56,14 @@ func subjectKinds() []subjectKind {
 			},
 			missing: noOwnHistory,
 		},
+		{
+			prefixes: []string{ownInstancePath},
+			isOwn: func(x *web.Exchange) bool {
+				_, exists := h.subjectWithID(x, x.Param("id"))
+				return exists
+			},
+			missing: noOwnSubject,
+		},
 	}
 }
 
@@ -78,7 +86,7 @@ func (h *Handlers) refuseForeignInstances(x *web.Exchange, ids []string) error {
 			return lockFault(err)
 		}
 		if server.State != instances.Deleted && !x.Sees(server.Project) { //mutant:member-locks-any-instance
-			return noOwnHistory(x)
+			return notFound("set", "", "another project has an instance with these disks; ask an operator")
 		}
 	}
 	return nil
@@ -95,7 +103,7 @@ func askingOwner(x *web.Exchange) string {
 // forOwners applies the policies of a route to its subject, so that a rule which opens it to members gives each only
 // what is hers (G29).
 func (h *Handlers) forOwners(rt web.Route) web.Route {
-	kind := subjectKindOf(rt.Path)
+	kind := h.subjectKindOf(rt.Path)
 	var forAll []string
 	if reachesAllProjects(rt, kind) {
 		forAll = slices.DeleteFunc(slices.Clone(rt.Policies), func(policy string) bool { return !strings.HasPrefix(policy, "lockstep:") })
@@ -121,8 +129,8 @@ func (h *Handlers) forOwners(rt web.Route) web.Route {
 }
 
 // subjectKindOf returns nil for a route whose path names no record of a project.
-func subjectKindOf(path string) *subjectKind {
-	for _, kind := range subjectKinds() {
+func (h *Handlers) subjectKindOf(path string) *subjectKind {
+	for _, kind := range h.subjectKinds() {
 		if slices.ContainsFunc(kind.prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) }) {
 			return &kind
 		}

@@ -80,7 +80,7 @@ func (h *Handlers) setPointPolicy(x *web.Exchange) error {
 		return err
 	}
 	if asked == (client.PointPolicy{}) {
-		return web.BadRequest("The request changes nothing: give recovery, interval, history, rate or hold.")
+		return web.BadRequest("The request changes nothing: give recovery, interval, history, rate, hold or saved.")
 	}
 	cluster := x.Param("name")
 	if err := knownCluster(x, cluster); err != nil {
@@ -91,6 +91,9 @@ func (h *Handlers) setPointPolicy(x *web.Exchange) error {
 	policy.Recovery = cmp.Or(fsm.RecoveryChoice(asked.Recovery), policy.Recovery)
 	policy.Rate = cmp.Or(asked.Rate, policy.Rate)
 	policy.Hold = *cmp.Or(asked.Hold, &policy.Hold)
+	if asked.Saved != nil {
+		policy.Saved = cmp.Or(*asked.Saved, fsm.NoSavedPoints)
+	}
 	err := cmp.Or(
 		changeSpan(&policy.Interval, "interval", asked.Interval, client.PointIntervalAuto),
 		changeSpan(&policy.History, "history", asked.History, client.PointHistoryOff),
@@ -155,8 +158,12 @@ func (h *Handlers) copyPoint(x *web.Exchange) error {
 
 	id := x.NewID("volume")
 	if !x.Repeated {
+		history, err := historyOf(x)
+		if err != nil {
+			return err
+		}
 		from := fsm.PointSource{VolumeID: asked.VolumeID, ID: asked.Point}
-		v, err := volumeFromPoint(x, from)
+		v, err := volumeFromPoint(x, &history, from)
 		if err != nil {
 			return err
 		}
@@ -170,14 +177,10 @@ func (h *Handlers) copyPoint(x *web.Exchange) error {
 }
 
 // volumeFromPoint returns the new volume for the data that a volume had at a point.
-func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) {
-	history, err := historyOf(x)
-	if err != nil {
-		return fsm.Volume{}, err
-	}
+func volumeFromPoint(x *web.Exchange, history *fsm.PointHistory, from fsm.PointSource) (fsm.Volume, error) {
 	p, exists := history.Point(from.ID)
 	if !exists {
-		return fsm.Volume{}, noPoint(&history, from.ID)
+		return fsm.Volume{}, noPoint(history, from.ID)
 	}
 	d, covered := p.Disk(from.VolumeID)
 	if !covered {
@@ -202,6 +205,7 @@ func volumeFromPoint(x *web.Exchange, from fsm.PointSource) (fsm.Volume, error) 
 	original.KeyID = d.KeyID
 
 	v := likeOriginal(x, &original, "")
+	v.Cluster = history.Cluster
 	v.Name = fmt.Sprintf("%.230s-%s", cmp.Or(name, d.VolumeID), p.At.Time().UTC().Format("20060102-150405"))
 	source := rescueSource{
 		id:          fmt.Sprintf("point/%.64s/%.100s", p.ID, d.VolumeID),

@@ -1,10 +1,13 @@
 package v1
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/lockstep-storage/lockstep/api/instances"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
@@ -37,6 +40,9 @@ func setOfHistory(state *fsm.State, h *fsm.PointHistory) *fsm.PointSet {
 	return successor
 }
 
+// hasNews reports whether a history has anything to show.
+func hasNews(h *fsm.PointHistory) bool { return len(h.Points)+len(h.Saves) > 0 || h.Problem != "" }
+
 func isSameHistory(a, b fsm.PointHistory) bool { return a.Cluster == b.Cluster && a.Set == b.Set }
 
 func hasHistory(all []fsm.PointHistory, h fsm.PointHistory) bool {
@@ -53,7 +59,7 @@ func historiesOf(state *fsm.State, subject copySubject) (all []fsm.PointHistory)
 
 	for cl := range state.Clusters() {
 		for _, set := range state.PointSetsAround(cl.Name, subject.volumes) {
-			if !slices.Contains(slices.Concat(set.Instances, set.Groups, set.Volumes), subject.id) {
+			if !subject.isIn(&set) {
 				continue
 			}
 			for _, h := range state.HistoriesOfSet(&set) {
@@ -62,7 +68,7 @@ func historiesOf(state *fsm.State, subject copySubject) (all []fsm.PointHistory)
 				}
 			}
 		}
-		if h := state.PointHistory(cl.Name, subject.id); len(h.Points) > 0 || h.Problem != "" {
+		if h := state.PointHistory(cl.Name, subject.id); hasNews(&h) {
 			add(h)
 		}
 	}
@@ -125,7 +131,8 @@ func (h *Handlers) listPoints(x *web.Exchange) (any, error) {
 	found := client.PointHistories{Subject: subject.id}
 	for _, history := range histories {
 		set := setOfHistory(x.State, &history)
-		disks := append(presentDisks(x.State, set), h.unreplicatedDisks(x, set)...)
+		ofNova, _ := h.unreplicatedDisks(x, set) // a restore cannot lock an instance either if Nova does not answer
+		disks := append(presentDisks(x.State, set), ofNova...)
 		found.Histories = append(found.Histories, historyView(x.State, history, set, disks))
 	}
 	if at != 0 {
@@ -190,23 +197,29 @@ func presentDisks(state *fsm.State, set *fsm.PointSet) (disks []client.PointDisk
 
 // unreplicatedDisks returns one entry for the disks that Nova keeps for an instance of a set without replication.
 // The set may be nil.
-func (h *Handlers) unreplicatedDisks(x *web.Exchange, set *fsm.PointSet) (disks []client.PointDisk) {
+func (h *Handlers) unreplicatedDisks(x *web.Exchange, set *fsm.PointSet) (disks []client.PointDisk, failure error) {
 	if set == nil || h.Compute == nil {
-		return nil
+		return nil, nil
 	}
 	for _, instance := range set.Instances {
 		isReplicated := slices.ContainsFunc(x.State.DisksOf(instance), func(v fsm.Volume) bool { return slices.Contains(set.Volumes, v.ID) })
 		if isReplicated {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(x.Context(), localDisksWithin)
-		server, err := h.Compute.Server(ctx, instance)
-		cancel()
-		if err == nil && server.LocalDisk { // a restore cannot lock an instance either if Nova does not answer
+
+		server, isKnown := instances.RememberedServer(h.Compute, instance)
+		if !isKnown {
+			ctx, cancel := context.WithTimeout(x.Context(), localDisksWithin)
+			var err error
+			server, err = h.Compute.Server(ctx, instance)
+			cancel()
+			failure = cmp.Or(failure, err)
+		}
+		if server.LocalDisk {
 			disks = append(disks, client.PointDisk{VolumeID: instance + rootDiskSuffix, Name: "Nova's own disks of " + server.Name, ProjectID: server.Project})
 		}
 	}
-	return disks
+	return disks, failure
 }
 
 // historyView returns a history as /v1 shows it. The set is nil if no instance or group has the disks any more.
@@ -238,6 +251,11 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet, disks 
 			view.Points = append(view.Points, pointView(state, &p, set, disks))
 		}
 	}
+	for _, r := range h.Saves {
+		view.Unsaved = append(view.Unsaved, client.PointSave{
+			ID: r.ID, Name: r.Name, Project: r.Disks[0].ProjectID, At: r.At.Time(), Failure: string(r.Failure), Problem: r.Problem,
+		})
+	}
 	return view
 }
 
@@ -245,6 +263,10 @@ func pointView(state *fsm.State, p *fsm.Point, set *fsm.PointSet, present []clie
 	view := client.Point{ID: p.ID, At: p.At.Time(), Sites: append([]string{}, p.Sites...), Kept: p.Kept, Disks: []client.PointDisk{}}
 	view.Sites = slices.DeleteFunc(view.Sites, func(site string) bool { return p.UsableAt(site) && !p.IsWholeAt(site) })
 	view.Abandoned = p.Abandoned
+	if p.Name != "" && len(p.Disks) > 0 {
+		view.Name = p.Name
+		view.Project = p.Disks[0].ProjectID
+	}
 	if p.DataAt() > p.At {
 		view.TakenAt = view.At
 		view.At = p.DataAt().Time()

@@ -34,7 +34,14 @@ func (h *Handlers) restorePoint(x *web.Exchange) error {
 		return err
 	}
 	if !x.Repeated {
-		if err := x.Within(client.PointsTime, func() error { return h.requestRollback(x, asked) }); err != nil {
+		err := x.Within(client.PointsTime, func() error {
+			history, err := historyOf(x)
+			if err == nil {
+				_, err = h.requestRollback(x, &history, asked, askingOwner(x))
+			}
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -45,50 +52,50 @@ func (h *Handlers) restorePoint(x *web.Exchange) error {
 	return x.JSON(http.StatusAccepted, rollback)
 }
 
-// requestRollback commits a rollback, unless an earlier request has. Nova can start a stopped instance without
-// asking Cinder, so only a lock keeps a guest from booting on disks that are half returned.
-func (h *Handlers) requestRollback(x *web.Exchange, asked client.PointRestore) error {
-	history, locks, err := h.locksOf(x)
+// requestRollback commits a rollback, unless an earlier request has, and returns the ID of its kept writes. Nova can
+// start a stopped instance without asking Cinder, so only a lock keeps a guest from booting on disks that are half returned.
+func (h *Handlers) requestRollback(x *web.Exchange, history *fsm.PointHistory, asked client.PointRestore, owner string) (string, error) {
+	locks, err := h.locksOf(x, history)
 	if err != nil {
-		return err
+		return "", err
 	}
 	cmd := fsm.RequestRollback{
 		Cluster: history.Cluster, Set: history.Set, Point: asked.Point, Volumes: asked.Volumes,
-		KeepAs: fsm.KeptPrefix + x.NewID("kept"), RequestedBy: x.Requester(), Owner: askingOwner(x),
+		KeepAs: fsm.KeptPrefix + x.NewID("kept"), RequestedBy: x.Requester(), Owner: owner,
 	}
 	if x.Answered() {
-		return x.Commit(cmd.Set, cmd)
+		return cmd.KeepAs, x.Commit(cmd.Set, cmd)
 	}
 
 	// An interrupted command has left its locks, which name its rollback.
 	if last := history.Rollback; last != nil && last.Point == asked.Point {
 		isUnfinished, err := locks.AreFor(x.Context(), last.KeepAs)
 		if err != nil {
-			return lockFault(err)
+			return "", lockFault(err)
 		}
 		if last.IsOpen() || (isUnfinished && last.Problem == "" && len(last.Interrupted) == 0) {
-			return nil
+			return last.KeepAs, nil
 		}
 	}
 
-	err = checkRestore(x.State, &history, asked)
+	err = checkRestore(x.State, history, asked)
 	if err == nil {
 		err = lockFault(locks.LockStopped(x.Context(), cmd.KeepAs))
 	}
 	if err != nil {
-		return errors.Join(err, releaseUnused(x, locks))
+		return "", errors.Join(err, releaseUnused(x, locks))
 	}
 
 	// After an unknown outcome the locks stay, because the rollback may begin.
 	if err := x.Commit(cmd.Set, cmd); err != nil {
 		if web.Final(err) {
-			return errors.Join(err, releaseUnused(x, locks))
+			return "", errors.Join(err, releaseUnused(x, locks))
 		}
-		return err
+		return "", err
 	}
 
 	// Another request may have ended meanwhile, and have released the locks.
-	return lockFault(locks.Lock(x.Context(), cmd.KeepAs))
+	return cmd.KeepAs, lockFault(locks.Lock(x.Context(), cmd.KeepAs))
 }
 
 // checkRestore refuses volumes that are not those of the set, because only its instances get locked.
@@ -111,22 +118,18 @@ func checkRestore(state *fsm.State, history *fsm.PointHistory, asked client.Poin
 	return nil
 }
 
-// locksOf returns the history that a request names, and the locks of all instances that can open its disks.
-func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.RestoreLocks, error) {
-	history, err := historyOf(x)
-	if err != nil {
-		return history, instances.RestoreLocks{}, err
-	}
+// locksOf returns the locks of all instances that can open the disks of a history.
+func (h *Handlers) locksOf(x *web.Exchange, history *fsm.PointHistory) (instances.RestoreLocks, error) {
 	nova, canLock := h.Compute.(instances.Locker)
 	if !canLock && (h.Compute != nil || x.State.HasNova(history.Cluster)) {
-		return history, instances.RestoreLocks{}, noNova()
+		return instances.RestoreLocks{}, noNova()
 	}
 	if !canLock {
-		return history, instances.RestoreLocks{}, nil
+		return instances.RestoreLocks{}, nil
 	}
 
 	// The set lacks the instances that only read, and no longer exists once its volumes are deleted.
-	set := cmp.Or(setOfHistory(x.State, &history), &fsm.PointSet{Instances: []string{history.Set}})
+	set := cmp.Or(setOfHistory(x.State, history), &fsm.PointSet{Instances: []string{history.Set}})
 	ids := slices.Clone(set.Instances)
 	for _, id := range set.Volumes {
 		for _, a := range x.State.Attachments(id) {
@@ -138,17 +141,19 @@ func (h *Handlers) locksOf(x *web.Exchange) (fsm.PointHistory, instances.Restore
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
 	if err := h.refuseForeignInstances(x, ids); err != nil {
-		return history, instances.RestoreLocks{}, err
+		return instances.RestoreLocks{}, err
 	}
-
-	areBlocked := history.Rollback.IsOpen() || len(x.State.InterruptedVolumes(&history)) > 0
-	return history, instances.RestoreLocks{Nova: nova, Instances: ids, State: x.State, AreBlocked: areBlocked}, nil
+	return instances.RestoreLocks{Nova: nova, Instances: ids, State: x.State}, nil
 }
 
 // unlockRestored answers POST /v1/clusters/{name}/points/{set}/unlock.
 func (h *Handlers) unlockRestored(x *web.Exchange) error {
 	err := x.Within(client.PointsTime, func() error {
-		history, locks, err := h.locksOf(x)
+		history, err := historyOf(x)
+		if err != nil {
+			return err
+		}
+		locks, err := h.locksOf(x, &history)
 		if err != nil {
 			return err
 		}

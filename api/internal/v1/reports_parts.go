@@ -19,6 +19,8 @@ type reporter struct {
 	x      *web.Exchange
 	census *cover.Census
 	unread []client.UnreadPart
+
+	isForOwner bool // it adds the caller's own points and deleted volumes, whatever the policies of operators say
 }
 
 func newReporter(x *web.Exchange, c *cover.Census) *reporter { return &reporter{x: x, census: c} }
@@ -169,15 +171,19 @@ func findingOf(state *fsm.State, drill *fsm.Run, problem string) client.DrillFin
 // further sets.
 func (r *reporter) points(volumes []string, sets ...string) []client.PointHistory {
 	all := []client.PointHistory{}
-	if !r.may(client.PartPoints, "lockstep:points:get") {
+	if !r.isForOwner && !r.may(client.PartPoints, "lockstep:points:get") {
 		return all
 	}
 	state := r.x.State
 	var added []fsm.PointHistory
 	add := func(h fsm.PointHistory, set *fsm.PointSet) {
-		if !hasHistory(added, h) && (len(h.Points) > 0 || h.Problem != "") {
+		if !hasHistory(added, h) && hasNews(&h) {
 			added = append(added, h)
-			all = append(all, historyView(state, h, set, presentDisks(state, set)))
+			view := historyView(state, h, set, presentDisks(state, set))
+			if r.isForOwner {
+				keepOwnPoints(r.x, &view)
+			}
+			all = append(all, view)
 		}
 	}
 

@@ -22,21 +22,45 @@ type Choice struct {
 	GapAt   time.Time // the time that the user has asked for, if that is in a gap of the history
 }
 
-// WithID returns the points that have an ID, which may be shortened as by [ShortPointID].
-func WithID(found client.PointHistories, typed string) (matches []Choice) {
-	for _, h := range found.Histories {
-		for _, p := range h.Points {
-			if isPointID(p.ID, typed) {
-				matches = append(matches, Choice{Point: p, History: h, Volume: namedVolume(found)})
+// WithID returns the saved points with a name, or else the points with an ID, which may be shortened as by [ShortPointID].
+func WithID(found client.PointHistories, typed string) []Choice {
+	matching := func(matches func(client.Point) bool) (all []Choice) {
+		for _, h := range found.Histories {
+			for _, p := range h.Points {
+				if matches(p) {
+					all = append(all, Choice{Point: p, History: h, Volume: namedVolume(found)})
+				}
 			}
 		}
+		return all
 	}
-	return matches
+	if named := matching(func(p client.Point) bool { return p.Name != "" && p.Name == typed }); len(named) > 0 {
+		return named
+	}
+	return matching(func(p client.Point) bool { return isPointID(p.ID, typed) })
+}
+
+// Discardable is like [WithID], and also finds the requests for saved points that have none.
+func Discardable(found client.PointHistories, typed string) []Choice {
+	found.Histories = slices.Clone(found.Histories)
+	for i := range found.Histories {
+		h := &found.Histories[i]
+		h.Points = slices.Clone(h.Points)
+		for _, r := range h.Unsaved {
+			h.Points = append(h.Points, client.Point{ID: r.ID, Name: r.Name, At: r.At})
+		}
+	}
+	return WithID(found, typed)
 }
 
 // UpTo returns the point that stands for a time in each cluster of a subject.
-func UpTo(ctx context.Context, c *client.Client, subject string, until time.Time) (chosen []Choice, err error) {
+func UpTo(ctx context.Context, c *client.Client, subject string, until time.Time) ([]Choice, error) {
 	found, err := c.PointsAt(ctx, subject, until)
+	return Selected(found, until), err
+}
+
+// Selected returns the points that a node has selected for a time.
+func Selected(found client.PointHistories, until time.Time) (chosen []Choice) {
 	for _, h := range found.Histories {
 		at := slices.IndexFunc(h.Points, func(p client.Point) bool { return p.ID == h.Selected })
 		if at < 0 {
@@ -48,7 +72,7 @@ func UpTo(ctx context.Context, c *client.Client, subject string, until time.Time
 		}
 		chosen = append(chosen, p)
 	}
-	return chosen, err
+	return chosen
 }
 
 func isPointID(id, typed string) bool {
@@ -110,6 +134,21 @@ func (p Choice) MissingDisks() (ids []string) {
 	return ids
 }
 
+// SelectDisks returns the disks of a point that have the given IDs or names, or all disks if none are given.
+func (p Choice) SelectDisks(only []string) ([]client.PointDisk, error) {
+	if len(p.Disks) == 0 {
+		return nil, errors.New("the data of that recovery point has gone with its volumes: choose another")
+	}
+	for _, typed := range only {
+		if !slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == typed || d.Name == typed }) {
+			return nil, fmt.Errorf("--volume %q: must be one of %s", typed, Disks(client.Copy{Disks: p.Disks}))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(p.Disks), func(d client.PointDisk) bool {
+		return len(only) > 0 && !slices.Contains(only, d.VolumeID) && !slices.Contains(only, d.Name)
+	}), nil
+}
+
 // CheckVolume returns an error if a restore would leave the named volume alone, and change only other disks.
 func (p Choice) CheckVolume() error {
 	if p.Volume == "" || slices.Contains(p.Restores, p.Volume) {
@@ -141,8 +180,22 @@ func (p Choice) RestoreStakes(moment string) []string {
 	return append(lines, "The present data is kept until you discard it.")
 }
 
-// DiscardStakes returns what a user must know before a discard of kept writes.
+// WhatStays names a point that stays until it is discarded. It is empty for any other.
+func (p Choice) WhatStays() string {
+	switch {
+	case p.Kept:
+		return "the kept writes " + ShortPointID(p.ID)
+	case p.Name != "":
+		return fmt.Sprintf("the saved point %q", p.Name)
+	}
+	return ""
+}
+
+// DiscardStakes returns what a user must know before a discard of kept writes, or of a saved point.
 func (p Choice) DiscardStakes(subject string) string {
+	if p.Name != "" {
+		return fmt.Sprintf("This destroys %s of %s, from %s. Copies of it stay.", p.WhatStays(), subject, explain.Clock(p.At))
+	}
 	return fmt.Sprintf("This destroys what %s had written until %s. Copies of it stay.", subject, explain.Clock(p.At))
 }
 

@@ -109,6 +109,20 @@ func PointNote(h client.PointHistory, p client.Point) string {
 	return joinNotes(advice.PointRenewal(p), limit)
 }
 
+// SaveNote says why a request has no saved point.
+func SaveNote(r client.PointSave) string {
+	notes := map[fsm.SaveFailure]string{
+		"":                  "being saved",
+		fsm.SaveLate:        "not saved, because the storage was busy for 30 seconds; try again",
+		fsm.SaveRefused:     "not saved, because the storage has failed; try again, or ask an operator",
+		fsm.SaveLacksSpace:  "not saved, because the storage is nearly full; ask an operator",
+		fsm.SaveOutdated:    "not saved, because a disk was detached, overwritten or blocked meanwhile; try again",
+		fsm.SaveInterrupted: "not saved, because a failover came first; try again",
+		fsm.SaveLost:        "lost with its site, before it had reached the other one",
+	}
+	return joinNotes(cmp.Or(notes[fsm.SaveFailure(r.Failure)], r.Failure), r.Problem)
+}
+
 // Way is an action on one copy.
 type Way struct {
 	Label   string // of its button

@@ -12,6 +12,7 @@ import (
 // The events of the messages about an [fsm.OwnerNote].
 const (
 	restoredEvent    = "VOLUME_VOLUME_POINT_RESTORED"
+	saveLostEvent    = "VOLUME_VOLUME_SAVED_POINT_LOST"
 	takenBackEvent   = "VOLUME_VOLUME_TRANSFER_UNDONE"
 	purgedEarlyEvent = "VOLUME_VOLUME_DELETE_PURGED_EARLY"
 )
@@ -28,6 +29,12 @@ func noteEvent(state *fsm.State, n *fsm.OwnerNote) (id, text string) {
 	case fsm.NoteRestored:
 		return restoredEvent, fmt.Sprintf("restore volume:%s was returned to its recovery point of %s by an operator, "+
 			"who can rescue the later writes. Check your data.", subject, stamp(n.AsOf))
+	case fsm.NoteOwnerRestored:
+		return restoredEvent, fmt.Sprintf("restore volume:%s was returned to its recovery point of %s by a user of your project. "+
+			"To see the kept writes, type: openstack server recovery point list %s", subject, stamp(n.AsOf), cmp.Or(n.Instance, n.VolumeID))
+	case fsm.NoteSaveLost:
+		return saveLostEvent, fmt.Sprintf("fail over volume:The saved point %q of %s was lost in a forced failover, "+
+			"because it had not reached the other site.", name, stamp(n.AsOf))
 	case fsm.NoteTakenBack:
 		return takenBackEvent, fmt.Sprintf("transfer volume:The volume %q was returned to its former owner, because its transfer "+
 			"had not been replicated before a failover. Ask that owner to offer it again.", name)

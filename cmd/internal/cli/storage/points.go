@@ -24,7 +24,7 @@ const fewSets = 10
 func pointsCommand(a *term.App) *cobra.Command {
 	return term.Parent("points", "Return all disks of an instance to one moment",
 		pointsStatusCommand(a), pointsSetCommand(a), pointsListCommand(a),
-		pointsRestoreCommand(a), pointsCopyCommand(a), pointsDiscardCommand(a))
+		pointsSaveCommand(a), pointsRestoreCommand(a), pointsCopyCommand(a), pointsDiscardCommand(a))
 }
 
 func pointsStatusCommand(a *term.App) *cobra.Command {
@@ -142,6 +142,12 @@ func printPointPolicy(w *term.Screen, s client.PointStatus) {
 	t.Add("interval", interval)
 	t.Add("history", history)
 	t.Add("rate", "at most "+explain.Count(s.Policy.Rate, "snapshot")+" per second")
+	if limit := s.Policy.Saved; limit != nil {
+		t.Add("saved", fmt.Sprintf("%s, at most %d of each disk", explain.Count(s.Saved, "point"), *limit))
+	}
+	if s.Kept.Owners > 0 {
+		t.Add("owners", "keep the writes from before "+explain.Count(s.Kept.Owners, "restore"))
+	}
 	w.Table(t)
 	if s.NoPoints != "" {
 		w.Say("This cluster takes no points: " + s.NoPoints)
@@ -184,6 +190,7 @@ func ageOf(at time.Time) string { return max(time.Since(at), 0).Round(time.Secon
 func pointsSetCommand(a *term.App) *cobra.Command {
 	var change client.PointPolicy
 	var hold bool
+	var saved int
 	var consent term.Consent
 	cmd := &cobra.Command{
 		Use: "set [CLUSTER]", Short: "Change how often points are taken, and how long they stay", Args: term.Arguments("[CLUSTER]"),
@@ -200,12 +207,15 @@ pins the present points. A shorter history and the end of a hold wait for the re
 			if cmd.Flags().Changed("hold") {
 				change.Hold = &hold
 			}
+			if cmd.Flags().Changed("saved") {
+				change.Saved = &saved
+			}
 
 			switch {
 			case cmd.Flags().Changed("rate") && change.Rate < 1:
 				return term.Usage("--rate %d: must be at least 1", change.Rate)
 			case change == (client.PointPolicy{}):
-				return term.Usage("nothing to change: pass --recovery, --interval, --history, --rate or --hold")
+				return term.Usage("nothing to change: pass --recovery, --interval, --history, --rate, --hold or --saved")
 			}
 			if err := term.CheckRecovery(change.Recovery); err != nil {
 				return err
@@ -220,6 +230,7 @@ pins the present points. A shorter history and the end of a hold wait for the re
 	flags.StringVar(&change.History, "history", "", "how long older points stay, from 1m to 30d, or off")
 	flags.IntVar(&change.Rate, "rate", 0, "the most snapshots per second; a disk takes three with Ceph snapshot mirroring")
 	flags.BoolVar(&hold, "hold", false, "let none of the present points expire; --hold=false ends that")
+	flags.IntVar(&saved, "saved", 0, "how many saved points a disk may have, up to 32; 0 allows no new ones")
 	consent.Register(cmd)
 	return a.DefaultToOnlyCluster(a.TakesReason(cmd))
 }

@@ -25,8 +25,7 @@ func findHistories(ctx context.Context, c *client.Client, typed string) (client.
 	return found, err
 }
 
-// findPoint resolves the arguments INSTANCE and POINT. If POINT is not the ID of a point, it calls the function otherwise,
-// which may be nil.
+// findPoint resolves the arguments INSTANCE and POINT. If POINT is not the ID of a point, it calls the function otherwise.
 func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFinder) (copies.Choice, error) {
 	c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
 	if err != nil {
@@ -39,7 +38,7 @@ func findPoint(a *term.App, cmd *cobra.Command, args []string, otherwise pointFi
 	}
 
 	matches := copies.WithID(found, args[1])
-	if len(matches) == 0 && otherwise != nil {
+	if len(matches) == 0 {
 		if matches, err = otherwise(ctx, c, found, args[1]); err != nil {
 			return copies.Choice{}, err
 		}

@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -22,7 +24,7 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 	var history bool
 	var consent term.Consent
 	cmd := &cobra.Command{
-		Use: "discard INSTANCE POINT", Short: "Destroy the writes that a rollback has kept, or the history of an instance",
+		Use: "discard INSTANCE POINT", Short: "Destroy kept writes, a saved point, or the history of an instance",
 		Example: "  lockstep points discard db kept-5c1f02ab\n  lockstep points discard --all-in prod@ceph\n  lockstep points discard db --history",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cluster != "" {
@@ -44,7 +46,7 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 		},
 	}
 
-	cmd.Flags().StringVar(&cluster, "all-in", "", "discard the kept writes of every instance in this `CLUSTER`")
+	cmd.Flags().StringVar(&cluster, "all-in", "", "discard the kept writes of failovers and operators in this `CLUSTER`")
 	cmd.Flags().BoolVar(&history, "history", false, "instead of POINT: discard the instance's history, and keep none for an hour")
 	cmd.MarkFlagsMutuallyExclusive("all-in", "history")
 	consent.Register(cmd)
@@ -52,14 +54,16 @@ func pointsDiscardCommand(a *term.App) *cobra.Command {
 }
 
 func discardKept(a *term.App, cmd *cobra.Command, args []string, consent term.Consent) error {
-	p, err := findPoint(a, cmd, args, nil)
+	p, err := findPoint(a, cmd, args, func(_ context.Context, _ *client.Client, found client.PointHistories, typed string) ([]copies.Choice, error) {
+		return copies.Discardable(found, typed), nil
+	})
 	if err != nil {
 		return err
 	}
 
 	// The node refuses any other point, and says why.
-	if p.Kept {
-		if err := a.Confirm(consent, args[1], "discarding kept writes", p.DiscardStakes(args[0])); err != nil {
+	if p.WhatStays() != "" {
+		if err := a.Confirm(consent, args[1], "discarding "+p.WhatStays(), p.DiscardStakes(args[0])); err != nil {
 			return err
 		}
 	}
@@ -67,7 +71,7 @@ func discardKept(a *term.App, cmd *cobra.Command, args []string, consent term.Co
 		if err := c.DiscardKeptWrites(ctx, p.History, p.ID); err != nil {
 			return err
 		}
-		return a.Done("discarded the kept writes %s", copies.ShortPointID(p.ID))
+		return a.Done("discarded %s", p.WhatStays())
 	})(cmd, args)
 }
 
@@ -127,9 +131,10 @@ func discardHistory(a *term.App, cmd *cobra.Command, subject string, consent ter
 	}
 
 	histories := slices.DeleteFunc(found.Histories, func(h client.PointHistory) bool { return len(h.Points) == 0 })
-	var warning []string
+	var warning, sets []string
 	for _, h := range histories {
-		warning = append(warning, fmt.Sprintf("This destroys the history of all disks of %s, back to %s. Kept writes stay.", h.Set, term.Clock(h.Points[0].Since())))
+		sets = append(sets, h.Set)
+		warning = append(warning, fmt.Sprintf("This destroys the history of all disks of %s, back to %s. Kept writes and saved points stay.", h.Set, term.Clock(h.Points[0].Since())))
 	}
 	if err := a.Confirm(consent, subject, "discarding a history", warning...); err != nil {
 		return err
@@ -141,6 +146,7 @@ func discardHistory(a *term.App, cmd *cobra.Command, subject string, consent ter
 				return err
 			}
 		}
-		return a.Done("discarded the history of %s; for an hour, its volumes can migrate or stop replicating", subject)
+		return a.Done("discarded the history of %s; for an hour, the volumes of %s can migrate or stop replicating",
+			cmp.Or(strings.Join(sets, " and of "), subject), subject)
 	})(cmd, nil)
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,10 +51,13 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 			kept = append(kept, copies.ShortPointID(p.ID))
 		}
 	}
-	if len(h.Points) > 0 {
+	for _, r := range slices.Backward(h.Unsaved) {
+		t.Add(copies.ShortPointID(r.ID), term.Clock(r.At), ageOf(r.At), "0", "", fmt.Sprintf("%q: %s", r.Name, copies.SaveNote(r)))
+	}
+	if len(h.Points)+len(h.Unsaved) > 0 {
 		w.Table(t)
 	} else {
-		w.Say("It has no recovery point yet. An instance with one disk gets points only with a history.")
+		w.Say("It has no recovery point yet. An instance with one disk gets points only with a history, or by saving one.")
 		w.Line("next: lockstep points status " + h.Cluster)
 	}
 
@@ -70,9 +74,15 @@ func printPointHistory(w *term.Screen, h client.PointHistory) {
 }
 
 func pointNote(p client.Point, h client.PointHistory) string {
-	note := copies.PointNote(h, p)
+	var notes []string
 	if p.Kept {
-		return strings.TrimSuffix("kept writes; "+note, "; ")
+		notes = append(notes, "kept writes")
 	}
-	return note
+	if p.Name != "" {
+		notes = append(notes, fmt.Sprintf("saved as %q", p.Name))
+	}
+	if limit := copies.PointNote(h, p); limit != "" {
+		notes = append(notes, limit)
+	}
+	return strings.Join(notes, "; ")
 }

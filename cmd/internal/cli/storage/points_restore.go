@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,8 +19,8 @@ import (
 const rollbackNewsEvery = 15 * time.Second
 
 const pointHelp = `INSTANCE is the id or name of an instance, a consistent group or one of their volumes.
-POINT is an id from 'lockstep points list'. TIME selects the last point up to a time in UTC,
-such as "2027-01-31 14:05", or up to a duration ago, such as 90m.`
+POINT is an id or a name from 'lockstep points list'. TIME selects the last point up to a time
+in UTC, such as "2027-01-31 14:05", or up to a duration ago, such as 90m.`
 
 func pointsRestoreCommand(a *term.App) *cobra.Command {
 	var consent term.Consent
@@ -165,8 +164,13 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 				return err
 			}
 			missing := p.MissingDisks()
-			if p.Disks, err = selectDisks(p, only); err != nil {
-				return err
+			hasData := len(p.Disks) > 0
+			p.Disks, err = p.SelectDisks(only)
+			if !hasData {
+				return term.Exit(term.ExitRefused, err)
+			}
+			if err != nil {
+				return term.Exit(term.ExitUsage, err)
 			}
 
 			c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
@@ -191,25 +195,6 @@ exceed its quota. The copy of one of Nova's disks gets a replicated type, if one
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the new volumes are available")
 	registerAllowGap(cmd, &allowGap)
 	return a.TakesReason(cmd)
-}
-
-// selectDisks returns the disks of a point that have the given IDs or names, or all disks if none are given.
-func selectDisks(p copies.Choice, only []string) ([]client.PointDisk, error) {
-	if len(p.Disks) == 0 {
-		return nil, term.Exit(term.ExitRefused, errors.New("the data of that recovery point has gone with its volumes: choose another"))
-	}
-	var ids []string
-	for _, d := range p.Disks {
-		ids = append(ids, d.VolumeID)
-	}
-	for _, typed := range only {
-		if !slices.ContainsFunc(p.Disks, func(d client.PointDisk) bool { return d.VolumeID == typed || d.Name == typed }) {
-			return nil, term.Usage("--volume %q: must be one of %s", typed, p.DiskNames(ids))
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(p.Disks), func(d client.PointDisk) bool {
-		return len(only) > 0 && !slices.Contains(only, d.VolumeID) && !slices.Contains(only, d.Name)
-	}), nil
 }
 
 // copyPoint requests all copies before it waits for any. One that fails does not stop the others.

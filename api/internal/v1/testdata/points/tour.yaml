@@ -11,4 +11,11 @@
 - {request: "GET /v1/clusters/mycluster@aa/points"}
 - {request: "GET /v1/copies?subject={instance}"}
 - {request: "DELETE /v1/clusters/mycluster@aa/points/{instance}/kept/{kept}"}
+- {request: "GET /v1/own/instances/{instance}"}
+- {request: "POST /v1/own/instances/{instance}/points", body: '{"name": "before-upgrade"}', makes: task, then: save}
+- {request: "GET /v1/own/instances/{instance}/tasks/{task}"}
+- {request: "POST /v1/own/instances/{instance}/copies", body: '{"point": "before-upgrade", "disks": ["data"]}', then: work}
+- {request: "POST /v1/own/instances/{instance}/restore", body: '{"point": "before-upgrade"}', then: return}
+- {request: "GET /v1/own/instances/{instance}/copies"}
+- {request: "POST /v1/own/instances/{instance}/discard", body: '{"point": "before-upgrade"}'}
 - {request: "DELETE /v1/clusters/mycluster@aa/points/{instance}/history"}

@@ -5,6 +5,9 @@
 - {request: "GET /v1/deleted-volumes"}
 - {request: "POST /v1/deleted-volumes/{volume}/restore"}
 - {request: "DELETE /v3/volumes/{volume}"}
+- {request: "GET /v1/own/deleted-volumes"}
+- {request: "POST /v1/own/deleted-volumes/{volume}/restore"}
+- {request: "DELETE /v3/volumes/{volume}"}
 - {request: "DELETE /v1/deleted-volumes/{volume}"}
 - {request: "POST /v3/volumes", body: '{"volume": {"size": 1}}', makes: volume, then: work}
 - {request: "PUT /v1/backup-schedules/nightly", body: '{"volume_id": "{volume}", "every": "24h", "keep": 7, "full_every": 7}', then: schedule}
