@@ -99,7 +99,7 @@ func (c *coverage) noteRequest(method, path string, body []byte) {
 
 func (c *coverage) check(t *testing.T) {
 	t.Helper()
-	for _, what := range slices.Concat(slices.Sorted(maps.Keys(cloudSteps())), outcomes(), slices.Sorted(maps.Keys(c.routes))) {
+	for _, what := range slices.Concat(slices.Sorted(maps.Keys(allSteps())), outcomes(), slices.Sorted(maps.Keys(c.routes))) {
 		t.Logf("%6d %s", c.seen[what], what)
 		if c.seen[what] == 0 {
 			t.Errorf("no history has seen %q: give it a step, or exempt its route with a reason", what)

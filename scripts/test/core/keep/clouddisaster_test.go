@@ -62,6 +62,7 @@ func (h *cloudHistory) loseCentre() bool {
 	earlier := h.failOver(d, inGap)
 	h.followSwitch()
 	h.lookAtVolumes()
+	h.checkLostSaves()
 	for _, b := range d.backends {
 		h.forgetBackupsOf(b)
 		h.release(func(p *toldPoint, _ string) bool {

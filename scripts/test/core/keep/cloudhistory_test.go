@@ -46,7 +46,13 @@ func TestSimulatedCloud(t *testing.T) {
 				h := newCloudHistory(t, seed, disks, seen)
 				defer func() { h.cloud.stop() }()
 				h.setUp()
-				h.run()
+				h.run(cloudSteps(), *steps)
+
+				// The owners join late, so that a seed's earlier steps stay those that have found a fault.
+				if seed%4 == 0 {
+					h.look()
+					h.run(allSteps(), *steps*2/3)
+				}
 			})
 		})
 	}
@@ -183,14 +189,19 @@ func cloudSteps() map[string]cloudStep {
 	}
 }
 
-func (h *cloudHistory) run() {
+func allSteps() map[string]cloudStep {
 	all := cloudSteps()
+	maps.Copy(all, ownersSteps())
+	return all
+}
+
+func (h *cloudHistory) run(all map[string]cloudStep, count int) {
 	var weighted []string
 	for _, step := range slices.Sorted(maps.Keys(all)) {
 		weighted = append(weighted, slices.Repeat([]string{step}, all[step].weight)...)
 	}
 
-	for range *steps {
+	for range count {
 		step := oneOf(h, weighted...)
 		if all[step].take(h) {
 			h.seen.note(step)
@@ -200,7 +211,7 @@ func (h *cloudHistory) run() {
 
 	// In the end, whatever was kept must still give its bytes.
 	for _, p := range h.listedPoints() {
-		if p.Kept || (p.isPinned && h.chance(20)) {
+		if !p.isScheduled() || (p.isPinned && h.chance(20)) {
 			h.copyPoint(p)
 		}
 	}

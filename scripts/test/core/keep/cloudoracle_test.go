@@ -24,6 +24,9 @@ type oracle struct {
 
 	formerRoots map[string]string // by the ID of a retained disk: that of its instance's root disk
 
+	keptByOwners      map[string]bool // by the ID of the kept writes
+	operatorsRestores []string        // what the command has printed
+
 	promisesNothingUntil time.Time // points from before may be missing from the history, as the operator was told
 }
 
@@ -31,6 +34,7 @@ func newOracle() oracle {
 	return oracle{
 		authors: map[int]string{}, clusters: map[string]client.Cluster{}, volumes: map[string]*cloudVolume{},
 		points: map[string]*toldPoint{}, retained: map[string]client.DeletedVolume{}, formerRoots: map[string]string{},
+		keptByOwners: map[string]bool{},
 	}
 }
 

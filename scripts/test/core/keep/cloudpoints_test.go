@@ -1,6 +1,7 @@
 package keep_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -37,6 +38,19 @@ func precisionAt(at time.Time) time.Duration {
 }
 
 func (p *toldPoint) has(volume string) bool { return slices.Contains(p.sources, volume) }
+
+func (p *toldPoint) isScheduled() bool { return !p.Kept && p.Name == "" }
+
+func (p *toldPoint) nameOrID() string { return cmp.Or(p.Name, p.ID) }
+
+// numbersOf returns what the point may have of a volume. Kept writes have all that was written before their time,
+// and may have more.
+func (p *toldPoint) numbersOf(v *cloudVolume) []int {
+	if p.Kept {
+		return v.numbersBetween(p.At, time.Now())
+	}
+	return v.numbersBetween(p.At, p.At.Add(2*time.Second))
+}
 
 // isStoredIn reports whether a volume has the data of one of the disks now.
 func (p *toldPoint) isStoredIn(volume string) bool {
@@ -107,7 +121,7 @@ func (h *cloudHistory) noteListed(g *guest, history client.PointHistory, listed 
 		p = &toldPoint{cluster: history.Cluster, set: history.Set}
 		h.points[listed.ID] = p
 		joinsHistory := h.keepsHistory && listed.Since().After(h.promisesNothingUntil) && listed.Since().After(g.promisesNothingUntil)
-		if joinsHistory || listed.Kept {
+		if joinsHistory || listed.Kept || listed.Name != "" {
 			p.promised = slices.Clone(sources)
 		}
 	}
@@ -123,12 +137,13 @@ func (h *cloudHistory) noteListed(g *guest, history client.PointHistory, listed 
 // It reports whether the promise lasts.
 func (h *cloudHistory) checkPromise(p *toldPoint, listed []*toldPoint) bool {
 	// A day's first point stands for the others, and expires before them.
-	mustStay := p.Kept || p.isPinned
+	mustStay := !p.isScheduled() || p.isPinned
 	if !mustStay && time.Since(p.At) > historySpan-day-time.Hour {
 		p.promised = nil
 		return false
 	}
 
+	h.endWithDeletedDisks(p)
 	for _, volume := range p.promised {
 		standsIn := func(other *toldPoint) bool {
 			return other.has(volume) && (other == p || (!mustStay && other.standsFor(p)))
@@ -144,7 +159,7 @@ func (h *cloudHistory) checkPromise(p *toldPoint, listed []*toldPoint) bool {
 // standsFor reports whether a point is near enough to replace one that thinning has removed.
 func (p *toldPoint) standsFor(thinned *toldPoint) bool {
 	precision := precisionAt(thinned.At)
-	return !p.Kept && p.At.After(thinned.At.Add(-precision)) && p.Since().Before(thinned.At.Add(precision))
+	return p.isScheduled() && p.At.After(thinned.At.Add(-precision)) && p.Since().Before(thinned.At.Add(precision))
 }
 
 // release ends the promises of some points, after a consent, and of the thinned ones for which they stand.
@@ -166,7 +181,7 @@ func (h *cloudHistory) checkHistoryContinues(since time.Time) {
 	for _, g := range h.guests {
 		disks := h.disksOf(g)
 		for _, v := range disks {
-			isRecent := func(p *toldPoint) bool { return !p.Kept && p.has(v.ID) && p.At.After(since) }
+			isRecent := func(p *toldPoint) bool { return p.isScheduled() && p.has(v.ID) && p.At.After(since) }
 			if h.keepsHistory && v.isMirrored() && !slices.ContainsFunc(listed, isRecent) {
 				h.fail("history stopped: volume %s of %s has no point since %s", v.ID, g.id, since.UTC())
 			}
@@ -227,10 +242,7 @@ func (h *cloudHistory) copyDisk(p *toldPoint, d client.PointDisk) bool {
 	h.must(json.Unmarshal([]byte(result.out), &made))
 	h.lookAtVolumes()
 
-	// Kept writes have all that was written before their time, and may have more.
-	until := p.At.Add(2 * time.Second)
 	if p.Kept {
-		until = time.Now()
 		h.seen.note("kept writes are copied")
 	}
 	if source.ID != d.VolumeID {
@@ -239,7 +251,7 @@ func (h *cloudHistory) copyDisk(p *toldPoint, d client.PointDisk) bool {
 		h.seen.note("a point of a deleted volume is copied")
 	}
 	copied := h.volumes[made[0].ID]
-	if wanted := source.numbersBetween(p.At, until); !slices.Contains(wanted, copied.number()) {
+	if wanted := p.numbersOf(source); !slices.Contains(wanted, copied.number()) {
 		h.fail("wrong bytes: the point %s of %s gives write %d of %s, want one of %v", p.ID, p.At.UTC(), copied.number(), d.VolumeID, wanted)
 	}
 	h.call(copied.Project, "DELETE /v3/volumes/"+copied.ID, nil)
@@ -286,6 +298,7 @@ func (h *cloudHistory) restorePoint() bool {
 		v.expectChange()
 	}
 	result := h.lockstep("points restore %s %s --yes %s", g.id, at.Format(time.RFC3339), consent)
+	h.operatorsRestores = append(h.operatorsRestores, result.out)
 	h.lookAtVolumes()
 	if result.code != 0 {
 		h.seen.note("a restore is refused")
@@ -347,7 +360,7 @@ func (h *cloudHistory) discardHistory() bool {
 	}
 	h.release(func(p *toldPoint, _ string) bool {
 		isListed := slices.ContainsFunc(listed.Histories, func(history client.PointHistory) bool { return history.Set == p.set })
-		return isListed && !p.Kept && !p.isPinned
+		return isListed && p.isScheduled() && !p.isPinned
 	})
 	g.promisesNothingUntil = time.Now().Add(time.Hour + 2*pointInterval)
 	return true
