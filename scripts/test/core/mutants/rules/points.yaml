@@ -31,7 +31,7 @@
 - name: unconfirmed-point-is-used
   guarantee: G27
   rule: a failover uses only a point that its target has
-  new: 'if p.Kept {'
+  new: 'if !p.IsScheduled() {'
   tests: [./fsm TestG27_AFailoverUsesOnly]
 
 - name: points-change-during-a-failover

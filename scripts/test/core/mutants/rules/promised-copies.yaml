@@ -229,7 +229,7 @@
 - name: log-trusts-the-owner-of-a-history
   guarantee: G29
   rule: the log refuses a project's command about the points of another
-  new: 'if owner != "" && cluster == "" {'
+  new: 'if p, _ := h.PointOrSave(id); owner != "" && p.ID == "" {'
   tests: [./fsm TestG29]
 
 - name: own-project-opens-the-deployment
