@@ -1,20 +1,25 @@
 package advice
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 )
 
-// Access returns the steps for nodes that cannot use Keystone, or that would let no operator in without it.
-func Access(peers []client.Peer) []Step {
-	steps := keystoneOutageSteps(peers)
+const codeKeystoneUnavailable Code = "keystone_unavailable"
 
-	var rejected, withoutToken []string
-	var accountError string
+// Access returns the steps for nodes that cannot use Keystone, or that would let no operator in without it.
+func Access(peers []client.Peer) (steps []Step) {
+	var cutOff, rejected, withoutToken []string
+	var keystoneError, accountError string
 	for _, p := range peers {
 		if !p.Alive || p.Upkeep == nil {
 			continue
+		}
+		if p.Upkeep.Access.KeystoneError != "" {
+			cutOff = append(cutOff, p.ID)
+			keystoneError = p.Upkeep.Access.KeystoneError
 		}
 		if p.Upkeep.Access.AccountError != "" {
 			rejected = append(rejected, p.ID)
@@ -25,6 +30,14 @@ func Access(peers []client.Peer) []Step {
 		}
 	}
 
+	if len(cutOff) > 0 {
+		steps = append(steps, Step{
+			Code: codeKeystoneUnavailable, Level: Bad,
+			Summary: "Keystone is unavailable from " + strings.Join(cutOff, ", ") + ", so users' requests and instance recovery fail",
+			Detail:  keystoneError,
+			Action:  "repair Keystone, and use an emergency token until then: see docs/runbooks.md#keystone-is-down",
+		})
+	}
 	if len(rejected) > 0 {
 		steps = append(steps, Step{
 			Code: "account_rejected", Level: Bad,
@@ -45,29 +58,9 @@ func Access(peers []client.Peer) []Step {
 	return steps
 }
 
-func keystoneOutageSteps(peers []client.Peer) []Step {
-	var nodes []string
-	var lastError string
-	for _, p := range peers {
-		if p.Alive && p.Upkeep != nil && p.Upkeep.Access.KeystoneError != "" {
-			nodes = append(nodes, p.ID)
-			lastError = p.Upkeep.Access.KeystoneError
-		}
-	}
-	if len(nodes) == 0 {
-		return nil
-	}
-	return []Step{{
-		Code: "keystone_unavailable", Level: Bad,
-		Summary: "Keystone is unavailable from " + strings.Join(nodes, ", ") + ", so users' requests and instance recovery fail",
-		Detail:  lastError,
-		Action:  "repair Keystone, and use an emergency token until then: see docs/runbooks.md#keystone-is-down",
-	}}
-}
-
 // addKeystoneCaveats adds a step to each outage whose advised failover depends on an unavailable Keystone.
 func addKeystoneCaveats(needs []need, peers []client.Peer) {
-	if len(keystoneOutageSteps(peers)) == 0 {
+	if !slices.ContainsFunc(Access(peers), func(s Step) bool { return s.Code == codeKeystoneUnavailable }) {
 		return
 	}
 	caveat := followUp("while Keystone is unavailable, fail over without --instances, and recover the instances later",
