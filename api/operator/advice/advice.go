@@ -50,6 +50,14 @@ func Duration(d time.Duration) string {
 	return d.Round(time.Second).String()
 }
 
+// Lasted returns the time between two moments, or "" if one of them is unknown.
+func Lasted(from, to time.Time) string {
+	if from.IsZero() || to.IsZero() {
+		return ""
+	}
+	return Duration(to.Sub(from))
+}
+
 func say(level Level, format string, args ...any) Sentence {
 	return Sentence{Level: level, Text: fmt.Sprintf(format, args...)}
 }

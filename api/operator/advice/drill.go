@@ -30,10 +30,8 @@ func describeDrill(r client.Run) Sentence {
 
 // earlyCleanupNote explains why the copies of a passed drill are missing before their time, if they are.
 func earlyCleanupNote(r client.Run) string {
-	for _, s := range StepsIn(r, client.StepCancelled) {
-		if s.Stage == client.StageKeep {
-			return "a failover, a restore or an operator has ended its --keep early"
-		}
+	if HasStep(r, client.StageKeep, client.StepCancelled) {
+		return "a failover, a restore or an operator has ended its --keep early"
 	}
 	return ""
 }
@@ -42,12 +40,8 @@ func earlyCleanupNote(r client.Run) string {
 func DrillFailed(r client.Run) bool { return failedTestName(r) != "" }
 
 func failedTestName(r client.Run) string {
-	for _, s := range StepsIn(r, client.StepFailed) {
-		if s.Stage != client.StageForecast {
-			return s.Name
-		}
-	}
-	return ""
+	failed, _ := find(StepsIn(r, client.StepFailed), func(s client.RunStep) bool { return s.Stage != client.StageForecast })
+	return failed.Name
 }
 
 // DrillResult says in one word what a drill has shown.

@@ -37,8 +37,7 @@ func Run(r client.Run) Sentence {
 	if n := Unfollowed(r); n > 0 {
 		return say(Warn, "%s finished in %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
 	}
-	recoversInstances := func(s client.RunStep) bool { return s.Stage == client.StageMove }
-	if slices.ContainsFunc(StepsIn(r, client.StepSkipped), recoversInstances) {
+	if HasStep(r, client.StageMove, client.StepSkipped) {
 		return say(Warn, "%s finished in %s, but instance recovery was skipped.", name, took)
 	}
 	return say(Good, "%s finished in %s.", name, took)
@@ -79,6 +78,11 @@ func stoppedAt(r client.Run) (text string) {
 // StepsIn returns the steps of a run that are in a state.
 func StepsIn(r client.Run, state string) []client.RunStep {
 	return filter(r.Steps, func(s client.RunStep) bool { return s.State == state })
+}
+
+// HasStep reports whether a step of a stage is in a state.
+func HasStep(r client.Run, stage, state string) bool {
+	return slices.ContainsFunc(r.Steps, func(s client.RunStep) bool { return s.Stage == stage && s.State == state })
 }
 
 // Switched reports whether the volumes have reached the target of a run.
@@ -145,12 +149,7 @@ func RunSteps(r client.Run) []Step {
 
 // waitingStep returns the first step that waits for a fault to end.
 func waitingStep(r client.Run) (client.RunStep, bool) {
-	for _, s := range r.Steps {
-		if s.WaitsFor != "" && r.State == client.RunRunning {
-			return s, true
-		}
-	}
-	return client.RunStep{}, false
+	return find(r.Steps, func(s client.RunStep) bool { return s.WaitsFor != "" && r.State == client.RunRunning })
 }
 
 // waitingRunSteps lists the options for a run that retries a step by itself.
@@ -349,12 +348,7 @@ func Abandoning(client.Run) string {
 }
 
 // Took returns how long a step took, or "" if it has not ended.
-func Took(s client.RunStep) string {
-	if s.StartedAt.IsZero() || s.FinishedAt.IsZero() {
-		return ""
-	}
-	return Duration(s.FinishedAt.Sub(s.StartedAt))
-}
+func Took(s client.RunStep) string { return Lasted(s.StartedAt, s.FinishedAt) }
 
 // Culprit returns the failed step to which a skip applies. That is the first one, unless the run has given up
 // and failed to restart its instances.

@@ -24,6 +24,15 @@ func Servers(r client.Run) (text string) {
 	return text
 }
 
+// CountServers is [Servers] for instances that may come from several runs.
+func CountServers(servers []client.RunServer) string {
+	counts := map[string]int{}
+	for _, s := range servers {
+		counts[s.State]++
+	}
+	return Servers(client.Run{Counts: counts})
+}
+
 // Unfollowed counts the instances that a run has not recovered, except those that the operator has excluded.
 func Unfollowed(r client.Run) int {
 	n := r.Counts[client.ServerStopping] + r.Counts[client.ServerStopped] +

@@ -75,9 +75,8 @@ func oldest(d *client.Drill) string {
 }
 
 func forecast(r client.Run) string {
-	made := slices.ContainsFunc(advice.StepsIn(r, client.StepDone), func(s client.RunStep) bool { return s.Stage == client.StageForecast })
 	switch staying := advice.Staying(r.Drill); {
-	case !made:
+	case !advice.HasStep(r, client.StageForecast, client.StepDone):
 		return "It has not found out what would stay behind."
 	case staying != "":
 		return "A forced failover would leave " + staying + " behind."

@@ -51,11 +51,7 @@ func (r record) ran(servers []client.RunServer) (sentences []string) {
 	if len(servers) == 0 {
 		return sentences
 	}
-	counts := map[string]int{}
-	for _, s := range servers {
-		counts[s.State]++
-	}
-	sentences = append(sentences, "Instances: "+advice.Servers(client.Run{Counts: counts})+".")
+	sentences = append(sentences, "Instances: "+advice.CountServers(servers)+".")
 	unreachable := slices.DeleteFunc(slices.Clone(servers), func(s client.RunServer) bool { return !s.Unreachable })
 	if len(unreachable) > 0 {
 		sentences = append(sentences, fmt.Sprintf("%d of them ran, but could not be reached.", len(unreachable)))

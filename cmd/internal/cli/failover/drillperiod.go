@@ -86,7 +86,7 @@ func drillListCommand(a *term.App) *cobra.Command {
 func printDrills(w *term.Screen, list []client.Run) {
 	t := term.Table{Header: []string{"ID", "CLUSTER", "AT", "RESULT", "VOLUMES", "REQUESTED", "TOOK"}}
 	for _, r := range list {
-		t.Add(r.ID, r.Cluster, r.SiteLabel(r.Target), advice.DrillVerdict(r).Text, advice.DrillCoverageCell(r.Drill), term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt))
+		t.Add(r.ID, r.Cluster, r.SiteLabel(r.Target), advice.DrillVerdict(r).Text, advice.DrillCoverageCell(r.Drill), term.Clock(r.RequestedAt), advice.Lasted(r.RequestedAt, r.FinishedAt))
 	}
 	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, advice.DrillVerdict(r).More })
 }

@@ -121,7 +121,7 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 		t := term.Table{Header: []string{"ID", "CLUSTER", "FROM", "TO", "MODE", "PHASE", "REQUESTED", "TOOK", "LOST"}}
 		for _, f := range list {
 			t.Add(f.ID, f.Subject(), f.SiteLabel(f.From), f.SiteLabel(f.Target), f.Mode, f.Phase,
-				term.Clock(f.RequestedAt), lasted(f.RequestedAt, f.FinishedAt), advice.BriefLoss(f))
+				term.Clock(f.RequestedAt), advice.Lasted(f.RequestedAt, f.FinishedAt), advice.BriefLoss(f))
 		}
 		term.PrintWithErrors(w, t, list, func(f client.Failover) (string, string) { return f.ID, f.Error })
 		if unbegun > 0 {

@@ -103,7 +103,7 @@ func printHistory(w *term.Screen, entries []historyEntry) {
 	t := term.Table{Header: []string{"ID", "REQUESTED", "KIND", "CLUSTER", "TO", "TOOK", "RESULT"}}
 	for _, e := range entries {
 		shortID := e.ID[:min(len(e.ID), term.ToChange)]
-		t.Add(shortID, term.Clock(e.RequestedAt), e.Kind, e.Cluster, e.SiteLabel(e.Target), lasted(e.RequestedAt, e.FinishedAt), e.Result)
+		t.Add(shortID, term.Clock(e.RequestedAt), e.Kind, e.Cluster, e.SiteLabel(e.Target), advice.Lasted(e.RequestedAt, e.FinishedAt), e.Result)
 	}
 	w.Table(t)
 	w.Blank()

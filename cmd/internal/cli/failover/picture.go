@@ -97,7 +97,7 @@ func (p *picture) phaseRows(f client.Failover, sinceAnswer time.Duration) (rows 
 		row := term.Row{
 			Before: "  ",
 			Word:   fmt.Sprintf("%-9s", phase.name),
-			After:  fmt.Sprintf("  %6s  ", lasted(phase.start, end)),
+			After:  fmt.Sprintf("  %6s  ", advice.Lasted(phase.start, end)),
 			Colour: term.Cyan,
 		}
 		switch {
@@ -117,14 +117,6 @@ func (p *picture) phaseRows(f client.Failover, sinceAnswer time.Duration) (rows 
 
 	slices.Reverse(rows)
 	return rows
-}
-
-// lasted returns the time between two moments, or "" if one of them is unknown.
-func lasted(from, to time.Time) string {
-	if from.IsZero() || to.IsZero() {
-		return ""
-	}
-	return advice.Duration(to.Sub(from))
 }
 
 // memberRows returns a row for each member: whether it waits, was told of the new site, fails

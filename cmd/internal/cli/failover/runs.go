@@ -66,7 +66,7 @@ func runListCommand(a *term.App) *cobra.Command {
 func printRuns(w *term.Screen, list []client.Run) {
 	t := term.Table{Header: []string{"ID", "CLUSTER", "KIND", "TO", "STATE", "REQUESTED", "TOOK", "INSTANCES"}}
 	for _, r := range list {
-		t.Add(r.ID, r.Cluster, r.Kind, r.SiteLabel(r.Target), r.State, term.Clock(r.RequestedAt), lasted(r.RequestedAt, r.FinishedAt), advice.Servers(r))
+		t.Add(r.ID, r.Cluster, r.Kind, r.SiteLabel(r.Target), r.State, term.Clock(r.RequestedAt), advice.Lasted(r.RequestedAt, r.FinishedAt), advice.Servers(r))
 	}
 	term.PrintWithErrors(w, t, list, func(r client.Run) (string, string) { return r.ID, r.Error })
 }
@@ -131,7 +131,7 @@ func printRunServers(w *term.Screen, r client.Run) {
 	})
 	t := term.Table{Header: []string{"INSTANCE", "NAME", "FROM", "TO", "METHOD", "STATE", "AFTER"}}
 	for _, s := range all {
-		t.Add(s.ID, s.Name, s.Host, s.NewHost, s.Way, s.State, lasted(r.RequestedAt, s.EndedAt))
+		t.Add(s.ID, s.Name, s.Host, s.NewHost, s.Way, s.State, advice.Lasted(r.RequestedAt, s.EndedAt))
 	}
 	w.Blank()
 	w.Table(t)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -51,14 +50,12 @@ func (j *journal) await(ctx context.Context, c *client.Client, id string) error 
 		}
 		j.note(r)
 
-		for _, s := range advice.StepsIn(r, client.StepRunning) {
-			if s.Stage == client.StageFailover {
-				_, _ = followUntil(ctx, c, client.Failover{ID: r.Failover}, j, client.Failover.Finished) // the run has the outcome
-			}
+		if advice.HasStep(r, client.StageFailover, client.StepRunning) {
+			_, _ = followUntil(ctx, c, client.Failover{ID: r.Failover}, j, client.Failover.Finished) // the run has the outcome
 		}
 
 		// A run that recovers instances waits for their rollbacks by itself.
-		hasSwitched := slices.ContainsFunc(advice.StepsIn(r, client.StepDone), func(s client.RunStep) bool { return s.Stage == client.StageFailover })
+		hasSwitched := advice.HasStep(r, client.StageFailover, client.StepDone)
 		if hasSwitched && !r.Asked.Servers {
 			if _, err := follow(ctx, c, client.Failover{ID: r.Failover}, j); err != nil && !term.Missing(err) {
 				return err

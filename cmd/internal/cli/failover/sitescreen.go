@@ -105,13 +105,8 @@ func printSiteOutcome(w *term.Screen, moves []*move) {
 	})
 	all = slices.CompactFunc(all, func(a, b client.RunServer) bool { return a.ID == b.ID })
 
-	sum := client.Run{Counts: map[string]int{}}
-	for _, s := range all {
-		sum.Counts[s.State]++
-	}
-
 	if len(all) > 0 {
 		printProblems(w, all)
-		w.Line("instances: "+advice.Servers(sum), "")
+		w.Line("instances: "+advice.CountServers(all), "")
 	}
 }

@@ -82,7 +82,7 @@ func printEnd(w *term.Screen, f client.Failover) {
 	}
 
 	when := ""
-	if took := lasted(f.RequestedAt, f.FinishedAt); took != "" {
+	if took := advice.Lasted(f.RequestedAt, f.FinishedAt); took != "" {
 		when = fmt.Sprintf(", at %s, after %s", term.Clock(f.FinishedAt), took)
 	}
 	switch {
