@@ -92,14 +92,8 @@ func DrillProgress(d *client.Drill) string {
 }
 
 // Staying counts what a forced failover would leave behind. It is empty if that is nothing.
-func Staying(d *client.Drill) (text string) {
-	if n := d.StayingVolumes.Count; n > 0 {
-		text = explain.Count(n, "volume")
-	}
-	if n := d.StayingServers.Count; n > 0 {
-		text = join(" and ", text, explain.Count(n, "instance"))
-	}
-	return text
+func Staying(d *client.Drill) string {
+	return volumesAndServers(d.StayingVolumes.Count, d.StayingServers.Count)
 }
 
 // Caveat says why a failover may not bring everything back, although a drill has passed. It is empty
@@ -111,9 +105,7 @@ func Caveat(d *client.Drill) (text string) {
 	if n := d.UnknownServers.Count; n > 0 {
 		text = join(", and ", text, "the readiness of "+explain.Count(n, "instance")+" is unknown")
 	}
-	if caveat := pointDrillCaveat(d); caveat != "" {
-		text = join(", and ", text, caveat)
-	}
+	text = join(", and ", text, pointDrillCaveat(d))
 	if len(d.Warnings) > 0 {
 		text = join(", and ", text, d.Warnings[0])
 	}

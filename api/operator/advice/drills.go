@@ -38,13 +38,11 @@ type DrilledSite struct {
 // DrilledSites returns the sites that are not in use, the most urgent first.
 func DrilledSites(clusters []client.Cluster) (all []DrilledSite) {
 	for _, cl := range clusters {
-		for _, site := range SiteNames(cl) {
-			if site != cl.ActiveBackendID {
-				standing := standingOf(cl, site)
-				all = append(all, DrilledSite{
-					Sentence: drilledSite(cl, standing), Naming: cl.Naming, Cluster: cl.Name, Site: site, Drill: cmp.Or(standing.Failed, standing.Passed),
-				})
-			}
+		for _, site := range InactiveSites(cl) {
+			standing := standingOf(cl, site)
+			all = append(all, DrilledSite{
+				Sentence: drilledSite(cl, standing), Naming: cl.Naming, Cluster: cl.Name, Site: site, Drill: cmp.Or(standing.Failed, standing.Passed),
+			})
 		}
 	}
 	slices.SortStableFunc(all, func(a, b DrilledSite) int { return CompareUrgency(a.Level, b.Level) })

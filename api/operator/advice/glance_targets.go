@@ -75,6 +75,9 @@ func standingOf(cl client.Cluster, site string) client.Standing {
 	return standing
 }
 
+// HasPassedDrill reports whether a site has passed a drill that still counts.
+func HasPassedDrill(cl client.Cluster, site string) bool { return standingOf(cl, site).Passed != "" }
+
 func hasBreach(s client.Standing, kind string) bool {
 	return slices.ContainsFunc(s.Breaches, func(b client.Breach) bool { return b.Kind == kind })
 }

@@ -138,12 +138,9 @@ func drillStages(cl client.Cluster) []Stage {
 	}
 
 	for _, o := range cl.Outlook {
-		hasPassed := slices.ContainsFunc(objectivesOf(cl).Sites, func(s client.Standing) bool {
-			return s.BackendID == o.BackendID && s.Passed != ""
-		})
 		switch {
 		case o.InUse:
-		case hasPassed:
+		case HasPassedDrill(cl, o.BackendID):
 			stage.Done = true
 		case cl.Drill != nil && !cl.Drill.Finished():
 			return []Stage{{Title: stage.Title, Step: drillSteps(*cl.Drill)[0]}}

@@ -102,9 +102,7 @@ func openDrillNeeds(cl client.Cluster, causes siteCauses) (needs []need) {
 // drillSuggestions advises a drill after a failover, and a drill schedule after a drill.
 func drillSuggestions(cl client.Cluster, site Site) []need {
 	objectives := objectivesOf(cl)
-	hasPassed := slices.ContainsFunc(objectives.Sites, func(s client.Standing) bool {
-		return s.BackendID == site.Name && s.Passed != ""
-	})
+	hasPassed := HasPassedDrill(cl, site.Name)
 	if hasPassed && objectives.Terms == (client.Terms{}) {
 		return rankChoice.each(Step{
 			Code:    "no_objectives",
@@ -175,7 +173,7 @@ func Drilled(s client.Standing) Sentence {
 	if s.Failed != "" {
 		sentence = say(Bad, "drill failed")
 	}
-	if slices.ContainsFunc(s.Breaches, func(b client.Breach) bool { return b.Kind == client.BreachOverdue }) {
+	if hasBreach(s, client.BreachOverdue) {
 		sentence.More = "the next is overdue"
 	} else if !s.NextAt.IsZero() {
 		sentence.More = "next from " + formatMinute(s.NextAt)

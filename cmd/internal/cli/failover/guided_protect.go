@@ -16,10 +16,7 @@ const firstMeasurement = 30 * time.Second
 
 // drill offers a drill of each target that has passed none since the failback.
 func (g *guidedFailback) drill(cl client.Cluster) error {
-	for _, site := range advice.SiteNames(cl) {
-		if site == cl.ActiveBackendID {
-			continue
-		}
+	for _, site := range advice.InactiveSites(cl) {
 		if err := g.drillSite(cl.Name, site); err != nil {
 			return err
 		}
@@ -41,7 +38,7 @@ func (g *guidedFailback) drillSite(cluster, site string) error {
 
 	command := fmt.Sprintf("lockstep drill %s %s --wait", cluster, site)
 	switch {
-	case hasPassedDrill(cl, site):
+	case advice.HasPassedDrill(cl, site):
 		g.Err.Printf("site %s of %s has passed a drill\n", site, cluster)
 		return nil
 	case isDrilling(cl, site):
@@ -66,18 +63,6 @@ func (g *guidedFailback) drillSite(cluster, site string) error {
 		return g.watchDrill(cl.Drill.ID)
 	}
 	return requestDrill(g.App, g.cmd, asked, failoverFlags{wait: true, consent: term.Consent{Yes: true}})
-}
-
-func hasPassedDrill(cl client.Cluster, site string) bool {
-	if cl.Promise == nil {
-		return false
-	}
-	for _, drilled := range cl.Promise.Sites {
-		if drilled.BackendID == site {
-			return drilled.Passed != ""
-		}
-	}
-	return false
 }
 
 func isDrilling(cl client.Cluster, site string) bool {
