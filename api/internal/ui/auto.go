@@ -47,7 +47,7 @@ func (l *look) fencing(p client.AutoPolicy) string {
 	first, _ := l.cluster(p.Clusters[0]) // a policy may outlive its cluster
 	switch {
 	case p.Failover != nil:
-		return "It has failed over from " + first.SitePhrase(cmp.Or(locationOf(first, p.Failover.From), p.Failover.From)) + "."
+		return "It has failed over from " + first.SitePhrase(cmp.Or(advice.OutlookOf(first, p.Failover.From).Location, p.Failover.From)) + "."
 	case p.Site == "" || first.ActiveBackendID == p.Target:
 		return ""
 	}

@@ -73,7 +73,7 @@ func (l *look) mapOf(cl client.Cluster) siteMap {
 	var places []place
 	for _, s := range advice.Sites(cl) {
 		p := placeOf(cl, s)
-		if location := locationOf(cl, s.Name); location != "" {
+		if location := advice.OutlookOf(cl, s.Name).Location; location != "" {
 			p.Title = titleOf(s, location)
 			p.Nodes = nodes[location]
 			delete(nodes, location)
@@ -119,22 +119,13 @@ func titleOf(s advice.Site, location string) string {
 	return location
 }
 
-func locationOf(cl client.Cluster, backendID string) string {
-	for _, o := range cl.Outlook {
-		if o.BackendID == backendID {
-			return o.Location
-		}
-	}
-	return ""
-}
-
 // nodesBySite returns the members of a cluster, and the voters that are not members. A node without a site has the key "".
 func (l *look) nodesBySite(cl client.Cluster) map[string][]chip {
 	sites := map[string]string{}
 	for _, p := range l.peers {
 		sites[p.ID] = p.Site
 	}
-	isLost := slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.State == client.SiteLost })
+	isLost := advice.IsActiveSiteLost(cl)
 	nodes := map[string][]chip{}
 	for _, m := range cl.Members {
 		node := chip{Name: m.Node, Sentence: advice.Member(m), IsMember: true}

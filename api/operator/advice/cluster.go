@@ -26,7 +26,7 @@ func Cluster(cl client.Cluster) Sentence {
 		return say(Bad, "%s is held to prevent split brain: its last failover ended without a clear result.", cl.Name)
 	case all == 0:
 		return say(Warn, "%s has no members.", cl.Name)
-	case isActiveSiteLost(cl):
+	case IsActiveSiteLost(cl):
 		return siteDown("", cl)
 	case serving == 0:
 		return say(Bad, "%s.", whyDown(cl).Problem())
@@ -96,7 +96,7 @@ func whyDown(cl client.Cluster) Finding {
 	down := Finding{Code: "cluster_down", Level: Bad, Summary: cl.Name + " is down"}
 	starting := startingMember(cl)
 	switch {
-	case isActiveSiteLost(cl):
+	case IsActiveSiteLost(cl):
 		down.Code = "site_lost"
 		down.Detail = cl.SitePhrase(cl.ActiveBackendID) + " is lost"
 	case awaitsTakeOver(cl):
@@ -149,7 +149,7 @@ func Faults(cl client.Cluster) (faults []Fault) {
 	}
 
 	verb := "work at"
-	if isActiveSiteLost(cl) {
+	if IsActiveSiteLost(cl) {
 		verb = "reach"
 	}
 	for i, f := range faults {

@@ -24,7 +24,7 @@ func AwaitedReturn(cl client.Cluster) string {
 
 // AwaitedSync says what a site still does in order to replicate. It is empty if waiting cannot help.
 func AwaitedSync(cl client.Cluster, name string) string {
-	site, _ := find(Sites(cl), func(s Site) bool { return s.Name == name })
+	site := siteNamed(cl, name)
 	former, _ := findFormerPrimary(cl, name)
 	switch {
 	case former.State == client.OldSiteResyncing:
@@ -47,6 +47,6 @@ func IsDiscarding(cl client.Cluster, site string) bool {
 
 // IsUnmeasured reports whether the state of a site is unknown, although its driver may be able to tell.
 func IsUnmeasured(cl client.Cluster, name string) bool {
-	site, _ := find(Sites(cl), func(s Site) bool { return s.Name == name })
+	site := siteNamed(cl, name)
 	return site.State == client.SiteUnknown && (site.Measured == nil || !site.Measured.Untold)
 }

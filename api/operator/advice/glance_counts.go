@@ -23,7 +23,7 @@ func volumesFact(cl client.Cluster) Fact {
 	fact.note(doubtful, "unknown")
 	fact.note(cl.Coverage.Unsynced, "not synced yet")
 	fact.note(n.Exempt, "exempt")
-	if isActiveSiteLost(cl) {
+	if IsActiveSiteLost(cl) {
 		fact.More = "the active site is lost, so at most a replica is left"
 	}
 	if age := cl.Coverage.Age; age != "" {

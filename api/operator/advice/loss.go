@@ -145,9 +145,8 @@ func (q Quorum) isLostWith(site, storage string, cl client.Cluster) bool {
 
 // locationOf returns the site of the nodes at which a storage is, or "" if that is unknown.
 func (q Quorum) locationOf(storage string, cl client.Cluster) string {
-	outlook, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == storage })
 	namesake, _ := find(q.peers, func(p client.Peer) bool { return p.Site != "" && cl.SiteID(p.Site) == storage })
-	return cmp.Or(outlook.Location, namesake.Site)
+	return cmp.Or(OutlookOf(cl, storage).Location, namesake.Site)
 }
 
 // Problems says what the loss would stop, or returns "".

@@ -258,9 +258,21 @@ func formerPrimaryLevel(old client.OldSite) Level {
 	return Warn
 }
 
-// isActiveSiteLost reports whether no member reaches the cluster's active site.
-func isActiveSiteLost(cl client.Cluster) bool {
+// IsActiveSiteLost reports whether no member reaches the cluster's active site.
+func IsActiveSiteLost(cl client.Cluster) bool {
 	return slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.State == client.SiteLost })
+}
+
+// OutlookOf returns what the node says about a site. It is zero for a cluster that was read without its outlook.
+func OutlookOf(cl client.Cluster, site string) client.Outlook {
+	o, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == site })
+	return o
+}
+
+// siteNamed returns one of [Sites], or zero.
+func siteNamed(cl client.Cluster, name string) Site {
+	site, _ := find(Sites(cl), func(s Site) bool { return s.Name == name })
+	return site
 }
 
 // Naming returns the naming for the sites of the nodes.

@@ -58,7 +58,7 @@ func LeavingMode(clusters []client.Cluster, site string) string {
 	for _, cl := range clusters {
 		id := cl.SiteID(site)
 		to, _ := Target(cl)
-		needsForce := isActiveSiteLost(cl) || (cl.Down() && to.Mode == client.Forced)
+		needsForce := IsActiveSiteLost(cl) || (cl.Down() && to.Mode == client.Forced)
 		isDownThere := cl.ActiveBackendID == id && needsForce
 		onlyInstancesRemain := !used && cl.PreviousSite == id && ServersWait(cl)
 		if isDownThere || onlyInstancesRemain || hasGroupAt(cl.Stranded(), id) {
@@ -82,7 +82,7 @@ func LostSite(clusters []client.Cluster) Sentence {
 
 // lostClusters returns the clusters that have lost their active site, and are not failing over yet.
 func lostClusters(clusters []client.Cluster) []client.Cluster {
-	return filter(clusters, func(cl client.Cluster) bool { return isActiveSiteLost(cl) && cl.Failover == "" })
+	return filter(clusters, func(cl client.Cluster) bool { return IsActiveSiteLost(cl) && cl.Failover == "" })
 }
 
 func activeLabel(cl client.Cluster) string { return cl.SiteLabel(cl.ActiveBackendID) }

@@ -87,10 +87,7 @@ func ShowsWorking(situation, site string) bool {
 }
 
 // ActiveSiteWorks reports whether the active site of a cluster is known to work.
-func ActiveSiteWorks(cl client.Cluster) bool {
-	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == cl.ActiveBackendID })
-	return isKnownToWork(active)
-}
+func ActiveSiteWorks(cl client.Cluster) bool { return isKnownToWork(OutlookOf(cl, cl.ActiveBackendID)) }
 
 func isKnownToWork(o client.Outlook) bool {
 	answering := []string{client.SiteWorking, client.SiteFollowing, client.SiteStandby, client.SiteBehind}

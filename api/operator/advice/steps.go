@@ -64,7 +64,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 // outageNeeds covers volumes that do not work: those of the whole cluster, single ones, and those of groups.
 func outageNeeds(cl client.Cluster) []need {
 	needs := rankOutage.together(outageSteps(cl)...)
-	isDueToSiteLoss := isActiveSiteLost(cl) && !cl.Held && cl.Shown == ""
+	isDueToSiteLoss := IsActiveSiteLost(cl) && !cl.Held && cl.Shown == ""
 	if len(needs) > 0 && isDueToSiteLoss {
 		outage := &needs[0]
 		outage.cause = unreachableCause(cl.ActiveBackendID)
@@ -126,7 +126,7 @@ func outageSteps(cl client.Cluster) []Step {
 		return []Step{heldClusterStep(cl)}
 	case awaitsTakeOver(cl):
 		return []Step{{Finding: whyDown(cl), Action: "wait for that, and check again", Task: Task{Kind: TaskShowStatus}}}
-	case cl.Down() || isActiveSiteLost(cl):
+	case cl.Down() || IsActiveSiteLost(cl):
 		return withHostsOffAlternative(cl, failoverStep(cl))
 	}
 	return nil
@@ -157,7 +157,7 @@ func heldClusterStep(cl client.Cluster) Step {
 // lost, so its target comes first. An unreachable site is the last resort.
 func siteForHeldCluster(cl client.Cluster, source string) string {
 	for _, name := range append([]string{cl.HeldTarget, source}, SiteNames(cl)...) {
-		o, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == name })
+		o := OutlookOf(cl, name)
 		if name != "" && o.State != client.SiteLost && o.State != client.SiteAway {
 			return name
 		}
@@ -179,7 +179,7 @@ func failoverStep(cl client.Cluster) Step {
 		if !slices.ContainsFunc(cl.Members, func(m client.ClusterMember) bool { return m.State != client.StateDown }) {
 			s.Action = "bring a member of " + cl.Name + " back, because no other site can take over now"
 		}
-		if isActiveSiteLost(cl) {
+		if IsActiveSiteLost(cl) {
 			s.Action = fmt.Sprintf("bring %s back, because no other site can take over now", cl.SiteName(cl.ActiveBackendID))
 		}
 		if len(cl.Targets) == 0 && cl.Volumes > 0 {
@@ -197,7 +197,7 @@ func failoverStep(cl client.Cluster) Step {
 	case to.Mode == client.Planned:
 		s.Action = remedy + ", or switch over without loss"
 		s.Task = TaskSwitchover.At(cl.Name, to.Label())
-	case isActiveSiteLost(cl):
+	case IsActiveSiteLost(cl):
 		s.Action = fmt.Sprintf("bring %s back, or fail over", cl.SiteName(cl.ActiveBackendID))
 	default:
 		s.Action = fmt.Sprintf("%s or, if %s is lost", remedy, cl.SiteName(cl.ActiveBackendID))

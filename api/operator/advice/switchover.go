@@ -11,8 +11,7 @@ import (
 // spare the writes that a forced failover loses.
 func CanSwitchOver(cl client.Cluster, target string) bool {
 	works := slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.InUse && o.State == client.SiteWorking })
-	site, _ := find(Sites(cl), func(s Site) bool { return s.Name == target })
-	return works && !cl.Held && site.Mode == client.Planned
+	return works && !cl.Held && siteNamed(cl, target).Mode == client.Planned
 }
 
 // SwitchoverOffer returns the lines that precede the confirmation of a forced failover from a healthy site.

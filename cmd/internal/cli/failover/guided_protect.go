@@ -43,7 +43,7 @@ func (g *guidedFailback) drillSite(cluster, site string) error {
 		return nil
 	case isDrilling(cl, site):
 		return g.watchDrill(cl.Drill.ID)
-	case !slices.ContainsFunc(cl.Outlook, func(o client.Outlook) bool { return o.BackendID == site && o.Drillable }):
+	case !advice.OutlookOf(cl, site).Drillable:
 		g.Err.Printf("site %s of %s cannot be drilled now; for the reason, type: %s\n", site, cluster, command)
 		return nil
 	}
