@@ -166,12 +166,7 @@ func failoverFact(cl client.Cluster) Fact {
 		return fact
 	}
 	fact.Text = lostWrites(*f)
-	if f.Mode == client.Forced && f.Lag != "" {
-		fact.More += "; any writes after the last contact are lost too"
-	}
-	if f.LeftBehind > 0 {
-		fact.More += "; " + VolumesAndDisks(f.LeftBehind, f.LeftBehindDisks, "") + " stayed behind"
-	}
+	fact.More += furtherLosses(*f)
 	return fact
 }
 

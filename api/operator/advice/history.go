@@ -13,7 +13,7 @@ func MayLoseMore(f client.Failover) bool {
 
 // summaryOfLoss returns what a failover has lost, or false unless it has switched sites.
 func summaryOfLoss(f client.Failover) (client.FailoverSummary, bool) {
-	summary := client.FailoverSummary{Mode: f.Mode}
+	summary := client.FailoverSummary{Mode: f.Mode, LeftBehind: f.Results.NotFollowed(), LeftBehindDisks: f.Results.Disks}
 	if f.Mode == client.Forced {
 		summary.Lag, _ = f.LostWrites()
 		summary.MayLoseMore = MayLoseMore(f)
@@ -29,12 +29,16 @@ func FailoverLoss(f client.Failover) string {
 	if !hasSwitched {
 		return ""
 	}
-	text := lostWrites(summary)
-	if summary.Lag != "" {
+	return lostWrites(summary) + furtherLosses(summary)
+}
+
+// furtherLosses continues a text with what [lostWrites] leaves out. It may be empty.
+func furtherLosses(f client.FailoverSummary) (text string) {
+	if f.Mode == client.Forced && f.Lag != "" {
 		text += "; any writes after the last contact are lost too"
 	}
-	if left := f.Results.NotFollowed(); left > 0 {
-		text += "; " + VolumesAndDisks(left, f.Results.Disks, "") + " stayed behind"
+	if f.LeftBehind > 0 {
+		text += "; " + VolumesAndDisks(f.LeftBehind, f.LeftBehindDisks, "") + " stayed behind"
 	}
 	return text
 }

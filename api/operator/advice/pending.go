@@ -69,20 +69,13 @@ func namePending(p client.PendingVolumes) string {
 	return text
 }
 
-// leftBehindDisks counts the disks of Nova among [leftBehind].
-func leftBehindDisks(cl client.Cluster) uint64 {
-	count := cl.DisksOutOfReach
+// leftBehind counts the volumes that only a failover to another site brings back, and the disks of Nova among them.
+func leftBehind(cl client.Cluster) (volumes, disks uint64) {
+	volumes = cl.OutOfReach
+	disks = cl.DisksOutOfReach
 	for _, p := range cl.Pending {
-		count -= min(count, uint64(p.Disks)) //nolint:gosec // a count is not negative
+		volumes -= min(volumes, uint64(p.Count)) //nolint:gosec // a count is not negative
+		disks -= min(disks, uint64(p.Disks))     //nolint:gosec // likewise
 	}
-	return count
-}
-
-// leftBehind counts the volumes that only a failover to another site brings back.
-func leftBehind(cl client.Cluster) uint64 {
-	count := cl.OutOfReach
-	for _, p := range cl.Pending {
-		count -= min(count, uint64(p.Count)) //nolint:gosec // a count is not negative
-	}
-	return count
+	return volumes, disks
 }

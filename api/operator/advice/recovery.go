@@ -31,14 +31,10 @@ func recoveryNeeds(cl client.Cluster) (needs []need) {
 		leftBehindCause = failbackCause(cl.Name)
 		needs = append(needs, need{rank: rankFailback, steps: []Step{failbackStep(cl)}, cause: leftBehindCause})
 	}
-	if steps := Pending(cl); len(steps) > 0 {
-		needs = append(needs, rankPending.together(steps...)...)
-	}
-	if steps := Blocked(cl); len(steps) > 0 {
-		needs = append(needs, rankPending.together(steps...)...)
-	}
-	if leftBehind(cl) > 0 {
-		needs = append(needs, rankUpkeep.effectOf(leftBehindCause, leftBehindStep(cl)))
+	needs = append(needs, rankPending.together(Pending(cl)...)...)
+	needs = append(needs, rankPending.together(Blocked(cl)...)...)
+	if volumes, disks := leftBehind(cl); volumes > 0 {
+		needs = append(needs, rankUpkeep.effectOf(leftBehindCause, leftBehindStep(cl, volumes, disks)))
 	}
 	if cl.Rescuable > 0 && isStable(cl) && !isFailbackDue(cl) { // a failback brings newer data than any backup
 		needs = append(needs, rankRescue.each(backupRescueStep(cl))...)
@@ -208,11 +204,10 @@ func failbackStep(cl client.Cluster) Step {
 	return step
 }
 
-func leftBehindStep(cl client.Cluster) Step {
-	volumes := VolumesAndDisks(leftBehind(cl), leftBehindDisks(cl), "")
+func leftBehindStep(cl client.Cluster, volumes, disks uint64) Step {
 	step := Step{
 		Code: "left_behind", Level: Warn,
-		Summary: fmt.Sprintf("%s of %s stayed at another site, out of reach", volumes, cl.Name),
+		Summary: fmt.Sprintf("%s of %s stayed at another site, out of reach", VolumesAndDisks(volumes, disks, ""), cl.Name),
 		Task:    TaskShowFailover.For(cl.LastFailover),
 		Note:    "to see what the last failover left behind",
 	}

@@ -57,7 +57,7 @@ func clusterNeeds(cl client.Cluster, peers []client.Peer) []need {
 		recoveryNeeds(cl),
 		rankFault.each(groupReplicationSteps(cl)...),
 		pointNeeds(cl),
-		missingHookNeeds(cl),
+		rankFault.each(missingHookSteps(cl)...),
 	)
 }
 
@@ -81,18 +81,17 @@ func outageNeeds(cl client.Cluster) []need {
 	return needs
 }
 
-func missingHookNeeds(cl client.Cluster) (needs []need) {
+func missingHookSteps(cl client.Cluster) (steps []Step) {
 	for _, problem := range cl.MissingSteps {
-		step := Step{
+		steps = append(steps, Step{
 			Code: "hook_missing", Level: Warn,
 			Summary:  problem,
 			headline: "a hook cannot start",
 			Action:   "for the cause, type there",
 			Task:     Task{Kind: taskValidate},
-		}
-		needs = append(needs, rankFault.each(step)...)
+		})
 	}
-	return needs
+	return steps
 }
 
 // stuckMemberSteps returns the steps for members whose drivers may still write. They prevent a failover.
