@@ -237,11 +237,6 @@ func (h *Handlers) abort(x *web.Exchange, _ url.Values) error {
 
 // checkLevel returns how bad the result of a plan's check is.
 func checkLevel(result string) advice.Level {
-	switch result {
-	case "ok":
-		return advice.Good
-	case "warning":
-		return advice.Warn
-	}
-	return advice.Bad
+	levels := map[string]advice.Level{client.CheckOK: advice.Good, client.CheckWarning: advice.Warn}
+	return cmp.Or(levels[result], advice.Bad)
 }

@@ -11,7 +11,7 @@ import (
 
 // Cluster says whether a cluster works. It presumes a leader, and no running failover.
 func Cluster(cl client.Cluster) Sentence {
-	serving := len(servingMembers(cl))
+	serving := len(ServingMembers(cl))
 	standbys := len(standbyMembers(cl))
 	all := len(cl.Members)
 	active, _ := find(cl.Outlook, func(o client.Outlook) bool { return o.InUse })
@@ -69,7 +69,8 @@ func siteDown(subject string, down ...client.Cluster) Sentence {
 	}
 }
 
-func servingMembers(cl client.Cluster) []client.ClusterMember {
+// ServingMembers returns the members that work at the active site.
+func ServingMembers(cl client.Cluster) []client.ClusterMember {
 	return filter(cl.Members, func(m client.ClusterMember) bool { return m.State == client.StateCurrent })
 }
 

@@ -33,6 +33,6 @@ func (q Quorum) AgainstRestart(node string, clusters []client.Cluster) (reasons 
 // servesAlone reports whether a cluster works only on this node. A cluster of one member does
 // not count: there is no better time for its restart. Nor does one with a standby, which takes over.
 func servesAlone(node string, cl client.Cluster) bool {
-	working := servingMembers(cl)
+	working := ServingMembers(cl)
 	return len(cl.Members) > 1 && len(working) == 1 && working[0].Node == node && len(standbyMembers(cl)) == 0
 }

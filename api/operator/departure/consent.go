@@ -52,10 +52,4 @@ func (moves Moves) Consent(shown map[string]string, now []client.Cluster) error 
 }
 
 // Shown returns the situations in which the moves were planned.
-func (moves Moves) Shown() map[string]string {
-	var clusters []client.Cluster
-	for _, m := range moves {
-		clusters = append(clusters, m.Before)
-	}
-	return Situations(clusters)
-}
+func (moves Moves) Shown() map[string]string { return Situations(moves.clusters()) }

@@ -238,12 +238,14 @@ func (o Order) Stakes(moves Moves) []string {
 }
 
 // CommonNaming returns the naming on which the clusters of the moves agree, or else none.
-func (moves Moves) CommonNaming() client.Naming {
-	var clusters []client.Cluster
+func (moves Moves) CommonNaming() client.Naming { return advice.CommonNaming(moves.clusters()) }
+
+// clusters returns the cluster of each move, as the user saw it.
+func (moves Moves) clusters() (all []client.Cluster) {
 	for _, m := range moves {
-		clusters = append(clusters, m.Before)
+		all = append(all, m.Before)
 	}
-	return advice.CommonNaming(clusters)
+	return all
 }
 
 // AttachedClients sums up the clients that the checked moves would not stop.

@@ -11,12 +11,6 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
-// Results of a preflight check.
-const (
-	checkPassed = "ok"
-	checkFailed = "failed"
-)
-
 // Check runs the preflight checks of the moves that are due.
 func (moves Moves) Check(ctx context.Context, c *client.Client) {
 	moves.inParallel(plansAtOnce, func(m *Move) {
@@ -39,7 +33,7 @@ func (m *Move) Obstacle() (why string, refused bool) {
 	}
 	var failed []string
 	for _, c := range m.Checked.Checks {
-		if c.Result == checkFailed {
+		if c.Result == client.CheckFailed {
 			failed = append(failed, c.Message)
 		}
 	}
@@ -80,12 +74,7 @@ func (m *Move) findings() (all []advice.Sentence) {
 	}
 
 	// A forced failover of a site that still works may be a mistake.
-	working := 0
-	for _, member := range m.Before.Members {
-		if member.State == client.StateCurrent {
-			working++
-		}
-	}
+	working := len(advice.ServingMembers(m.Before))
 	if working > 0 && m.Mode == client.Forced && m.Group == "" {
 		all = append(all,
 			finding(advice.Warn, "%s works, by the last report of %s", m.SitePhrase(m.From), explain.Count(working, "member")))
@@ -95,9 +84,9 @@ func (m *Move) findings() (all []advice.Sentence) {
 		// These checks say what a forced failover would lose, so they are shown even if they have passed.
 		showsLoss := (c.Name == "replication" || c.Name == "points") && m.Mode == client.Forced //mutant:site-plan-hides-a-loss
 		switch {
-		case c.Result == checkFailed:
+		case c.Result == client.CheckFailed:
 			all = append(all, finding(advice.Bad, "it would be refused: %s", c.Message))
-		case c.Result != checkPassed || showsLoss:
+		case c.Result != client.CheckOK || showsLoss:
 			all = append(all, finding(advice.Warn, "%s: %s", c.Label(), c.Message))
 		}
 	}
