@@ -36,10 +36,7 @@ func (r Report) WriteMarkdown(w io.Writer) error {
 		r.writeServers(&page)
 	}
 
-	section("What was lost")
-	for _, sentence := range r.Lost {
-		fmt.Fprintf(&page, "- %s\n", plain(sentence))
-	}
+	writeList(&page, "What was lost", r.Lost)
 	fmt.Fprintf(&page, "\nFailover `%s`, epoch %d.\n", r.Failover.ID, r.Failover.Epoch)
 	blocks := []string{block(fence, r.Failover.Record)}
 	for _, run := range r.Failover.Runs {

@@ -144,7 +144,7 @@ func (r record) lost(servers []client.RunServer) []string {
 	}
 
 	for _, note := range advice.RecoveryNotes(r.Failover) {
-		lost = append(lost, strings.ToUpper(note[:1])+note[1:]+".")
+		lost = append(lost, advice.Capitalize(note)+".")
 	}
 	if r.Results.Failed > 0 {
 		lost = append(lost, fmt.Sprintf("%s did not fail over, and cannot be used at %s.", r.countLeftBehind(r.Results.Failed), r.SiteName(r.Target)))
