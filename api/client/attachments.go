@@ -40,19 +40,17 @@ type AttachmentPage struct {
 // Attachments yields the attachments of all projects, newest first. An error is the last
 // value that it yields.
 func (c *Client) Attachments(ctx context.Context) iter.Seq2[Attachment, error] {
-	return c.attachments(ctx, url.Values{})
+	return c.attachments(ctx, "")
 }
 
 // StaleAttachments yields the attachments whose server must connect again, like Attachments.
 func (c *Client) StaleAttachments(ctx context.Context) iter.Seq2[Attachment, error] {
-	return c.attachments(ctx, url.Values{"stale": {"true"}})
+	return c.attachments(ctx, "true")
 }
 
-func (c *Client) attachments(ctx context.Context, query url.Values) iter.Seq2[Attachment, error] {
+func (c *Client) attachments(ctx context.Context, stale string) iter.Seq2[Attachment, error] {
 	return pages(func(marker string) ([]Attachment, string, error) {
-		if marker != "" {
-			query.Set("marker", marker)
-		}
+		query := given("stale", stale, "marker", marker)
 		page, err := ask[AttachmentPage](ctx, c, request{method: http.MethodGet, path: "/v1/attachments", query: query})
 		return page.Attachments, page.Next, err
 	})

@@ -157,20 +157,14 @@ func newError(resp *http.Response, body []byte) *Error {
 		e.Message = text
 	}
 
-	switch resp.StatusCode {
-	case http.StatusUnauthorized:
-		e.Code = CodeUnauthorized
-	case http.StatusForbidden:
-		e.Code = CodeForbidden
-	case http.StatusNotFound:
-		e.Code = CodeNotFound
-	case http.StatusConflict:
-		e.Code = CodeConflict
-	case http.StatusBadRequest:
-		e.Code = CodeInvalid
-	case http.StatusServiceUnavailable:
-		e.Code = CodeNoLeader
-	}
+	e.Code = map[int]string{
+		http.StatusBadRequest:         CodeInvalid,
+		http.StatusUnauthorized:       CodeUnauthorized,
+		http.StatusForbidden:          CodeForbidden,
+		http.StatusNotFound:           CodeNotFound,
+		http.StatusConflict:           CodeConflict,
+		http.StatusServiceUnavailable: CodeNoLeader,
+	}[resp.StatusCode]
 
 	e.readCause(resp.Header)
 	if e.Cause == CodeIdentity || e.Cause == CodeMoving { // a retry would not help, see [Error.Temporary]

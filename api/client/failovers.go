@@ -113,10 +113,7 @@ type Awaited struct {
 
 // Left returns GivenUpIn as a duration, or 0 if it cannot be read.
 func (a Awaited) Left() time.Duration {
-	left, err := time.ParseDuration(a.GivenUpIn)
-	if err != nil {
-		return 0
-	}
+	left, _ := time.ParseDuration(a.GivenUpIn) // 0 if absent
 	return left
 }
 

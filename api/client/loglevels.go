@@ -22,7 +22,5 @@ func (c *Client) LogLevels(ctx context.Context, server string) ([]LogLevel, erro
 // SetLogLevel sets the level of the logs that [Client.LogLevels] returns for a server.
 // The level is DEBUG, INFO, WARNING or ERROR.
 func (c *Client) SetLogLevel(ctx context.Context, level, server string) error {
-	return c.do(ctx, request{
-		method: http.MethodPut, path: "/v3/os-services/set-log", body: map[string]string{"level": level, "server": server},
-	}, nil)
+	return c.put(ctx, "/v3/os-services/set-log", map[string]string{"level": level, "server": server})
 }

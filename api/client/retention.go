@@ -102,10 +102,7 @@ func (c *Client) SetRetention(ctx context.Context, change Retention) (Retention,
 
 // DeletedVolumes returns all retained volumes of a project, or of all projects if project is empty.
 func (c *Client) DeletedVolumes(ctx context.Context, project string) (DeletedVolumes, error) {
-	query := url.Values{}
-	if project != "" {
-		query.Set("project_id", project)
-	}
+	query := given("project_id", project)
 	volumes := []DeletedVolume{}
 	for {
 		page, err := ask[DeletedVolumes](ctx, c, request{method: http.MethodGet, path: "/v1/deleted-volumes", query: query})

@@ -63,9 +63,7 @@ const defaultTypePath = "/v1/default-type"
 
 // DefaultType returns the deployment's default volume type.
 func (c *Client) DefaultType(ctx context.Context) (DefaultType, error) {
-	var t DefaultType
-	err := c.do(ctx, request{method: http.MethodGet, path: defaultTypePath}, &t)
-	return t, err
+	return ask[DefaultType](ctx, c, request{method: http.MethodGet, path: defaultTypePath})
 }
 
 // SetDefaultType changes the deployment's default volume type. Existing volumes keep their type.

@@ -115,10 +115,11 @@ func (c *Client) DeleteVolume(ctx context.Context, id string) error {
 
 // ExtendVolume starts to grow a volume to size GiB.
 func (c *Client) ExtendVolume(ctx context.Context, id string, size int64) error {
-	return c.do(ctx, request{
-		method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action",
-		body: map[string]any{"os-extend": map[string]int64{"new_size": size}},
-	}, nil)
+	return c.volumeAction(ctx, id, "os-extend", map[string]int64{"new_size": size})
+}
+
+func (c *Client) volumeAction(ctx context.Context, id, action string, arguments any) error {
+	return c.do(ctx, request{method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action", body: map[string]any{action: arguments}}, nil)
 }
 
 // Retype asks for another volume type.
@@ -133,13 +134,12 @@ func (c *Client) RetypeVolume(ctx context.Context, id string, r Retype) error {
 	if r.Migrate {
 		asked["migration_policy"] = "on-demand"
 	}
-	return c.do(ctx, request{method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action", body: map[string]any{"os-retype": asked}}, nil)
+	return c.volumeAction(ctx, id, "os-retype", asked)
 }
 
 // MigrateVolume begins to move a volume to a cluster, whose name may end in # and a pool.
 func (c *Client) MigrateVolume(ctx context.Context, id, cluster string) error {
-	asked := map[string]string{"cluster": cluster}
-	return c.do(ctx, request{method: http.MethodPost, path: "/v3/volumes/" + segment(id) + "/action", body: map[string]any{"os-migrate_volume": asked}}, nil)
+	return c.volumeAction(ctx, id, "os-migrate_volume", map[string]string{"cluster": cluster})
 }
 
 // Snapshot is a snapshot in Cinder's format.
