@@ -27,9 +27,7 @@ func showAuto(x *web.Exchange, l *look) (sheet, error) {
 			page.Say, worst = said, rank
 		}
 	}
-	if !l.led {
-		page.Say = l.withoutLeader()
-	}
+	page.Say = l.headline(page.Say)
 	page.Body = shown
 	return page, err
 }

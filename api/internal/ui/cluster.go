@@ -82,11 +82,7 @@ func showCluster(x *web.Exchange, l *look) (sheet, error) {
 		return sheet{}, err
 	}
 
-	say := c.Say
-	if !l.led {
-		say = l.withoutLeader()
-	}
-	s := sheet{Title: cl.Name, Here: root, Say: say, Next: l.next(cl), Body: c}
+	s := sheet{Title: cl.Name, Here: root, Say: l.headline(c.Say), Next: l.next(cl), Body: c}
 
 	if c.Failover == nil && len(c.Map.Targets) > 0 {
 		s.offer(l.button("Fail over", mayFailOver, clusterPath(cl.Name)+"/failover"))

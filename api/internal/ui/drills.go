@@ -63,12 +63,9 @@ func drillsSheet(x *web.Exchange, l *look, only string, clusters []client.Cluste
 	}
 	page.Sites = section{ID: "targets", Title: "Targets"}.filled(rows, openRows)
 
-	s := sheet{Here: root + "/drills", Say: advice.Drills(sites), Body: page}
+	s := sheet{Here: root + "/drills", Say: l.headline(advice.Drills(sites)), Body: page}
 	if len(sites) > 0 {
 		s.offer(l.taskButton(advice.Task{Kind: advice.TaskDrill, Cluster: sites[0].Cluster, Site: sites[0].Site}))
-	}
-	if !l.led {
-		s.Say = l.withoutLeader()
 	}
 	return s, nil
 }

@@ -96,9 +96,6 @@ func showFailovers(x *web.Exchange, l *look) (sheet, error) {
 	default:
 		s.Say = advice.Sentence{Level: advice.Good, Text: "No failover is under way.", More: "The last one: " + past.Rows[0].Say.Text}
 	}
-	if !l.led {
-		s.Say = l.withoutLeader()
-	}
 	return s, nil
 }
 

@@ -35,7 +35,7 @@ func showGuide(x *web.Exchange, l *look) (sheet, error) {
 	}
 
 	stages := advice.FailbackGuide(cl, l.status, rescues)
-	s := sheet{Title: "Failback of " + cl.Name, Here: root, Say: advice.Guidance(cl, stages)}
+	s := sheet{Title: "Failback of " + cl.Name, Here: root, Say: l.headline(advice.Guidance(cl, stages))}
 	var g guide
 	for _, one := range stages {
 		next := l.stepOf(one.Step)
@@ -50,9 +50,6 @@ func showGuide(x *web.Exchange, l *look) (sheet, error) {
 	}
 	s.Body = g
 
-	if !l.led {
-		s.Say = l.withoutLeader()
-	}
 	if s.Say.Level == advice.Bad { // the outage comes first
 		s.Next = l.next(cl)
 	}

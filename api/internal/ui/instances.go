@@ -46,10 +46,7 @@ func (h *Handlers) showInstances(x *web.Exchange) error {
 		if t.OwnOnly {
 			t.Hidden = advice.OwnInstancesOnly
 		}
-		s := sheet{Title: "Instances", Here: root + "/instances", Say: advice.Instances(t.InstanceList), Body: t}
-		if !l.led {
-			s.Say = l.withoutLeader()
-		}
+		s := sheet{Title: "Instances", Here: root + "/instances", Say: l.headline(advice.Instances(t.InstanceList)), Body: t}
 		return h.renderReport(x, l, "instances", s)
 	})
 }

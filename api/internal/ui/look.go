@@ -156,3 +156,11 @@ func (l *look) withoutLeader() advice.Sentence {
 	s.More = strings.TrimSpace(fmt.Sprintf("%s This page shows what %s knew%s.", s.More, l.status.Node, age))
 	return s
 }
+
+// headline returns a sentence about the present state, unless the node has no leader to confirm it.
+func (l *look) headline(s advice.Sentence) advice.Sentence {
+	if !l.led {
+		return l.withoutLeader()
+	}
+	return s
+}

@@ -45,8 +45,5 @@ func showNodes(_ *web.Exchange, l *look) (sheet, error) {
 		say = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("Not everything survives the loss of %s.", strings.Join(fatal, " or "))}
 	}
 	say.More = fmt.Sprintf("%s leads. A leader needs %d of %s.", l.status.Leader, l.quorum.Needed, explain.Count(l.quorum.Voters, "voter"))
-	if !l.led {
-		say = l.withoutLeader()
-	}
-	return sheet{Title: "Nodes", Here: root + "/nodes", Say: say, Next: l.next(), Body: body}, nil
+	return sheet{Title: "Nodes", Here: root + "/nodes", Say: l.headline(say), Next: l.next(), Body: body}, nil
 }

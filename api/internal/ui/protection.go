@@ -76,16 +76,13 @@ func (h *Handlers) showProtection(x *web.Exchange) error {
 		c.addInstances()
 		c.link(keep)
 
-		s := sheet{Title: "Protection", Here: root + "/protection", Say: advice.Protection(c.Protection), Body: c}
+		s := sheet{Title: "Protection", Here: root + "/protection", Say: l.headline(advice.Protection(c.Protection)), Body: c}
 		for _, counted := range advice.OtherConditions(c.Protection) {
 			s.Next = append(s.Next, step{Step: counted})
 		}
 		for i, r := range c.Remedies {
 			c.Remedies[i].Way = l.stepOf(r.Step)
 			s.Inner = append(s.Inner, buttonsOf([]step{c.Remedies[i].Way})...)
-		}
-		if !l.led {
-			s.Say = l.withoutLeader()
 		}
 		return h.renderReport(x, l, "protection", s)
 	})

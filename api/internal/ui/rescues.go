@@ -127,10 +127,7 @@ func showRescues(x *web.Exchange, l *look) (sheet, error) {
 	r.Volumes = r.Volumes[:min(len(r.Volumes), maxCopies)]
 	body := rescueProgress{Rescues: r, More: r.Done + r.Copying + r.Failed - len(r.Volumes)}
 
-	s := sheet{Title: "Rescues of " + cl.Name, Here: root, Say: advice.Rescues(cl.Name, r), Body: body}
-	if !l.led {
-		s.Say = l.withoutLeader()
-	}
+	s := sheet{Title: "Rescues of " + cl.Name, Here: root, Say: l.headline(advice.Rescues(cl.Name, r)), Body: body}
 	if len(advice.DueSites(cl)) > 0 {
 		s.offer(l.taskButton(advice.Task{Kind: advice.TaskLostWrites, Cluster: cl.Name}))
 	}

@@ -88,9 +88,7 @@ func showSite(x *web.Exchange, l *look) (sheet, error) {
 	if staying > 0 && s.Say.Level != advice.Busy {
 		s.offer(l.leaveButton(site))
 	}
-	if !l.led {
-		s.Say = l.withoutLeader()
-	}
+	s.Say = l.headline(s.Say)
 	return s, nil
 }
 

@@ -55,10 +55,7 @@ func (h *Handlers) showVolumes(x *web.Exchange) error {
 		}
 
 		s := sheet{Title: "Volumes", Here: root + "/volumes", Body: volumeTableOf(f, page)}
-		s.Say = advice.Sentence{Level: advice.Busy, Text: "How is each volume protected?"}
-		if !l.led {
-			s.Say = l.withoutLeader()
-		}
+		s.Say = l.headline(advice.Sentence{Level: advice.Busy, Text: "How is each volume protected?"})
 		return h.renderReport(x, l, "volumes", s)
 	})
 }
