@@ -71,16 +71,24 @@ func detailsOf(cluster string, fact advice.Fact) string {
 	return clusterPath(cluster)
 }
 
-func showCluster(x *web.Exchange, l *look) (sheet, error) {
-	cl, err := l.cluster(x.Param("name"))
+// ofCluster returns the show of a [view] about the cluster in its path.
+func ofCluster(show func(*web.Exchange, *look, client.Cluster) (sheet, error)) func(*web.Exchange, *look) (sheet, error) {
+	return func(x *web.Exchange, l *look) (sheet, error) {
+		cl, err := l.cluster(x.Param("name"))
+		if err != nil {
+			return sheet{}, err
+		}
+		return show(x, l, cl)
+	}
+}
+
+func showCluster(x *web.Exchange, l *look, cl client.Cluster) (sheet, error) {
+	charts, err := l.allCharts(x.Context(), cl.Name)
 	if err != nil {
 		return sheet{}, err
 	}
-
 	c := l.card(cl)
-	if c.Charts, err = l.allCharts(x.Context(), cl.Name); err != nil {
-		return sheet{}, err
-	}
+	c.Charts = charts
 
 	s := sheet{Title: cl.Name, Here: root, Say: l.headline(c.Say), Next: l.next(cl), Body: c}
 

@@ -24,11 +24,7 @@ func showAllDrills(x *web.Exchange, l *look) (sheet, error) {
 }
 
 // showDrills shows the drills of one cluster.
-func showDrills(x *web.Exchange, l *look) (sheet, error) {
-	cl, err := l.cluster(x.Param("name"))
-	if err != nil {
-		return sheet{}, err
-	}
+func showDrills(x *web.Exchange, l *look, cl client.Cluster) (sheet, error) {
 	s, err := drillsSheet(x, l, cl.Name, []client.Cluster{cl})
 	s.Title = "Drills of " + cl.Name
 	return s, err

@@ -22,13 +22,10 @@ type guide struct {
 }
 
 // showGuide shows what is left of a cluster's failback.
-func showGuide(x *web.Exchange, l *look) (sheet, error) {
-	cl, err := l.cluster(x.Param("name"))
-	if err != nil {
-		return sheet{}, err
-	}
+func showGuide(x *web.Exchange, l *look, cl client.Cluster) (sheet, error) {
 	var rescues client.Rescues
 	if l.allowed(mayListLost) == nil && len(advice.DueSites(cl)) > 0 {
+		var err error
 		if rescues, err = l.api.Rescues(x.Context(), cl.Name); err != nil {
 			return sheet{}, faultOf(err)
 		}

@@ -20,35 +20,29 @@ type instanceTable struct {
 }
 
 // showInstances answers GET /ui/instances.
-func (h *Handlers) showInstances(x *web.Exchange) error {
-	return x.Within(patience, func() error {
-		l, err := h.look(x)
-		if err != nil {
-			return err
-		}
-		t := instanceTable{filter: filterOf(x, l, "instances")}
-		err = l.patiently(func(api *client.Client) (err error) {
-			t.InstanceList, err = api.Instances(x.Context(), t.Asked)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-
-		t.Columns = []column{
-			t.sortable("Instance", client.SortByName), t.sortable("Protection", client.SortByRisk),
-			{Title: "Disks"},
-			{Title: "Host"},
-			{Title: "Project"},
-			{Title: "Note"},
-		}
-		t.Pager = t.pager(len(t.Instances), t.Total)
-		if t.OwnOnly {
-			t.Hidden = advice.OwnInstancesOnly
-		}
-		s := sheet{Title: "Instances", Here: root + "/instances", Say: l.headline(advice.Instances(t.InstanceList)), Body: t}
-		return h.renderReport(x, l, "instances", s)
+func (h *Handlers) showInstances(x *web.Exchange, l *look) error {
+	t := instanceTable{filter: filterOf(x, l, "instances")}
+	err := l.patiently(func(api *client.Client) (err error) {
+		t.InstanceList, err = api.Instances(x.Context(), t.Asked)
+		return err
 	})
+	if err != nil {
+		return err
+	}
+
+	t.Columns = []column{
+		t.sortable("Instance", client.SortByName), t.sortable("Protection", client.SortByRisk),
+		{Title: "Disks"},
+		{Title: "Host"},
+		{Title: "Project"},
+		{Title: "Note"},
+	}
+	t.Pager = t.pager(len(t.Instances), t.Total)
+	if t.OwnOnly {
+		t.Hidden = advice.OwnInstancesOnly
+	}
+	s := sheet{Title: "Instances", Here: root + "/instances", Say: l.headline(advice.Instances(t.InstanceList)), Body: t}
+	return h.renderReport(x, l, "instances", s)
 }
 
 // instancePage is the content of the page of an instance.
@@ -60,22 +54,16 @@ type instancePage struct {
 }
 
 // showInstance answers GET /ui/instances/{id}.
-func (h *Handlers) showInstance(x *web.Exchange) error {
-	return x.Within(patience, func() error {
-		l, err := h.look(x)
-		if err != nil {
-			return err
-		}
-		var found client.InstanceReport
-		err = l.patiently(func(api *client.Client) (err error) {
-			found, err = api.InstanceReport(x.Context(), x.Param("id"))
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		return h.renderReport(x, l, "instance", instanceSheet(found, l.copiesOf(x, found.ID)))
+func (h *Handlers) showInstance(x *web.Exchange, l *look) error {
+	var found client.InstanceReport
+	err := l.patiently(func(api *client.Client) (err error) {
+		found, err = api.InstanceReport(x.Context(), x.Param("id"))
+		return err
 	})
+	if err != nil {
+		return err
+	}
+	return h.renderReport(x, l, "instance", instanceSheet(found, l.copiesOf(x, found.ID)))
 }
 
 func instanceSheet(in client.InstanceReport, copies section) sheet {

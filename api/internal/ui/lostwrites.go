@@ -142,11 +142,7 @@ func rescueOne(ctx context.Context, c *client.Client, e *entry, site, reference 
 }
 
 // showRescue follows the volume that a rescue creates.
-func showRescue(x *web.Exchange, l *look) (sheet, error) {
-	cl, err := l.cluster(x.Param("name"))
-	if err != nil {
-		return sheet{}, err
-	}
+func showRescue(x *web.Exchange, l *look, cl client.Cluster) (sheet, error) {
 	v, err := l.api.Volume(x.Context(), x.Param("id"))
 	if err != nil {
 		return sheet{}, faultOf(err)

@@ -100,6 +100,19 @@ func (h *Handlers) showView(x *web.Exchange, v view) error {
 	return h.render(x, http.StatusOK, v.name, s)
 }
 
+// report returns the handler of a page that does not follow the state, and may wait for the leader.
+func (h *Handlers) report(show func(*web.Exchange, *look) error) web.Handler {
+	return func(x *web.Exchange) error {
+		return x.Within(patience, func() error {
+			l, err := h.look(x)
+			if err != nil {
+				return err
+			}
+			return show(x, l)
+		})
+	}
+}
+
 // renderForm answers with a page that is not live, because new content would disturb a user who fills it in.
 func (h *Handlers) renderForm(x *web.Exchange, l *look, status int, name string, s sheet) error {
 	s.frame = l.frameOf(x)

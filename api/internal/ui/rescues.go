@@ -115,11 +115,7 @@ type rescueProgress struct {
 }
 
 // showRescues follows all rescues of a cluster.
-func showRescues(x *web.Exchange, l *look) (sheet, error) {
-	cl, err := l.cluster(x.Param("name"))
-	if err != nil {
-		return sheet{}, err
-	}
+func showRescues(x *web.Exchange, l *look, cl client.Cluster) (sheet, error) {
 	r, err := l.api.Rescues(x.Context(), cl.Name)
 	if err != nil {
 		return sheet{}, faultOf(err)
