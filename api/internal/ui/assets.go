@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
@@ -36,15 +37,8 @@ func readAssets() (map[string]asset, error) {
 // typeOf returns the content type of a file. It does not ask the machine, whose tables
 // differ.
 func typeOf(name string) string {
-	switch path.Ext(name) {
-	case ".css":
-		return "text/css; charset=utf-8"
-	case ".js":
-		return "text/javascript; charset=utf-8"
-	case ".svg":
-		return "image/svg+xml"
-	}
-	return web.TypeText
+	types := map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
+	return cmp.Or(types[path.Ext(name)], web.TypeText)
 }
 
 // link returns the path of an asset. It names the content, so that browsers can keep it.

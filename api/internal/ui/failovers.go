@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -122,9 +123,7 @@ func showFailover(x *web.Exchange, l *look) (sheet, error) {
 		s.Say = l.withoutLeader()
 		s.Next = l.next()
 	}
-	if s.Say.More == "" {
-		s.Say.More = t.Asked()
-	}
+	s.Say.More = cmp.Or(s.Say.More, t.Asked())
 	return s, nil
 }
 

@@ -74,8 +74,6 @@ func instanceSheet(in client.InstanceReport, copies section) sheet {
 		Sections:       []section{r.diskList(), r.replicas(), copies, r.drills(in.TestInstances)},
 	}}
 	s.Inner = copies.buttons()
-	for _, remedy := range advice.InstanceSteps(in) {
-		s.Next = append(s.Next, step{Step: remedy})
-	}
+	s.Next = stepsOf(advice.InstanceSteps(in))
 	return s
 }

@@ -53,15 +53,10 @@ func (h *Handlers) follow(x *web.Exchange, v view) error {
 
 // fragment returns the content of a page, and how long it may stay as it is.
 func (h *Handlers) fragment(x *web.Exchange, v view) (text string, tick time.Duration, err error) {
-	l, err := h.look(x)
+	s, l, err := h.sheetOf(x, v)
 	if err != nil {
 		return "", 0, err
 	}
-	s, err := v.show(x, l)
-	if err != nil {
-		return "", 0, err
-	}
-	s.frame = l.frameOf(x)
 	tick = tickCalm
 	if len(l.running) > 0 || !l.led || l.slow || len(l.countdowns()) > 0 {
 		tick = tickRunning

@@ -104,9 +104,7 @@ func askRescue(ctx context.Context, l *look, e *entry) sheet {
 	s := question("Unreplicated writes of "+e.Cluster.Name, "Which unreplicated writes of %s do you need?", e.Cluster.Name)
 	s.Say.More = "A rescue copies a volume, as a returned site has it, into a new volume of the same project. The volume in use stays as it is."
 	s.Body = r
-	for _, kept := range advice.KeptWrites(e.Cluster) {
-		s.Next = append(s.Next, step{Step: kept})
-	}
+	s.Next = stepsOf(advice.KeptWrites(e.Cluster))
 	return s
 }
 

@@ -27,6 +27,14 @@ func (l *look) stepOf(s advice.Step) step {
 	return next
 }
 
+// stepsOf returns steps to which [look.equip] has yet to add the way.
+func stepsOf(advised []advice.Step) (all []step) {
+	for _, s := range advised {
+		all = append(all, step{Step: s})
+	}
+	return all
+}
+
 // next returns what the deployment and some of its clusters need from an operator.
 func (l *look) next(clusters ...client.Cluster) (all []step) {
 	steps := l.quorum.Next(clusters...)
@@ -59,17 +67,6 @@ func (l *look) equip(x *web.Exchange, steps []step) {
 			next.Button = nil
 		}
 	}
-}
-
-// equipped returns a view whose steps pass [look.equip].
-func (v view) equipped() view {
-	show := v.show
-	v.show = func(x *web.Exchange, l *look) (sheet, error) {
-		s, err := show(x, l)
-		l.equip(x, s.Next)
-		return s, err
-	}
-	return v
 }
 
 // asSummary gives a page's headline the level of its most urgent step, as in the terminal. It also shows

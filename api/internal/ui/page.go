@@ -86,17 +86,27 @@ func (l *look) frameOf(x *web.Exchange) frame {
 	}
 }
 
-// showView answers with a page.
-func (h *Handlers) showView(x *web.Exchange, v view) error {
+// sheetOf returns a view as the caller sees it now.
+func (h *Handlers) sheetOf(x *web.Exchange, v view) (sheet, *look, error) {
 	l, err := h.look(x)
 	if err != nil {
-		return err
+		return sheet{}, nil, err
 	}
 	s, err := v.show(x, l)
 	if err != nil {
+		return sheet{}, nil, err
+	}
+	l.equip(x, s.Next)
+	s.frame = l.frameOf(x)
+	return s, l, nil
+}
+
+// showView answers with a page.
+func (h *Handlers) showView(x *web.Exchange, v view) error {
+	s, _, err := h.sheetOf(x, v)
+	if err != nil {
 		return err
 	}
-	s.frame = l.frameOf(x)
 	return h.render(x, http.StatusOK, v.name, s)
 }
 

@@ -77,9 +77,7 @@ func (h *Handlers) showProtection(x *web.Exchange) error {
 		c.link(keep)
 
 		s := sheet{Title: "Protection", Here: root + "/protection", Say: l.headline(advice.Protection(c.Protection)), Body: c}
-		for _, counted := range advice.OtherConditions(c.Protection) {
-			s.Next = append(s.Next, step{Step: counted})
-		}
+		s.Next = stepsOf(advice.OtherConditions(c.Protection))
 		for i, r := range c.Remedies {
 			c.Remedies[i].Way = l.stepOf(r.Step)
 			s.Inner = append(s.Inner, buttonsOf([]step{c.Remedies[i].Way})...)

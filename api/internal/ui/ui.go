@@ -63,7 +63,10 @@ func New(cfg Config) (*Handlers, error) {
 	if h.assets, err = readAssets(); err != nil {
 		return nil, fmt.Errorf("assets of the pages: %w", err)
 	}
-	pages := append(names(views()), "protection", "volumes", "volume", "instances", "instance", "copies", "refused", "request", "servers", "forms/site", "forms/action")
+	pages := []string{"protection", "volumes", "volume", "instances", "instance", "copies", "refused", "request", "servers", "forms/site", "forms/action"}
+	for _, v := range views() {
+		pages = append(pages, v.name)
+	}
 	for _, f := range forms() {
 		pages = append(pages, f.template())
 	}
@@ -85,13 +88,6 @@ type view struct {
 	policies []string // beside those of every view
 	costly   bool     // it looks at every record of a kind, so it follows the clock and not each change
 	show     func(x *web.Exchange, l *look) (sheet, error)
-}
-
-func names(all []view) (list []string) {
-	for _, v := range all {
-		list = append(list, v.name)
-	}
-	return list
 }
 
 // views returns all pages that show a part of the state.
@@ -162,7 +158,6 @@ func (h *Handlers) Routes() []web.Route {
 	routes = append(routes, h.copyRoutes()...)
 
 	for _, v := range views() {
-		v = v.equipped()
 		access := with(v.policies...)
 		routes = append(routes,
 			web.Route{Method: get, Path: root + v.path, Access: access, Handle: func(x *web.Exchange) error { return h.showView(x, v) }},

@@ -97,8 +97,6 @@ func volumeSheet(v client.VolumeReport, copies section) sheet {
 		Sections:     []section{r.attachments(), r.replicas(), copies, r.drills(nil)},
 	}}
 	s.Inner = copies.buttons()
-	for _, remedy := range advice.VolumeSteps(v.VolumeProtection) {
-		s.Next = append(s.Next, step{Step: remedy})
-	}
+	s.Next = stepsOf(advice.VolumeSteps(v.VolumeProtection))
 	return s
 }
