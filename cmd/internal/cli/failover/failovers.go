@@ -46,16 +46,13 @@ func failoversCommand(a *term.App) *cobra.Command {
 		&cobra.Command{
 			Use: "watch ID", Short: "Show the progress of a failover until it finishes", Args: term.Arguments("ID"),
 			RunE: func(cmd *cobra.Command, args []string) error {
-				c, ctx, cancel, err := a.ClientFor(cmd, term.WaitTimeout)
-				if err != nil {
-					return err
-				}
-				defer cancel()
-				id, err := idOf(ctx, c, args[0])
-				if err != nil {
-					return err
-				}
-				return watch(ctx, a, c, client.Failover{ID: id})
+				return a.Within(cmd, term.WaitTimeout, func(ctx context.Context, c *client.Client) error {
+					id, err := idOf(ctx, c, args[0])
+					if err != nil {
+						return err
+					}
+					return watch(ctx, a, c, client.Failover{ID: id})
+				})
 			},
 		},
 	)

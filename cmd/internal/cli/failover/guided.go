@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -133,20 +134,17 @@ func (g *guidedFailback) await(name string, pending func(client.Cluster) string)
 
 // watchUnfinished follows a failover or run that is under way, such as the failback of an interrupted command.
 func (g *guidedFailback) watchUnfinished(cl client.Cluster) error {
-	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	switch {
-	case cl.Run != nil && cl.Run.State == client.RunRunning:
-		g.Err.Printf("waiting: run %s of %s has not ended\n", cl.Run.ID, cl.Name)
-		return watchRun(ctx, g.App, c, cl.Run.ID, asRun)
-	case cl.Failover != "":
-		g.Err.Printf("waiting: failover %s of %s has not ended\n", cl.Failover, cl.Name)
-		return watch(ctx, g.App, c, client.Failover{ID: cl.Failover})
-	}
-	return nil
+	return g.Within(g.cmd, term.WaitTimeout, func(ctx context.Context, c *client.Client) error {
+		switch {
+		case cl.Run != nil && cl.Run.State == client.RunRunning:
+			g.Err.Printf("waiting: run %s of %s has not ended\n", cl.Run.ID, cl.Name)
+			return watchRun(ctx, g.App, c, cl.Run.ID, asRun)
+		case cl.Failover != "":
+			g.Err.Printf("waiting: failover %s of %s has not ended\n", cl.Failover, cl.Name)
+			return watch(ctx, g.App, c, client.Failover{ID: cl.Failover})
+		}
+		return nil
+	})
 }
 
 // failBack returns the clusters and their instances to the primary site, and then discards the instances' old

@@ -61,16 +61,13 @@ func (g *guidedFailback) restoreHosts(clusters []client.Cluster) error {
 		return err
 	}
 
-	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	r, err := g.newHostReturn(ctx, c, clusters)
-	if err != nil {
-		return err
-	}
-	return r.run(ctx)
+	return g.Within(g.cmd, term.WaitTimeout, func(ctx context.Context, c *client.Client) error {
+		r, err := g.newHostReturn(ctx, c, clusters)
+		if err != nil {
+			return err
+		}
+		return r.run(ctx)
+	})
 }
 
 func (g *guidedFailback) newHostReturn(ctx context.Context, c *client.Client, clusters []client.Cluster) (*hostReturn, error) {

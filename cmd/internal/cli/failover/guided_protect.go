@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -70,13 +71,10 @@ func isDrilling(cl client.Cluster, site string) bool {
 }
 
 func (g *guidedFailback) watchDrill(id string) error {
-	c, ctx, cancel, err := g.ClientFor(g.cmd, drillTimeout)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	g.Err.Printf("waiting: drill %s has not ended\n", id)
-	return watchDrill(ctx, g.App, c, id)
+	return g.Within(g.cmd, drillTimeout, func(ctx context.Context, c *client.Client) error {
+		g.Err.Printf("waiting: drill %s has not ended\n", id)
+		return watchDrill(ctx, g.App, c, id)
+	})
 }
 
 // armPolicies offers to arm the disarmed policies that would fail the clusters over again.
@@ -127,13 +125,10 @@ func (g *guidedFailback) armPolicy(p client.AutoPolicy) error {
 		g.Err.Line("to arm it later, type: lockstep auto arm " + p.Name)
 		return nil
 	}
-	c, ctx, cancel, err := g.Client(g.cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	if err := c.ArmAuto(ctx, p.Name); err != nil {
-		return err
-	}
-	return g.Done("policy %s is armed", p.Name)
+	return g.Within(g.cmd, term.CallTimeout, func(ctx context.Context, c *client.Client) error {
+		if err := c.ArmAuto(ctx, p.Name); err != nil {
+			return err
+		}
+		return g.Done("policy %s is armed", p.Name)
+	})
 }

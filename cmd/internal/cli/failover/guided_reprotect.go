@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -128,13 +129,10 @@ func (g *guidedFailback) discardOldDisks(before client.Cluster) error {
 
 // watchResync shows the progress of a resync, if there is one.
 func (g *guidedFailback) watchResync(cl client.Cluster) error {
-	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
-	if err != nil {
+	return g.Within(g.cmd, term.WaitTimeout, func(ctx context.Context, c *client.Client) error {
+		_, err := awaitResync(ctx, g.App, c, cl.Naming, cl.Name, primary)
 		return err
-	}
-	defer cancel()
-	_, err = awaitResync(ctx, g.App, c, cl.Naming, cl.Name, primary)
-	return err
+	})
 }
 
 var errInterruptedBeforeDiscard = errors.New("interrupted, and nothing was discarded")

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -26,13 +27,10 @@ func (g *guidedFailback) endStoppedRecovery(cl client.Cluster) error {
 	if accepted, err := g.Offer(g.flags.consent, "Cancel that run?"); err != nil || !accepted {
 		return err
 	}
-	c, ctx, cancel, err := g.Client(g.cmd)
-	if err != nil {
+	return g.Within(g.cmd, term.CallTimeout, func(ctx context.Context, c *client.Client) error {
+		_, err := c.CancelRun(ctx, cl.Run.ID)
 		return err
-	}
-	defer cancel()
-	_, err = c.CancelRun(ctx, cl.Run.ID)
-	return err
+	})
 }
 
 // finishInstances continues a failback that has stopped after its switch. It keeps a repeated command from
@@ -59,13 +57,10 @@ func (g *guidedFailback) finishInstances(cl client.Cluster) error {
 }
 
 func (g *guidedFailback) retryRun(id string) error {
-	c, ctx, cancel, err := g.ClientFor(g.cmd, term.WaitTimeout)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	if _, err := c.RetryRun(ctx, id); err != nil {
-		return err
-	}
-	return watchRun(ctx, g.App, c, id, asRun)
+	return g.Within(g.cmd, term.WaitTimeout, func(ctx context.Context, c *client.Client) error {
+		if _, err := c.RetryRun(ctx, id); err != nil {
+			return err
+		}
+		return watchRun(ctx, g.App, c, id, asRun)
+	})
 }

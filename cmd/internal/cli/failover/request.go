@@ -114,15 +114,12 @@ func (f *failoverFlags) findGroup(a *term.App, cmd *cobra.Command) error {
 	if f.group == "" {
 		return nil
 	}
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
+	return a.Within(cmd, term.CallTimeout, func(ctx context.Context, c *client.Client) error {
+		id, err := term.FindID("group", f.group, term.ToChange, c.Groups(ctx), func(g client.Group) string { return g.ID })
+		f.consent.Expand(f.group, id)
+		f.group = id
 		return err
-	}
-	defer cancel()
-	id, err := term.FindID("group", f.group, term.ToChange, c.Groups(ctx), func(g client.Group) string { return g.ID })
-	f.consent.Expand(f.group, id)
-	f.group = id
-	return err
+	})
 }
 
 // requestFailover requests a failover and, with --wait, follows it to its end.

@@ -46,16 +46,13 @@ func (k runKind) readCommand(a *term.App, verb, short string, show func(client.R
 
 func (k runKind) watchCommand(a *term.App, short string, limit time.Duration) *cobra.Command {
 	return k.command("watch", short, func(cmd *cobra.Command, id string) error {
-		c, ctx, cancel, err := a.ClientFor(cmd, limit)
-		if err != nil {
-			return err
-		}
-		defer cancel()
-		r, err := k.named(ctx, c, id, term.ToRead)
-		if err != nil {
-			return err
-		}
-		return k.watch(ctx, a, c, r.ID)
+		return a.Within(cmd, limit, func(ctx context.Context, c *client.Client) error {
+			r, err := k.named(ctx, c, id, term.ToRead)
+			if err != nil {
+				return err
+			}
+			return k.watch(ctx, a, c, r.ID)
+		})
 	})
 }
 

@@ -108,16 +108,13 @@ func (s *steering) refuseChanged(a *term.App, cmd *cobra.Command, shown client.R
 	if s.stakes == nil || shown.Finished() || !isAsked(a, s.consent) {
 		return nil
 	}
-	c, ctx, cancel, err := a.Client(cmd)
-	if err != nil {
-		return err
-	}
-	defer cancel()
-	now, err := s.kind.named(ctx, c, shown.ID, term.ToChange)
-	if err != nil || s.stakes(now) == s.stakes(shown) {
-		return err
-	}
-	return &client.Error{Code: client.CodeStale, Field: client.FieldSituation, Message: "the run has changed in the meantime"}
+	return a.Within(cmd, term.CallTimeout, func(ctx context.Context, c *client.Client) error {
+		now, err := s.kind.named(ctx, c, shown.ID, term.ToChange)
+		if err != nil || s.stakes(now) == s.stakes(shown) {
+			return err
+		}
+		return &client.Error{Code: client.CodeStale, Field: client.FieldSituation, Message: "the run has changed in the meantime"}
+	})
 }
 
 // showAccepted prints a run for which the user does not wait.

@@ -50,16 +50,13 @@ removed node joins again only with an emptied data directory.`,
 			}
 			change.Reason = reason
 
-			c, ctx, cancel, err := a.Client(cmd)
-			if err != nil {
-				return err
-			}
-			defer cancel()
-			rules, err := c.SetAutopilot(ctx, change)
-			if err != nil {
-				return err
-			}
-			return showAutopilot(a, rules)
+			return a.Within(cmd, term.CallTimeout, func(ctx context.Context, c *client.Client) error {
+				rules, err := c.SetAutopilot(ctx, change)
+				if err != nil {
+					return err
+				}
+				return showAutopilot(a, rules)
+			})
 		},
 	}
 

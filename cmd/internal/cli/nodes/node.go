@@ -40,16 +40,13 @@ The leader contacts the node, checks that it belongs to this deployment, and add
 Nodes that find each other by gossip need no such command.`,
 		Example: "  lockstep node add 192.0.2.4:9778",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, ctx, cancel, err := a.ClientFor(cmd, addTimeout)
-			if err != nil {
-				return err
-			}
-			defer cancel()
-			id, err := c.AddPeer(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			return a.End(term.Outcome{Changed: true, ID: id, Message: id + " has joined: 'lockstep node list' shows whether it votes"})
+			return a.Within(cmd, addTimeout, func(ctx context.Context, c *client.Client) error {
+				id, err := c.AddPeer(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				return a.End(term.Outcome{Changed: true, ID: id, Message: id + " has joined: 'lockstep node list' shows whether it votes"})
+			})
 		},
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -84,6 +85,16 @@ func (call Call) with(connect func(*cobra.Command) (*client.Client, context.Cont
 		defer cancel()
 		return call(ctx, c, args)
 	}
+}
+
+// Within makes a call with [App.ClientFor], for a part of a command that has a time limit of its own.
+func (a *App) Within(cmd *cobra.Command, usual time.Duration, call func(context.Context, *client.Client) error) error {
+	c, ctx, cancel, err := a.ClientFor(cmd, usual)
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	return call(ctx, c)
 }
 
 // Changing returns a command's RunE, which changes the object that its first argument names. Then it
