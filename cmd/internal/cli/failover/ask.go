@@ -18,8 +18,7 @@ func submit(ctx context.Context, a *term.App, c *client.Client, wait bool, reque
 	begin := time.Now()
 	if wait {
 		waiting := &lines{w: a.Err}
-		warn := func(reason []string) { waiting.warn(reason, time.Since(begin)) }
-		watchingLeader(ctx, c, warn, func() { err = request() })
+		watchingLeader(ctx, c, waiting.warn, func() { err = request() })
 	} else {
 		err = request()
 	}

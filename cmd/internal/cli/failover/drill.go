@@ -132,8 +132,7 @@ func requestDrill(a *term.App, cmd *cobra.Command, asked client.DrillRequest, f 
 func watchDrill(ctx context.Context, a *term.App, c *client.Client, id string) error {
 	j := newJournal(a.Err, time.Now())
 	var err error
-	warn := func(reason []string) { j.warn(reason, time.Since(j.begin)) }
-	watchingLeader(ctx, c, warn, func() { err = j.awaitDrill(ctx, c, id) })
+	watchingLeader(ctx, c, j.warn, func() { err = j.awaitDrill(ctx, c, id) })
 	if err != nil {
 		return stillRunningError(ctx, "drill", "history drills watch", id, err)
 	}

@@ -66,7 +66,7 @@ func drillListCommand(a *term.App) *cobra.Command {
 				limit = fewDrills
 			}
 
-			list, more, err := collectRuns(ctx, c, q.Cluster, c.FindDrills(ctx, q), cmp.Or(limit, math.MaxInt))
+			list, more, err := collectFirst(ctx, c, q.Cluster, c.FindDrills(ctx, q), cmp.Or(limit, math.MaxInt))
 			if err != nil {
 				return err
 			}
@@ -123,7 +123,7 @@ func exportPeriod(ctx context.Context, a *term.App, c *client.Client, f periodFl
 		return err
 	}
 	q.Reports = true
-	list, _, err := collectRuns(ctx, c, q.Cluster, c.FindDrills(ctx, q), math.MaxInt)
+	list, _, err := collectFirst(ctx, c, q.Cluster, c.FindDrills(ctx, q), math.MaxInt)
 	if err != nil {
 		return err
 	}

@@ -97,20 +97,9 @@ func failoverList(a *term.App, cmd *cobra.Command, cluster string, limit int) er
 	}
 	defer cancel()
 
-	list := []client.Failover{}
-	for f, err := range c.Failovers(ctx, cluster) {
-		if err != nil {
-			return err
-		}
-		if len(list) >= limit {
-			break
-		}
-		list = append(list, f)
-	}
-	if cluster != "" && len(list) == 0 { // the name may be misspelled
-		if _, err := c.Cluster(ctx, cluster); err != nil {
-			return err
-		}
+	list, _, err := collectFirst(ctx, c, cluster, c.Failovers(ctx, cluster), limit)
+	if err != nil {
+		return err
 	}
 
 	unbegun := countUnbegun(ctx, c, cluster)

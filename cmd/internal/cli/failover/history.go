@@ -60,7 +60,7 @@ func readHistory(ctx context.Context, c *client.Client, cluster string, limit in
 		entries = append(entries, failoverEntry(f))
 	}
 
-	drills, _, err := collectRuns(ctx, c, cluster, c.Drills(ctx, cluster), limit)
+	drills, _, err := collectFirst(ctx, c, cluster, c.Drills(ctx, cluster), limit)
 	if err != nil {
 		return nil, err
 	}

@@ -82,9 +82,9 @@ func (k runKind) named(ctx context.Context, c *client.Client, id string, least i
 	return r, err
 }
 
-// collectRuns returns the first runs of a list. If the list is empty, it checks that the cluster exists, so that a
+// collectFirst returns the first records of a list. If the list is empty, it checks that the cluster exists, so that a
 // misspelled name is reported.
-func collectRuns(ctx context.Context, c *client.Client, cluster string, all iter.Seq2[client.Run, error], most int) (list []client.Run, more bool, err error) {
+func collectFirst[T any](ctx context.Context, c *client.Client, cluster string, all iter.Seq2[T, error], most int) (list []T, more bool, err error) {
 	for r, err := range all {
 		if err != nil || len(list) == most {
 			return list, err == nil, err

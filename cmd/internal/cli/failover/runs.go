@@ -52,7 +52,7 @@ func runListCommand(a *term.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "List runs, newest first", Args: cobra.NoArgs,
 		RunE: a.Reading(func(ctx context.Context, c *client.Client, _ []string) error {
-			list, _, err := collectRuns(ctx, c, cluster, c.Runs(ctx, cluster), math.MaxInt)
+			list, _, err := collectFirst(ctx, c, cluster, c.Runs(ctx, cluster), math.MaxInt)
 			if err != nil {
 				return err
 			}

@@ -179,8 +179,7 @@ func asFailover(j *journal) any { return j.failover }
 func watchRun(ctx context.Context, a *term.App, c *client.Client, id string, record func(*journal) any) error {
 	j := newJournal(a.Err, time.Now())
 	var err error
-	warn := func(reason []string) { j.warn(reason, time.Since(j.begin)) }
-	watchingLeader(ctx, c, warn, func() { err = j.await(ctx, c, id) })
+	watchingLeader(ctx, c, j.warn, func() { err = j.await(ctx, c, id) })
 	if err != nil {
 		return stillRunningError(ctx, "run", "history runs watch", id, err)
 	}

@@ -221,10 +221,8 @@ func carryOut(a *term.App, cmd *cobra.Command, plan departure.Moves, moves []*mo
 	plan.RequestRest(ctx, c, watchSince(time.Now()))
 
 	if f.wait {
-		begin := time.Now()
-		all := &phases{lines{w: a.Err}, begin}
-		warn := func(reason []string) { all.warn(reason, time.Since(begin)) }
-		watchingLeader(ctx, c, warn, func() { plan.Watch(watchSince(begin)) })
+		waiting := &lines{w: a.Err}
+		watchingLeader(ctx, c, waiting.warn, func() { plan.Watch(watchSince(time.Now())) })
 		showAlarms(ctx, a, c, moves)
 	}
 

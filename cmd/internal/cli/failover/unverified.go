@@ -31,12 +31,9 @@ func listUnverified(ctx context.Context, a *term.App, c *client.Client, id strin
 	if err != nil {
 		return err
 	}
-	volumes := []client.UnverifiedVolume{}
-	for v, err := range c.UnverifiedVolumes(ctx, f.ID) {
-		if err != nil {
-			return err
-		}
-		volumes = append(volumes, v)
+	volumes, err := term.Collect(c.UnverifiedVolumes(ctx, f.ID))
+	if err != nil {
+		return err
 	}
 	return a.Show(volumes, func(w *term.Screen) { printUnverified(w, f, volumes) })
 }

@@ -21,11 +21,10 @@ import (
 // code.
 func watch(ctx context.Context, a *term.App, c *client.Client, f client.Failover) error {
 	display := newProgress(a)
-	begin := time.Now()
 	leaderless := false
-	warn := func(reason []string) {
+	warn := func(reason []string, elapsed time.Duration) {
 		leaderless = len(reason) > 0
-		display.warn(reason, time.Since(begin))
+		display.warn(reason, elapsed)
 	}
 
 	var last client.Failover // the last record that a node has sent
@@ -175,7 +174,8 @@ func firstFailed(f client.Failover) string {
 
 // watchingLeader calls do. Meanwhile it calls warn with the reason when the deployment loses
 // its leader, and without one when there is a leader again.
-func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []string), do func()) {
+func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []string, elapsed time.Duration), do func()) {
+	begin := time.Now()
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -183,7 +183,7 @@ func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []st
 		for range ticks.Every(ctx, leaderCheck) {
 			if now := whyNoLeader(ctx, c); !slices.Equal(now, last) && ctx.Err() == nil {
 				last = now
-				warn(now)
+				warn(now, time.Since(begin))
 			}
 		}
 	})
