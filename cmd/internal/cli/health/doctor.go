@@ -211,9 +211,7 @@ func keystoneFindings(node string, peers []client.Peer) []doctor.Finding {
 	steps := advice.Access(own)
 	findings := warnings("keystone", steps)
 	for i, step := range steps {
-		if step.Level == advice.Bad {
-			findings[i].Result = doctor.Broken
-		}
+		findings[i].Result = resultOf(step.Level)
 	}
 	return findings
 }
@@ -226,14 +224,7 @@ func catalogFindings(cfg config.Config, h *health) (all []doctor.Finding) {
 	}
 	if h != nil {
 		for _, endpoint := range advice.QuorumOf(h.Status, h.Peers).VolumeEndpoints() {
-			f := doctor.Finding{Check: "catalog", Result: doctor.Warning, Message: term.WithReason(endpoint.Text, endpoint.More)}
-			if endpoint.Level == advice.Good {
-				f.Result = doctor.Sound
-			}
-			if endpoint.Level == advice.Bad {
-				f.Result = doctor.Broken
-			}
-			all = append(all, f)
+			all = append(all, doctor.Finding{Check: "catalog", Result: resultOf(endpoint.Level), Message: term.WithReason(endpoint.Text, endpoint.More)})
 		}
 	}
 	if len(all) == 0 {
@@ -248,6 +239,12 @@ func warnings(check string, steps []advice.Step) (all []doctor.Finding) {
 		all = append(all, doctor.Finding{Check: check, Result: doctor.Warning, Message: s.Problem() + ": " + s.String()})
 	}
 	return all
+}
+
+// resultOf returns the result of a check that has a level.
+func resultOf(level advice.Level) doctor.Result {
+	results := map[advice.Level]doctor.Result{advice.Good: doctor.Sound, advice.Bad: doctor.Broken}
+	return cmp.Or(results[level], doctor.Warning)
 }
 
 // siteFindings returns a finding for each site of a cluster. A target with a problem is only a
