@@ -1,8 +1,6 @@
 package ui
 
 import (
-	"fmt"
-
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
@@ -35,7 +33,7 @@ func (l *look) card(cl client.Cluster) card {
 		state = c.Failover.Say
 	}
 	if !l.led {
-		state = advice.Sentence{Level: advice.Warn, Text: fmt.Sprintf("%s was active at %s.", cl.Name, cl.SiteName(cl.ActiveBackendID))}
+		state = advice.StatementAbout(cl.Name, advice.Warn, "was active at %s", cl.SiteName(cl.ActiveBackendID))
 	}
 	glance := advice.GlanceAt(cl, state, l.status.Auto)
 	c.Say = glance.Verdict

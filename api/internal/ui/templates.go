@@ -62,7 +62,6 @@ func (h *Handlers) functions() template.FuncMap {
 		"auto":  advice.Auto, "autoCheck": advice.AutoCheck,
 		"checkLevel": checkLevel,
 		"ago":        ago,
-		"after":      strings.TrimPrefix,
 		"unbroken":   unbroken,
 		"heard":      heard,
 		"member":     advice.Member,

@@ -33,7 +33,10 @@ type Sentence struct {
 	Text  string
 	More  string // details, which may change each second
 
-	stem string // Text before a clause was added; empty without one
+	// The parts of Text, if [Statement] or [StatementAbout] has made it.
+	subject string // may be empty
+	stem    string // up to the full stop
+	added   string // the clauses that follow the stem
 
 	onlyUnselected bool // its only warning is about instances that belong to no cluster
 }
@@ -60,6 +63,35 @@ func Lasted(from, to time.Time) string {
 
 func say(level Level, format string, args ...any) Sentence {
 	return Sentence{Level: level, Text: fmt.Sprintf(format, args...)}
+}
+
+// Statement returns a sentence to which clauses can be added. The format has no final full stop.
+func Statement(level Level, format string, args ...any) Sentence {
+	return StatementAbout("", level, format, args...)
+}
+
+// StatementAbout is like [Statement] for a sentence that begins with a name. The format is what follows it.
+func StatementAbout(subject string, level Level, format string, args ...any) Sentence {
+	return Sentence{Level: level, subject: subject, stem: fmt.Sprintf(format, args...)}.continued("")
+}
+
+// continued returns a [Statement] with a further clause, which may be empty.
+func (s Sentence) continued(clause string) Sentence {
+	s.added = join(", ", s.added, clause)
+	s.Text = s.Clause() + "."
+	return s
+}
+
+// Clause returns a [Statement] without its full stop.
+func (s Sentence) Clause() string { return join(" ", s.subject, join(", ", s.stem, s.added)) }
+
+// After returns the text for a screen that has just shown a name, and so omits a subject that repeats it.
+func (s Sentence) After(name string) string {
+	if s.subject != name {
+		return s.Text
+	}
+	s.subject = ""
+	return s.Clause() + "."
 }
 
 func (s Sentence) with(more string) Sentence {

@@ -19,30 +19,29 @@ func Cluster(cl client.Cluster) Sentence {
 
 	switch {
 	case cl.Move != "":
-		return say(Busy, "%s.", cinderMigrationStep(cl).Summary)
+		return StatementAbout(cl.Name, Busy, "%s", migrationPhrase(cl))
 	case cl.Error != "":
-		return say(Bad, "%s is down, because its storage does not match Lockstep's records.", cl.Name)
+		return StatementAbout(cl.Name, Bad, "is down, because its storage does not match Lockstep's records")
 	case cl.Held:
-		return say(Bad, "%s is held to prevent split brain: its last failover ended without a clear result.", cl.Name)
+		return StatementAbout(cl.Name, Bad, "is held to prevent split brain: its last failover ended without a clear result")
 	case all == 0:
-		return say(Warn, "%s has no members.", cl.Name)
+		return StatementAbout(cl.Name, Warn, "has no members")
 	case IsActiveSiteLost(cl):
 		return siteDown("", cl)
 	case serving == 0:
-		return say(Bad, "%s.", whyDown(cl).Problem())
+		return StatementAbout(cl.Name, Bad, "%s", downPhrase(cl).Problem())
 	case cl.Strays != nil:
-		return say(Bad, "%s was switched at the storage: %s cannot be attached.",
-			cl.Name, explain.Count(cl.Strays.Count, "volume"))
+		return StatementAbout(cl.Name, Bad, "was switched at the storage: %s cannot be attached", explain.Count(cl.Strays.Count, "volume"))
 	case len(cl.Stranded()) > 0:
-		return say(Bad, "%s.", strandedGroupSteps(cl)[0].Summary)
+		return Statement(Bad, "%s", strandedGroupSteps(cl)[0].Summary)
 	case active.SilentFor != "":
-		return say(Warn, "%s may be down: %s has not answered for %s.", cl.Name, cl.SitePhrase(cl.ActiveBackendID), active.SilentFor)
+		return StatementAbout(cl.Name, Warn, "may be down: %s has not answered for %s", cl.SitePhrase(cl.ActiveBackendID), active.SilentFor)
 	case standbys > 0 && serving+standbys == all:
-		return say(Good, "%s is active at %s, with %s.", cl.Name, site, explain.Count(standbys, "standby member"))
+		return StatementAbout(cl.Name, Good, "is active at %s, with %s", site, explain.Count(standbys, "standby member"))
 	case serving < all:
-		return say(Warn, "%s is active at %s, with %d of %s.", cl.Name, site, serving+standbys, explain.Count(all, "member"))
+		return StatementAbout(cl.Name, Warn, "is active at %s, with %d of %s", site, serving+standbys, explain.Count(all, "member"))
 	}
-	return say(Good, "%s is active at %s.", cl.Name, site)
+	return StatementAbout(cl.Name, Good, "is active at %s", site)
 }
 
 // siteDown is the headline for clusters that have lost the same active site. The subject says what must fail
@@ -57,15 +56,15 @@ func siteDown(subject string, down ...client.Cluster) Sentence {
 	hasOpenRun := func(cl client.Cluster) bool { return cl.Run != nil && !cl.Run.Finished() }
 	switch target := CommonTarget(ready); {
 	case slices.ContainsFunc(down, hasOpenRun): // such as the fence of a policy, which fails over by itself
-		return say(Bad, "%s.", fact)
+		return Statement(Bad, "%s", fact)
 	case len(ready) == 0:
-		return say(Bad, "%s, and %s.", fact, join(" for ", "no other site can take over", subject))
+		return Statement(Bad, "%s, and %s", fact, join(" for ", "no other site can take over", subject))
 	case len(ready) < len(down):
-		return say(Bad, "%s. Only %d of its %d clusters can fail over.", fact, len(ready), len(down))
+		return Statement(Bad, "%s. Only %d of its %d clusters can fail over", fact, len(ready), len(down))
 	case target == "":
-		return say(Bad, "%s. Fail over %s.", fact, subject)
+		return Statement(Bad, "%s. Fail over %s", fact, subject)
 	default:
-		return say(Bad, "%s. %s to %s.", fact, join(" ", "Fail over", subject), client.Naming{}.SiteName(target))
+		return Statement(Bad, "%s. %s to %s", fact, join(" ", "Fail over", subject), client.Naming{}.SiteName(target))
 	}
 }
 
@@ -94,7 +93,14 @@ func startingMember(cl client.Cluster) string {
 }
 
 func whyDown(cl client.Cluster) Finding {
-	down := Finding{Code: "cluster_down", Level: Bad, Summary: cl.Name + " is down"}
+	down := downPhrase(cl)
+	down.Summary = cl.Name + " " + down.Summary
+	return down
+}
+
+// downPhrase is [whyDown] without the name of the cluster.
+func downPhrase(cl client.Cluster) Finding {
+	down := Finding{Code: "cluster_down", Level: Bad, Summary: "is down"}
 	starting := startingMember(cl)
 	switch {
 	case IsActiveSiteLost(cl):

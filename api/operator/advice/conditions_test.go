@@ -49,7 +49,7 @@ func TestOnlyAConditionThatNeedsAnOperatorChangesTheVerdict(t *testing.T) {
 func TestADrillThatWorksHidesNoWarning(t *testing.T) {
 	t.Parallel()
 	drill := client.Run{ID: "d", Cluster: "c", State: client.RunRunning, Drill: &client.Drill{}}
-	silent := advice.Sentence{Level: advice.Warn, Text: "c may be down."}
+	silent := advice.Statement(advice.Warn, "c may be down")
 	if got := advice.Escalate(silent, advice.RunSteps(drill)); got != silent {
 		t.Errorf("got %+v", got)
 	}

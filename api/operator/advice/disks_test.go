@@ -28,7 +28,7 @@ func TestTheFaultsOfNovasPoolShareOneStep(t *testing.T) {
 	if len(steps) != 2 || steps[0].Action != "add a peer" || steps[1].Code != "setup_nova_pool" || steps[1].Action != want {
 		t.Fatalf("got %+v", steps)
 	}
-	if got := advice.Escalate(advice.Sentence{Level: advice.Good, Text: "It works."}, steps[1:]).Text; got != "It works, but Nova's pool has 3 problems." {
+	if got := advice.Escalate(advice.Statement(advice.Good, "It works"), steps[1:]).Text; got != "It works, but Nova's pool has 3 problems." {
 		t.Errorf("the headline is %q", got)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 )
 
-// Escalate gives a verdict the level and the problem of the most urgent step, if that is worse. Clusters that
+// Escalate gives a [Statement] the level and the problem of the most urgent step, if that is worse. Clusters that
 // work can still have problems, such as a stopped run. The problem replaces what a [Glance] has added.
 func Escalate(verdict Sentence, steps []Step) Sentence {
 	own := verdict.Level
@@ -22,12 +22,12 @@ func Escalate(verdict Sentence, steps []Step) Sentence {
 	}
 
 	conjunction := "and "
-	if verdict.Level == Good || verdict.stem != "" {
+	if verdict.Level == Good || verdict.added != "" {
 		conjunction = "but "
 	}
 	verdict.Level = level
 	verdict.onlyUnselected = false
-	verdict.Text = cmp.Or(verdict.stem, verdict.Text)
+	verdict.added = ""
 	return verdict.continued(conjunction + problemAt(level, steps))
 }
 

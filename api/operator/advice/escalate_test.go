@@ -33,3 +33,14 @@ func TestAHeadlinesWordsFollowItsLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestAStatementOmitsOnlyTheSubjectThatWasJustNamed(t *testing.T) {
+	t.Parallel()
+	slow := []advice.Step{{Level: advice.Warn, Summary: "a disk is slow"}}
+	said := advice.Escalate(advice.StatementAbout("c", advice.Good, "works"), slow)
+	for name, want := range map[string]string{"c": "works, but a disk is slow.", "d": "c works, but a disk is slow."} {
+		if got := said.After(name); got != want {
+			t.Errorf("after %s: got %q, want %q", name, got, want)
+		}
+	}
+}

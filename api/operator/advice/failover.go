@@ -15,37 +15,37 @@ func Failover(f client.Failover) Sentence {
 	case f.Completes:
 		return completion(f, took)
 	case f.Phase == client.PhasePreparing, f.Phase == client.PhaseDraining:
-		return say(Busy, "%s is leaving %s: %s.", f.Subject(), f.SiteName(f.From), Phase(f, f.Phase)).with(awaitedMembers(f))
+		return StatementAbout(f.Subject(), Busy, "is leaving %s: %s", f.SiteName(f.From), Phase(f, f.Phase)).with(awaitedMembers(f))
 	case !f.Finished():
-		return say(Busy, "%s is switching to %s: %s.", f.Subject(), f.SiteName(f.Target), Phase(f, f.Phase)).with(awaitedMembers(f))
+		return StatementAbout(f.Subject(), Busy, "is switching to %s: %s", f.SiteName(f.Target), Phase(f, f.Phase)).with(awaitedMembers(f))
 	case f.Phase == client.PhaseAborted:
-		return say(Warn, "The failover was aborted: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)
+		return Statement(Warn, "The failover was aborted: %s stayed at %s", f.Subject(), f.SiteName(f.From)).with(f.Error)
 	case f.Phase == client.PhaseFailed && f.Unknown:
-		return say(Bad, "The failover failed, and %s may have been promoted. %s is held to prevent split brain.", f.SiteName(f.Target), f.Subject()).
+		return Statement(Bad, "The failover failed, and %s may have been promoted. %s is held to prevent split brain", f.SiteName(f.Target), f.Subject()).
 			with(f.Error)
 	case f.Phase == client.PhaseFailed:
-		return say(Bad, "The failover failed: %s stayed at %s.", f.Subject(), f.SiteName(f.From)).with(f.Error)
+		return Statement(Bad, "The failover failed: %s stayed at %s", f.Subject(), f.SiteName(f.From)).with(f.Error)
 	case Unneeded(f):
-		return say(Good, "%s was already active at %s: nothing has changed.", f.Subject(), f.SiteName(f.Target))
+		return StatementAbout(f.Subject(), Good, "was already active at %s: nothing has changed", f.SiteName(f.Target))
 	case !f.Settled():
-		return say(Busy, "%s switched to %s in %s: %s.", f.Subject(), f.SiteName(f.Target), took, Returning(f))
+		return StatementAbout(f.Subject(), Busy, "switched to %s in %s: %s", f.SiteName(f.Target), took, Returning(f))
 	case f.Partial():
-		return say(Warn, "%s switched to %s in %s, but not everything failed over.", f.Subject(), f.SiteName(f.Target), took)
+		return StatementAbout(f.Subject(), Warn, "switched to %s in %s, but not everything failed over", f.SiteName(f.Target), took)
 	}
-	return say(Good, "%s switched to %s in %s.", f.Subject(), f.SiteName(f.Target), took)
+	return StatementAbout(f.Subject(), Good, "switched to %s in %s", f.SiteName(f.Target), took)
 }
 
 // completion is [Failover] for one that promotes only pending volumes.
 func completion(f client.Failover, took string) Sentence {
 	switch {
 	case !f.Finished():
-		return say(Busy, "%s is promoting its pending volumes at %s: %s.", f.Subject(), f.SiteName(f.Target), Phase(f, f.Phase)).with(awaitedMembers(f))
+		return StatementAbout(f.Subject(), Busy, "is promoting its pending volumes at %s: %s", f.SiteName(f.Target), Phase(f, f.Phase)).with(awaitedMembers(f))
 	case f.Phase != client.PhaseDone:
-		return say(Bad, "The pending volumes of %s were not promoted at %s.", f.Subject(), f.SiteName(f.Target)).with(f.Error)
+		return Statement(Bad, "The pending volumes of %s were not promoted at %s", f.Subject(), f.SiteName(f.Target)).with(f.Error)
 	case f.Partial():
-		return say(Warn, "%s tried its pending volumes at %s for %s, but not everything failed over.", f.Subject(), f.SiteName(f.Target), took)
+		return StatementAbout(f.Subject(), Warn, "tried its pending volumes at %s for %s, but not everything failed over", f.SiteName(f.Target), took)
 	}
-	return say(Good, "%s promoted its pending volumes at %s in %s.", f.Subject(), f.SiteName(f.Target), took)
+	return StatementAbout(f.Subject(), Good, "promoted its pending volumes at %s in %s", f.SiteName(f.Target), took)
 }
 
 // Unneeded reports whether a failover ended at once because its target was already the active site. For a held

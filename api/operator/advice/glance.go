@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
@@ -41,7 +40,7 @@ const (
 	FactVerification = "verification" // only for a cluster with replicas that its driver can verify
 )
 
-// GlanceAt judges a cluster. state is the result of [Cluster], or else says why that does not apply, as during
+// GlanceAt judges a cluster. state is the result of [Cluster], or a [Statement] of why that does not apply, as during
 // a failover. policies are those of the whole deployment.
 func GlanceAt(cl client.Cluster, state Sentence, policies []client.AutoPolicy) Glance {
 	targets := targetsOf(cl)
@@ -117,13 +116,6 @@ func withUnselectedServers(s Sentence, clusters ...client.Cluster) Sentence {
 			return s.continued("but " + countWithVerb(0, c.UnselectedServers) + " not protected")
 		}
 	}
-	return s
-}
-
-// continued adds a clause before the full stop.
-func (s Sentence) continued(clause string) Sentence {
-	s.stem = cmp.Or(s.stem, s.Text)
-	s.Text = strings.TrimSuffix(s.Text, ".") + ", " + clause + "."
 	return s
 }
 

@@ -138,25 +138,25 @@ func (q Quorum) NoLeader() Sentence {
 
 	switch {
 	case q.status.Expelled:
-		return say(Bad, "The other nodes refuse %s.", node).with("They may have a leader: ask another node.")
+		return Statement(Bad, "The other nodes refuse %s", node).with("They may have a leader: ask another node.")
 	case leader >= 0 && q.status.Ready:
-		return say(Busy, "The leader, %s, is slow to answer %s.", q.peers[leader].ID, node).
+		return Statement(Busy, "The leader, %s, is slow to answer %s", q.peers[leader].ID, node).
 			with("If this lasts, check the load and the disk of the leader.")
 	case leader >= 0:
-		return say(Busy, "%s follows %s, and has yet to catch up.", node, q.peers[leader].ID).
+		return Statement(Busy, "%s follows %s, and has yet to catch up", node, q.peers[leader].ID).
 			with("To see the deployment at once, ask another node.")
 	case q.Voters == 0 && q.status.NotStarted != "":
-		return say(Bad, "%s has not joined a deployment yet.", node).with(q.status.NotStarted)
+		return Statement(Bad, "%s has not joined a deployment yet", node).with(q.status.NotStarted)
 	case q.Voters == 0:
-		return say(Bad, "%s does not belong to the deployment yet.", node).with("Ask another node.")
+		return Statement(Bad, "%s does not belong to the deployment yet", node).with("Ask another node.")
 	case q.Holds() && q.slowDisks(0) != "":
-		return say(Busy, "There is no leader yet: %s, which is enough.", votes.Text).
+		return Statement(Busy, "There is no leader yet: %s, which is enough", votes.Text).
 			with("An election may take minutes, because " + q.slowDisks(0) + ".")
 	case q.Holds():
-		return say(Busy, "There is no leader yet: %s, which is enough.", votes.Text).
+		return Statement(Busy, "There is no leader yet: %s, which is enough", votes.Text).
 			with("An election takes a few seconds. If it takes longer, the nodes do not all reach each other.")
 	}
-	return say(Bad, "There is no leader: %s, and %s.", votes.Text, votes.More)
+	return Statement(Bad, "There is no leader: %s, and %s", votes.Text, votes.More)
 }
 
 // slowSyncThreshold is the length of a sync from which operators notice a slow disk in every change.

@@ -25,12 +25,12 @@ func Summary(clusters []client.Cluster, states []Sentence) Sentence {
 	troubled := filter(states, Sentence.BlamesCluster)
 	switch {
 	case len(states) == 0:
-		return say(Warn, "There are no clusters yet.").
+		return Statement(Warn, "There are no clusters yet").
 			with("A cluster appears when a node starts with a backend in its configuration.")
 	case len(states) == 1:
 		return states[0]
 	case len(troubled) == 0:
-		allWork := say(Good, "All %d clusters are up.", len(states))
+		allWork := Statement(Good, "All %d clusters are up", len(states))
 		return withUnselectedServers(withProtectedVolumes(allWork, clusters...), clusters...)
 	case len(troubled) == 1 && len(lostClusters(clusters)) == 1 && troubled[0].Level == Bad:
 		return LostSite(clusters)
@@ -38,5 +38,5 @@ func Summary(clusters []client.Cluster, states []Sentence) Sentence {
 		return troubled[0]
 	}
 	worst := slices.MinFunc(troubled, func(a, b Sentence) int { return CompareUrgency(a.Level, b.Level) })
-	return cmp.Or(LostSite(clusters), say(worst.Level, "%d of %d clusters need attention.", len(troubled), len(states)))
+	return cmp.Or(LostSite(clusters), Statement(worst.Level, "%d of %d clusters need attention", len(troubled), len(states)))
 }

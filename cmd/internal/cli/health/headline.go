@@ -1,7 +1,6 @@
 package health
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -48,7 +47,7 @@ func headline(h health, steps []advice.Step) string {
 func clusterState(cl client.Cluster, unfinished []client.Failover) advice.Sentence {
 	for _, f := range unfinished {
 		if f.ID == cl.Failover {
-			return advice.Sentence{Level: advice.Busy, Text: fmt.Sprintf("%s is failing over to %s.", f.Subject(), f.SiteName(f.Target))}
+			return advice.StatementAbout(f.Subject(), advice.Busy, "is failing over to %s", f.SiteName(f.Target))
 		}
 	}
 	return advice.Cluster(cl)
