@@ -13,42 +13,46 @@ import (
 const PauseDuration = "1h"
 
 // Auto says what an auto-failover policy does now.
-func Auto(p client.AutoPolicy) Sentence {
-	name := "Policy " + p.Name
+func Auto(p client.AutoPolicy) Sentence { return describePolicy("Policy "+p.Name, p) }
+
+// policyClause is [Auto] as a part of another sentence.
+func policyClause(p client.AutoPolicy) string { return describePolicy("policy "+p.Name, p).Clause() }
+
+func describePolicy(name string, p client.AutoPolicy) Sentence {
 	switch fsm.AutoState(p.State) {
 	case fsm.AutoReady:
 		if len(p.UndrilledClusters) > 0 {
-			return readyWithoutDrill(p)
+			return readyWithoutDrill(name, p)
 		}
 		if p.Mode == string(fsm.AutoAdvise) {
-			return say(Good, "%s monitors the active site, and would only advise a failover to %s.", name, p.SiteName(p.Target))
+			return Statement(Good, "%s monitors the active site, and would only advise a failover to %s", name, p.SiteName(p.Target))
 		}
-		return say(Good, "%s would fail over to %s if the active site were lost.", name, p.SiteName(p.Target))
+		return Statement(Good, "%s would fail over to %s if the active site were lost", name, p.SiteName(p.Target))
 	case fsm.AutoUnready:
-		return say(Warn, "%s could not fail over now.", name).with(p.Why)
+		return Statement(Warn, "%s could not fail over now", name).with(p.Why)
 	case fsm.AutoPaused:
-		return say(Warn, "%s is paused until %s UTC, and decides at once if the active site is unreachable then.", name, p.PausedUntil.UTC().Format(time.DateTime))
+		return Statement(Warn, "%s is paused until %s UTC, and decides at once if the active site is unreachable then", name, p.PausedUntil.UTC().Format(time.DateTime))
 	case fsm.AutoDisarmed:
 		if f := p.Failover; f != nil {
-			return say(Warn, "%s failed over to %s on %s UTC, and %s.", name, p.SiteName(f.Target), f.At.UTC().Format(time.DateTime), wholeLoss(*f)).
+			return Statement(Warn, "%s failed over to %s on %s UTC, and %s", name, p.SiteName(f.Target), f.At.UTC().Format(time.DateTime), wholeLoss(*f)).
 				with("It is disarmed, and will not act again until you arm it.")
 		}
-		return say(Warn, "%s is disarmed, and will not act again until you arm it.", name).with(p.Why)
+		return Statement(Warn, "%s is disarmed, and will not act again until you arm it", name).with(p.Why)
 	case fsm.AutoWaiting:
-		return say(Busy, "%s finds the active site unreachable, and waits for the detection timeout of %s%s.", name, p.After, timeLeft(p))
+		return Statement(Busy, "%s finds the active site unreachable, and waits for the detection timeout of %s%s", name, p.After, timeLeft(p))
 	case fsm.AutoRefused:
 		if p.Fence == client.FenceInDoubt {
-			return say(Bad, "%s has stopped at its fence, and no longer finds the active site unreachable.", name).with(p.Why)
+			return Statement(Bad, "%s has stopped at its fence, and no longer finds the active site unreachable", name).with(p.Why)
 		}
-		return say(Bad, "%s has found the active site unreachable, and does not fail over.", name).with(p.Why)
+		return Statement(Bad, "%s has found the active site unreachable, and does not fail over", name).with(p.Why)
 	case fsm.AutoDue:
-		return say(Bad, "%s advises a failover to %s.", name, p.SiteName(p.Target))
+		return Statement(Bad, "%s advises a failover to %s", name, p.SiteName(p.Target))
 	case fsm.AutoActing:
-		return say(Busy, "%s is fencing the active site, and failing over to %s.", name, p.SiteName(p.Target))
+		return Statement(Busy, "%s is fencing the active site, and failing over to %s", name, p.SiteName(p.Target))
 	case client.AutoUnknown:
-		return say(Busy, "%s has not been evaluated yet. The leader evaluates it within 10 s.", name)
+		return Statement(Busy, "%s has not been evaluated yet. The leader evaluates it within 10 s", name)
 	default:
-		return Sentence{Text: name + " is off."}
+		return Statement(Unknown, "%s is off", name)
 	}
 }
 
@@ -81,19 +85,14 @@ func autoWord(p client.AutoPolicy) string {
 	return p.State
 }
 
-// clauseOf returns a sentence that begins with an English word as a part of another one.
-func clauseOf(s Sentence) string {
-	return strings.ToLower(s.Text[:1]) + strings.TrimSuffix(s.Text[1:], ".")
-}
-
 // readyWithoutDrill has no level: untested replicas are not good, and the operator has accepted them.
-func readyWithoutDrill(p client.AutoPolicy) Sentence {
+func readyWithoutDrill(name string, p client.AutoPolicy) Sentence {
 	action := "fail over"
 	if p.Mode == string(fsm.AutoAdvise) {
 		action = "advise a failover"
 	}
-	return Sentence{Text: "Policy " + p.Name + " would " + action + " to " + p.SiteName(p.Target) + " if the active site were lost, " +
-		"although no drill tests the replicas of " + strings.Join(p.UndrilledClusters, ", ") + "."}
+	return Statement(Unknown, "%s would %s to %s if the active site were lost, although no drill tests the replicas of %s",
+		name, action, p.SiteName(p.Target), strings.Join(p.UndrilledClusters, ", "))
 }
 
 // AutoCheck says in a word how a check stands. While the site works, the checks for its loss are not met.
@@ -115,7 +114,7 @@ func AutoSteps(p client.AutoPolicy) []Step {
 	step := Step{
 		Level:   status.Level,
 		Code:    Code("policy_" + p.State),
-		Summary: clauseOf(status),
+		Summary: policyClause(p),
 		Detail:  status.More,
 		Action:  "see its checks",
 		Task:    TaskShowPolicy.For(p.Name),

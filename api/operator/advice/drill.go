@@ -15,17 +15,17 @@ func describeDrill(r client.Run) Sentence {
 	name := fmt.Sprintf("The drill of %s at %s", r.Cluster, r.SiteName(r.Target))
 	switch {
 	case DrillFailed(r) && d.Drillable > 0:
-		return say(Bad, "%s has failed at step %s, after testing %s.", name, failedTestName(r), tested).with(r.Error)
+		return Statement(Bad, "%s has failed at step %s, after testing %s", name, failedTestName(r), tested).with(r.Error)
 	case DrillFailed(r):
-		return say(Bad, "%s has failed at step %s.", name, failedTestName(r)).with(r.Error)
+		return Statement(Bad, "%s has failed at step %s", name, failedTestName(r)).with(r.Error)
 	case d.Passed && Caveat(d) != "":
-		return say(Warn, "%s has passed with %s, but %s.", name, tested, Caveat(d)).with(earlyCleanupNote(r))
+		return Statement(Warn, "%s has passed with %s, but %s", name, tested, Caveat(d)).with(earlyCleanupNote(r))
 	case d.Passed:
-		return say(Good, "%s has passed with %s.", name, tested).with(earlyCleanupNote(r))
+		return Statement(Good, "%s has passed with %s", name, tested).with(earlyCleanupNote(r))
 	case isEnding(r):
-		return say(Warn, "%s was cancelled, and proves nothing.", name).with(r.Error)
+		return Statement(Warn, "%s was cancelled, and proves nothing", name).with(r.Error)
 	}
-	return say(Busy, "%s is %s.", name, currentActivity(r)).with(DrillProgress(d))
+	return Statement(Busy, "%s is %s", name, currentActivity(r)).with(DrillProgress(d))
 }
 
 // earlyCleanupNote explains why the copies of a passed drill are missing before their time, if they are.
@@ -142,18 +142,18 @@ func Leftovers(r client.Run) Sentence {
 	clean := r.Steps[len(r.Steps)-1] // the clean-up is always last
 	switch {
 	case clean.State == client.StepDone && r.Drill.Boot != nil:
-		return say(Good, "All test instances, copies and snapshots were removed.")
+		return Statement(Good, "All test instances, copies and snapshots were removed")
 	case clean.State == client.StepDone:
-		return say(Good, "All test copies and snapshots were removed.")
+		return Statement(Good, "All test copies and snapshots were removed")
 	case clean.State == client.StepSkipped:
-		return say(Warn, "Its clean-up was abandoned by %s: %s and snapshots may be left until the next drill.",
+		return Statement(Warn, "Its clean-up was abandoned by %s: %s and snapshots may be left until the next drill",
 			clean.SkippedBy, things)
 	case r.Drill.CleanUpError != "":
-		return say(Warn, "Its clean-up has failed so far, and is repeated.").with(r.Drill.CleanUpError)
+		return Statement(Warn, "Its clean-up has failed so far, and is repeated").with(r.Drill.CleanUpError)
 	case !r.Drill.KeptUntil.IsZero():
-		return say(Busy, "Its %s stay until %s.", things, formatMinute(r.Drill.KeptUntil))
+		return Statement(Busy, "Its %s stay until %s", things, formatMinute(r.Drill.KeptUntil))
 	}
-	return say(Busy, "It has not cleaned up yet.")
+	return Statement(Busy, "It has not cleaned up yet")
 }
 
 func formatMinute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

@@ -124,8 +124,7 @@ func policyFact(cl client.Cluster, policies []client.AutoPolicy) Fact {
 	if !found {
 		return Fact{Name: FactPolicy, Text: "no policy", More: "an operator starts each failover"}
 	}
-	status := Auto(p)
-	fact := Fact{Name: FactPolicy, ID: p.Name, Level: status.Level, Text: autoWord(p), More: clauseOf(status)}
+	fact := Fact{Name: FactPolicy, ID: p.Name, Level: Auto(p).Level, Text: autoWord(p), More: policyClause(p)}
 	if p.TimeoutIn != "" {
 		fact.More = "policy " + p.Name + " decides in " + p.TimeoutIn + " at the earliest"
 	}

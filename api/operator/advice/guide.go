@@ -10,7 +10,7 @@ import (
 
 // Stage is one part of the procedure from the loss of a primary site to renewed protection.
 type Stage struct {
-	Title   string
+	Title   string // begins in lower case
 	Done    bool
 	Current bool // it is the first that is not done
 
@@ -29,7 +29,7 @@ func FailbackGuide(cl client.Cluster, status client.Status, rescues client.Rescu
 		}
 	}
 	for _, step := range FencedHosts(status.Guards) {
-		stages = append(stages, Stage{Title: "Return the compute hosts to service", Step: step})
+		stages = append(stages, Stage{Title: "return the compute hosts to service", Step: step})
 	}
 	stages = slices.Concat(stages, []Stage{switchBackStage(cl)}, drillStages(cl), armStages(cl, status.Auto), keptStages(cl))
 
@@ -50,7 +50,7 @@ func Guidance(cl client.Cluster, stages []Stage) Sentence {
 	case i < 0:
 		return say(Unknown, "No step of a failback is left for %s.", cl.Name)
 	}
-	return say(Busy, "Failback of %s, step %d of %d: %s.", cl.Name, i+1, len(stages), clauseOf(Sentence{Text: stages[i].Title}))
+	return say(Busy, "Failback of %s, step %d of %d: %s.", cl.Name, i+1, len(stages), stages[i].Title)
 }
 
 // IsAway reports whether a cluster works at another site than its primary one.
@@ -58,7 +58,7 @@ func IsAway(cl client.Cluster) bool { return len(cl.Targets) > 0 && !primarySite
 
 func returnStage(cl client.Cluster) Stage {
 	primary := primarySite(cl)
-	stage := Stage{Title: "Wait until " + cl.SitePhrase(primary.Name) + " has returned"}
+	stage := Stage{Title: "wait until " + cl.SitePhrase(primary.Name) + " has returned"}
 	switch {
 	case primary.InUse:
 	case primary.State == client.SiteAway:
@@ -77,7 +77,7 @@ func awaitsDiscard(cl client.Cluster) bool {
 
 // rescueStage stays open until the reprotection, because only the operator knows which copies are needed.
 func rescueStage(cl client.Cluster, rescues client.Rescues) Stage {
-	stage := Stage{Title: "Rescue the unreplicated writes that you need", Done: !awaitsDiscard(cl)}
+	stage := Stage{Title: "rescue the unreplicated writes that you need", Done: !awaitsDiscard(cl)}
 	if stage.Done {
 		return stage
 	}
@@ -92,7 +92,7 @@ func rescueStage(cl client.Cluster, rescues client.Rescues) Stage {
 }
 
 func reprotectStage(cl client.Cluster) Stage {
-	stage := Stage{Title: "Reprotect " + cl.SitePhrase(fsm.DefaultBackendID), Done: !awaitsDiscard(cl)}
+	stage := Stage{Title: "reprotect " + cl.SitePhrase(fsm.DefaultBackendID), Done: !awaitsDiscard(cl)}
 	if !stage.Done && MayDiscard(cl) {
 		stage.Step = Step{
 			Action: "when you have what you need, discard what only that site has",
@@ -104,7 +104,7 @@ func reprotectStage(cl client.Cluster) Stage {
 
 func syncStage(cl client.Cluster) Stage {
 	primary := primarySite(cl)
-	stage := Stage{Title: "Wait until " + cl.SitePhrase(primary.Name) + " has caught up"}
+	stage := Stage{Title: "wait until " + cl.SitePhrase(primary.Name) + " has caught up"}
 	former, wasPrimary := findFormerPrimary(cl, primary.Name)
 	if wasPrimary && former.State != client.OldSiteResyncing { // the copy has not begun
 		return stage
@@ -116,12 +116,12 @@ func syncStage(cl client.Cluster) Stage {
 
 func switchBackStage(cl client.Cluster) Stage {
 	primary := primarySite(cl)
-	stage := Stage{Title: "Switch back to " + cl.SiteName(primary.Name)}
+	stage := Stage{Title: "switch back to " + cl.SiteName(primary.Name)}
 	switch {
 	case cl.Failover != "":
 		stage.Step = Step{Summary: "a failover is under way", Task: TaskWatchFailover.For(cl.Failover)}
 	case cl.Run != nil && !cl.Run.Finished():
-		stage.Step = Step{Summary: clauseOf(Run(*cl.Run)), Task: TaskWatchRun.For(cl.Run.ID)}
+		stage.Step = Step{Summary: describeRun(runSubject(*cl.Run), *cl.Run).Clause(), Task: TaskWatchRun.For(cl.Run.ID)}
 	case primary.InUse:
 		stage.Done = true
 	case isFailbackDue(cl):
@@ -132,7 +132,7 @@ func switchBackStage(cl client.Cluster) Stage {
 
 // drillStages is empty for a cluster at its primary site whose replicas cannot be drilled.
 func drillStages(cl client.Cluster) []Stage {
-	stage := Stage{Title: "Test the replicas with a drill"}
+	stage := Stage{Title: "test the replicas with a drill"}
 	if IsAway(cl) {
 		return []Stage{stage}
 	}
@@ -162,7 +162,7 @@ func armStages(cl client.Cluster, policies []client.AutoPolicy) []Stage {
 	if !found || p.Mode == string(fsm.AutoOff) {
 		return nil
 	}
-	stage := Stage{Title: "Arm policy " + p.Name, Done: !NeedsArming(p)}
+	stage := Stage{Title: "arm policy " + p.Name, Done: !NeedsArming(p)}
 	if !stage.Done && cl.ActiveBackendID != p.Target {
 		stage.Step = Step{Summary: "until then, an operator must start each failover", Task: TaskArm.For(p.Name)}
 	}
@@ -172,7 +172,7 @@ func armStages(cl client.Cluster, policies []client.AutoPolicy) []Stage {
 // keptStages is empty unless rollbacks have kept writes. A failback takes those along, so they can wait.
 func keptStages(cl client.Cluster) (stages []Stage) {
 	for _, step := range KeptWrites(cl) {
-		stages = append(stages, Stage{Title: "Rescue or discard the kept writes", Step: step})
+		stages = append(stages, Stage{Title: "rescue or discard the kept writes", Step: step})
 	}
 	return stages
 }

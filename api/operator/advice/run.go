@@ -15,40 +15,42 @@ func Run(r client.Run) Sentence {
 	if r.Drill != nil {
 		return describeDrill(r)
 	}
+	return describeRun(Capitalize(runSubject(r)), r)
+}
 
-	name := runSubject(r)
+func describeRun(name string, r client.Run) Sentence {
 	switch r.State {
 	case client.RunRunning:
 		if step, waiting := waitingStep(r); waiting {
-			return say(Warn, "%s is retrying step %s.", name, step.Name).with(step.WaitsFor)
+			return Statement(Warn, "%s is retrying step %s", name, step.Name).with(step.WaitsFor)
 		}
-		return say(Busy, "%s is %s.", name, currentActivity(r))
+		return Statement(Busy, "%s is %s", name, currentActivity(r))
 	case client.RunStopped:
-		return say(Bad, "%s has stopped%s.", name, stoppedAt(r)).with(r.Error)
+		return Statement(Bad, "%s has stopped%s", name, stoppedAt(r)).with(r.Error)
 	case client.RunFailed:
-		return say(Bad, "%s has failed.", name).with(r.Error)
+		return Statement(Bad, "%s has failed", name).with(r.Error)
 	case client.RunCancelled:
-		return say(Warn, "%s was cancelled.", name).with(r.Error)
+		return Statement(Warn, "%s was cancelled", name).with(r.Error)
 	case client.RunSuperseded:
-		return say(Warn, "%s was replaced by a later request.", name)
+		return Statement(Warn, "%s was replaced by a later request", name)
 	}
 
 	took := Duration(r.FinishedAt.Sub(r.RequestedAt))
 	if n := Unfollowed(r); n > 0 {
-		return say(Warn, "%s finished in %s, but %s could not be recovered.", name, took, explain.Count(n, "instance"))
+		return Statement(Warn, "%s finished in %s, but %s could not be recovered", name, took, explain.Count(n, "instance"))
 	}
 	if HasStep(r, client.StageMove, client.StepSkipped) {
-		return say(Warn, "%s finished in %s, but instance recovery was skipped.", name, took)
+		return Statement(Warn, "%s finished in %s, but instance recovery was skipped", name, took)
 	}
-	return say(Good, "%s finished in %s.", name, took)
+	return Statement(Good, "%s finished in %s", name, took)
 }
 
-// runSubject begins a sentence about a run.
+// runSubject begins a clause about a run.
 func runSubject(r client.Run) string {
 	if r.Kind == client.KindFollow {
-		return "Instance recovery for " + r.Cluster
+		return "instance recovery for " + r.Cluster
 	}
-	return "The failover of " + r.Cluster
+	return "the failover of " + r.Cluster
 }
 
 func currentActivity(r client.Run) string {

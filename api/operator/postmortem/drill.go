@@ -49,8 +49,9 @@ func abridgement(d *client.Drill) string {
 	return "This report is abridged: it lists no volume that has passed, and at most five findings of each kind."
 }
 
+// sentence joins a statement with its details. Those may be the words of a driver or a hook, with a full stop.
 func sentence(s advice.Sentence) string {
-	return because(strings.TrimSuffix(s.Text, "."), strings.TrimSuffix(s.More, ".")) + "."
+	return because(s.Clause(), strings.TrimSuffix(s.More, ".")) + "."
 }
 
 // oldest says how far the replicas were behind, if the driver knows that of any.
