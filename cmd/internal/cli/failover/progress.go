@@ -148,7 +148,7 @@ func (l *lines) showReturning(f client.Failover, elapsed time.Duration) {
 func (l *lines) warn(reason []string, elapsed time.Duration) {
 	text := "a leader answers again"
 	if len(reason) > 0 {
-		text = strings.ReplaceAll(strings.Join(reason, "; "), ".; ", "; ")
+		text = strings.Join(reason, "; ")
 	}
 	l.w.Printf("%7.3fs  %s\n", elapsed.Seconds(), text)
 }

@@ -195,17 +195,17 @@ func watchingLeader(ctx context.Context, c *client.Client, warn func(reason []st
 // leaderCheck is the interval at which watchingLeader asks for the leader.
 const leaderCheck = time.Second
 
-// whyNoLeader returns why there is no leader, and what to do. It returns nothing if there is
+// whyNoLeader returns why there is no leader, and what to do, without full stops. It returns nothing if there is
 // one, or if the user may not know.
 func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	probe, cancel := context.WithTimeout(ctx, term.Probe)
 	defer cancel()
 	s, err := c.Status(probe)
 	if client.IdentityUnavailable(err) || (client.Passing(err) && answersWithoutToken(ctx, c)) {
-		return []string{"The nodes are up, but have not checked the token in time.", "next: wait; if Keystone is down, use an emergency token"}
+		return []string{"The nodes are up, but have not checked the token in time", "next: wait; if Keystone is down, use an emergency token"}
 	}
 	if client.Passing(err) {
-		return []string{"No node answers.", "next: start the agents, or name other nodes with --addr"}
+		return []string{"No node answers", "next: start the agents, or name other nodes with --addr"}
 	}
 	hasQuorum := s.Leader != "" && s.FailureTolerance >= 0 // a leader outlasts its majority for a while
 	if err != nil || hasQuorum {
@@ -215,17 +215,17 @@ func whyNoLeader(ctx context.Context, c *client.Client) []string {
 	// There is no leader, or no quorum for it. Find out why.
 	peers, err := c.Peers(probe)
 	if err != nil {
-		return []string{"There is no leader."}
+		return []string{"There is no leader"}
 	}
 	q := advice.QuorumOf(s, peers)
 	reason := q.NoLeader()
 	switch steps := q.Steps(); {
 	case reason.Level == advice.Busy:
-		return []string{reason.Text}
+		return []string{reason.Clause()}
 	case len(steps) > 0 && steps[0].Command() == "": // a recovery needs more than one line
-		return []string{reason.Text, "next: " + steps[0].String()}
+		return []string{reason.Clause(), "next: " + steps[0].String()}
 	}
-	return []string{reason.Text, "next: lockstep status"}
+	return []string{reason.Clause(), "next: lockstep status"}
 }
 
 // answersWithoutToken distinguishes nodes that wait for Keystone from nodes that are down.
