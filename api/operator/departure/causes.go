@@ -1,16 +1,17 @@
 package departure
 
 import (
+	"errors"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-storage/lockstep/api/client"
 )
 
 // Cause is a reason why some moves fail.
 type Cause struct {
 	Subjects []string
-	Text     string // has CLUSTER where their own texts differ in the cluster's name
-
-	general string // the text with CLUSTER in place of the name
+	Text     string // true of each of them
 }
 
 // String names the moves and their cause.
@@ -27,13 +28,10 @@ func (all *Causes) Add(m *Move, text string) {
 	i := all.indexOf(m, text)
 	if i < 0 {
 		i = len(*all)
-		*all = append(*all, Cause{Text: text, general: m.generalize(text)})
+		*all = append(*all, Cause{Text: m.cause(text)})
 	}
 	c := &(*all)[i]
 	c.Subjects = append(c.Subjects, m.Subject())
-	if c.Text != text {
-		c.Text = c.general
-	}
 }
 
 // Common returns the causes of more than one move.
@@ -44,11 +42,18 @@ func (all *Causes) Common() Causes {
 // Has reports whether the reason of a move is among the causes.
 func (all *Causes) Has(m *Move, text string) bool { return all.indexOf(m, text) >= 0 }
 
-// indexOf returns the position of the cause that equals text, apart from the cluster's name, or -1.
+// indexOf returns the position of the cause of a move, or -1.
 func (all *Causes) indexOf(m *Move, text string) int {
-	general := m.generalize(text)
-	return slices.IndexFunc(*all, func(c Cause) bool { return c.Text == text || c.general == general })
+	return slices.IndexFunc(*all, func(c Cause) bool { return c.Text == m.cause(text) })
 }
 
-// generalize hides the name of the move's cluster, so that the reasons of several clusters can be compared.
-func (m *Move) generalize(text string) string { return strings.ReplaceAll(text, m.Cluster, "CLUSTER") }
+// cause returns what a move has in common with others that fail alike. A site that works refuses all its clusters
+// at once, so that refusal has words for all of them. Any other reason may hold facts of one cluster, and stays whole.
+func (m *Move) cause(text string) string {
+	refusal, ok := errors.AsType[*client.Error](m.Err)
+	if !ok || refusal.Code != client.CodeConflict || refusal.Field != "allow_working_site" {
+		return text
+	}
+	return m.SitePhrase(m.From) + " works, and a forced failover would lose writes that it has acknowledged; " +
+		"to lose none, use 'lockstep switchover' instead; to force it, pass --allow-working-site"
+}
