@@ -9,11 +9,15 @@ import (
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 )
 
-// remedies returns the command of each step, or else its action.
+// remedies returns the command of each step. For an action without one, it returns the code of the finding, if there is one.
 func remedies(steps []advice.Step) string {
 	var all []string
 	for _, s := range steps {
-		all = append(all, cmp.Or(strings.TrimPrefix(s.Command(), "lockstep "), s.Action))
+		remedy := strings.TrimPrefix(s.Command(), "lockstep ")
+		if remedy == "" && s.Action != "" {
+			remedy = cmp.Or(string(s.Code), s.Action)
+		}
+		all = append(all, remedy)
 	}
 	return strings.Join(all, " | ")
 }
@@ -42,7 +46,7 @@ func failedOver(name, state, old string) client.Cluster {
 
 func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 	t.Parallel()
-	const leave, returns = "failover z site-b --instances --enable --wait", "make the primary site reachable again"
+	const leave, returns = "failover z site-b --instances --enable --wait", "former_primary_unreachable"
 	away := failedOver("a", client.SiteAway, client.OldSiteUnreachable)
 	fresh := away
 	fresh.Disabled, fresh.DisabledReason, fresh.StaleAttachments = true, "failed-over", 2
@@ -59,11 +63,11 @@ func TestOneStepForOneCauseAndTheMostUrgentFirst(t *testing.T) {
 		"failover --site default --instances --enable --wait":                                   {lostAtHome("y"), lostAtHome("z")},
 		"failover y site-b --instances --enable --wait | " + leave + " | drill a site-b --wait": {home, lostAtHome("y"), lostAtHome("z")},
 		leave + " | instances recover a --wait | cluster enable a":                              {fresh, lostAtHome("z")},
-		returns: {away, failedOver("b", client.SiteAway, "")},
-		"stop the instances that write at the primary site | " + leave:                  {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
+		returns:                          {away, failedOver("b", client.SiteAway, "")},
+		"former_primary_open | " + leave: {lostAtHome("z"), failedOver("a", client.SiteBehind, client.OldSiteOpen)},
 		"lost-writes list a default | reprotect a default --wait | failback a --guided": {closed},
-		"bring site-b back, because no other site can take over now | ":                 {twiceLost},
-		"wait for the copy":                            {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
+		"site_lost | ":                                 {twiceLost},
+		"former_primary_resyncing":                     {failedOver("a", client.SiteBehind, client.OldSiteResyncing)},
 		"failback a --instances --dry-run":             {{Name: "a", ActiveBackendID: "site-b", Targets: []string{"site-b"}, Nova: true}},
 		"config validate CONFIG | failback a --guided": {fenceless},
 		"failback --site site-b --guided":              {ready, failedOver("b", client.SiteFollowing, "")},

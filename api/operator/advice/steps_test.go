@@ -1,9 +1,11 @@
 package advice_test
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -38,10 +40,25 @@ func stepWith(steps []advice.Step, code advice.Code) (advice.Step, bool) {
 	return steps[i], true
 }
 
+// decisions returns the code and the command of each step. A step that says nothing to do has no remedy.
+func decisions(steps []advice.Step) string {
+	var all []string
+	for _, s := range steps {
+		remedy := cmp.Or(strings.TrimPrefix(s.Command(), "lockstep "), "no command")
+		if s.String() == "" {
+			remedy = "no remedy"
+		}
+		all = append(all, string(s.Code)+": "+remedy)
+	}
+	return strings.Join(all, " | ")
+}
+
 // mentions reports whether the problem of a step has each name or number as a whole word. A finding has no fields for them.
-func mentions(s advice.Step, facts ...string) bool {
-	for _, fact := range facts {
-		if !regexp.MustCompile(`\b` + regexp.QuoteMeta(fact) + `\b`).MatchString(s.Problem()) {
+func mentions(s advice.Step, facts ...string) bool { return hasWords(s.Problem(), facts...) }
+
+func hasWords(text string, words ...string) bool {
+	for _, word := range words {
+		if !regexp.MustCompile(`\b` + regexp.QuoteMeta(word) + `\b`).MatchString(text) {
 			return false
 		}
 	}
@@ -50,80 +67,79 @@ func mentions(s advice.Step, facts ...string) bool {
 
 func TestWhatAClusterNeedsNext(t *testing.T) {
 	t.Parallel()
-	const down, lost = "c is down: none of its 2 members works at the primary site", "c is down: the primary site is lost\n"
-	const maybeLost = down + "\nfix what the members report or, if the primary site is lost: lockstep failover c site-b --enable --wait"
-	const held = "c is held: a failed failover may have promoted another site, so no member serves\n" +
-		"lockstep failover c SITE --enable --wait, with the site whose data you want to keep, such as "
+	const maybeLost = "cluster_down: failover c site-b --enable --wait"
+	const held = "cluster_held: failover c SITE --enable --wait"
+	const targetAway = " | target_unreachable: no command"
 	working, failing := members(client.StateCurrent), members(client.StateError, client.StateError)
 	for name, tc := range map[string]struct {
 		is       client.Cluster
 		want     string
-		failover string // the target and mode of the first step
+		failover string   // the target and mode of the first step
+		facts    []string // what only the words of the first step tell
 	}{
 		"works":                  {is: client.Cluster{Members: working}},
 		"switching":              {is: client.Cluster{Members: failing, Failover: "f1", Held: true, Disabled: true}},
 		"no leader has answered": {is: client.Cluster{Members: []client.ClusterMember{{State: client.StateUnknown}}}},
 		"lost, and the second target has the better copy": {
 			client.Cluster{Members: failing, Disabled: true, Outlook: outlook(client.SiteLost, client.SiteBehind, client.SiteStandby)},
-			lost + "bring the primary site back, or fail over: lockstep failover c site-c --wait", "site-c forced",
+			"site_lost: failover c site-c --wait", "site-c forced", []string{"bring the primary site back"},
 		},
 		"lost with its target": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteLost, client.SiteAway)},
-			lost + "bring the primary site back, because no other site can take over now\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "",
+			"site_lost: no command" + targetAway, "", []string{"bring the primary site back"},
 		},
 		"importing": {
 			client.Cluster{Members: failing, Disabled: true, Move: client.MoveImporting},
-			"c waits for the import from Cinder\nsend its records with 'lockstep import FILE'; once it has stopped: lockstep import finish FILE", "",
+			"migration: import finish FILE", "", []string{"waits for the import"},
 		},
 		"checking": {
 			client.Cluster{Members: failing, Move: client.MoveChecking},
-			"c serves no user until its imported volumes have passed their check\nsee the result, and continue: lockstep import finish FILE", "",
+			"migration: import finish FILE", "", []string{"passed their check"},
 		},
 		"paused": {
 			client.Cluster{Members: failing, Move: client.MovePaused},
-			"c is paused, so that Cinder can take over\nstop the nodes, apply the export's SQL and start Cinder; or, to serve again instead: lockstep export cancel", "",
+			"migration: export cancel", "", []string{"paused"},
 		},
 		"full": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
-			down + "\nfix what the members report, or switch over without loss: lockstep switchover c site-b", "site-b planned",
+			"cluster_down: switchover c site-b", "site-b planned", []string{"2 members"},
 		},
-		"down, without an outlook": {client.Cluster{Members: failing}, maybeLost, "site-b forced"},
+		"down, without an outlook": {client.Cluster{Members: failing}, maybeLost, "site-b forced", nil},
 		"down, without an outlook, without a way out": {
-			client.Cluster{Members: failing, NotReady: []string{"site-b"}}, down + "\nfix what the members report", "",
+			client.Cluster{Members: failing, NotReady: []string{"site-b"}}, "cluster_down: no command", "", []string{"fix what the members report"},
 		},
 		"down, without an outlook, with a target that answers": {
-			client.Cluster{Members: failing, NotReady: []string{"site-b"}, Replication: []client.Replication{{BackendID: "site-b", Reachable: true}}}, maybeLost, "site-b forced",
+			client.Cluster{Members: failing, NotReady: []string{"site-b"}, Replication: []client.Replication{{BackendID: "site-b", Reachable: true}}}, maybeLost, "site-b forced", nil,
 		},
 		"disabled by a failed failover": {
-			client.Cluster{Members: working, Disabled: true, DisabledReason: "failover-error"}, "lockstep cluster enable c, to let it take new volumes at the primary site", "",
+			client.Cluster{Members: working, Disabled: true, DisabledReason: "failover-error"}, "disabled: cluster enable c", "", nil,
 		},
-		"frozen": {client.Cluster{Members: working, Frozen: true, Disabled: true, DisabledReason: "frozen"}, "lockstep cluster thaw c, to end the freeze when the work is over", ""},
+		"frozen": {client.Cluster{Members: working, Frozen: true, Disabled: true, DisabledReason: "frozen"}, "frozen: cluster thaw c", "", nil},
 		"held by a forced failover": {
-			client.Cluster{Members: working, Held: true, HeldTarget: "site-c", Outlook: outlook(client.SiteWorking, client.SiteUnknown, client.SiteUnknown)}, held + "site-c", "site-c forced",
+			client.Cluster{Members: working, Held: true, HeldTarget: "site-c", Outlook: outlook(client.SiteWorking, client.SiteUnknown, client.SiteUnknown)}, held, "site-c forced", nil,
 		},
 		"held, and the target does not answer": {
 			client.Cluster{Members: working, Held: true, HeldTarget: "site-b", Outlook: outlook(client.SiteWorking, client.SiteAway)},
-			held + "default\nsite-b does not answer, so c cannot fail over to it\nmake site-b reachable again", "default forced",
+			held + targetAway, "default forced", nil,
 		},
 		"held by a planned failover, and the old site is lost": {
-			client.Cluster{Members: failing, Held: true, Outlook: outlook(client.SiteLost, client.SiteStandby)}, held + "site-b", "site-b forced",
+			client.Cluster{Members: failing, Held: true, Outlook: outlook(client.SiteLost, client.SiteStandby)}, held, "site-b forced", nil,
 		},
 		"held by a group": {
 			client.Cluster{Members: working, Held: true, HeldGroup: client.GroupSite{ID: "g", Site: "site-b"}},
-			"c is held: a failed failover of a group may have promoted another site, so no member serves\n" +
-				"lockstep failover c SITE --group g --wait, with the site whose data you want to keep, such as site-b", "site-b forced",
+			"cluster_held: failover c SITE --group g --wait", "site-b forced", []string{"of a group"},
 		},
 		"stuck": {
 			client.Cluster{Members: members(client.StateStuck, client.StateCurrent)},
-			"a process of the driver of n1@f cannot be ended\nrestart the machine of n1; if it does not come back, power it off and type: lockstep node remove n1", "",
+			"member_stuck: node remove n1", "", []string{"n1@f"},
 		},
 		"volumes elsewhere": {
 			client.Cluster{Members: working, OutOfReach: 1, LastFailover: "f7"},
-			"1 volume of c stayed at another site, out of reach\nlockstep history failovers show f7, to see what the last failover left behind", "",
+			"left_behind: history failovers show f7", "", []string{"1 volume"},
 		},
 		"volumes elsewhere, without an outlook": {
 			client.Cluster{Members: working, OutOfReach: 2},
-			"2 volumes of c stayed at another site, out of reach\nlockstep history failovers list --cluster c, to find the failover whose record says why", "",
+			"left_behind: history failovers list --cluster c", "", []string{"2 volumes"},
 		},
 	} {
 		tc.is.Name, tc.is.ActiveBackendID = "c", "default"
@@ -133,8 +149,19 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		if len(steps) > 0 && modes[steps[0].Task.Kind] != "" {
 			failover = steps[0].Task.Site + " " + modes[steps[0].Task.Kind]
 		}
-		if got := lines(steps); got != tc.want || failover != tc.failover {
+		if got := decisions(steps); got != tc.want || failover != tc.failover {
 			t.Errorf("%s:\n got %q, failover %q\nwant %q, failover %q", name, got, failover, tc.want, tc.failover)
+			continue
+		}
+		if len(steps) == 0 {
+			continue
+		}
+
+		// The command for a held cluster has no site, so its note must propose one.
+		first := steps[0]
+		proposesSite := first.Task.Kind != advice.TaskResolve || strings.HasSuffix(first.Note, first.Task.Site)
+		if !hasWords(lines(steps[:1]), tc.facts...) || !proposesSite {
+			t.Errorf("%s: want %q and any proposed site in\n%s", name, tc.facts, lines(steps))
 		}
 	}
 }
