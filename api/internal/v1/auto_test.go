@@ -33,8 +33,8 @@ func TestG22_ArmingNamesEveryCause(t *testing.T) {
 		{"advice", set("p", "mode", "advise"), 204, ""},
 		{"not judged yet", c.Do(http.MethodGet, "/v1/status", nil), 200, `"state":"unknown"`},
 		{"a second policy", set("q", "mode", "off"), 409, "already"},
-		{"an empty pause", c.Do(http.MethodPost, "/v1/auto/p/pause", `{"duration": "0"}`), 400, "such as 2h"},
-		{"no such policy", c.Do(http.MethodPost, "/v1/auto/q/arm", nil), 404, "does not exist"},
+		{"an empty pause", c.Do(http.MethodPost, "/v1/auto/p/pause", `{"duration": "0"}`), 400, `"field":"duration"`},
+		{"no such policy", c.Do(http.MethodPost, "/v1/auto/q/arm", nil), 404, `"code":"not_found"`},
 	})
 }
 
@@ -106,7 +106,7 @@ func TestAPolicyKeepsItsToleranceAndConsent(t *testing.T) {
 		{"an older client", set(""), 200, `"tolerate":"0"`},
 		{"too many", set(`, "tolerate": "51%"`), 400, "50%"},
 		{"negative", set(`, "tolerate": "-1"`), 400, "200"},
-		{"a word", set(`, "tolerate": "few"`), 400, "whole number"},
+		{"a word", set(`, "tolerate": "few"`), 400, `"field":"tolerate","value":"few"`},
 		{"no such site", set(`, "site": "typo"`), 400, "typo"},
 	})
 }

@@ -217,7 +217,7 @@ func TestLeavingAWorkingSiteByForceNeedsConsent(t *testing.T) {
 			got := c.Do(http.MethodPost, "/v1/failovers", obj{"cluster": apitest.ClusterAA, "backend_id": "site-b", "allow_working_site": tc.consents})
 			apitest.WantStatus(t, got, tc.status)
 			if tc.status == http.StatusConflict {
-				wantPhrases(t, string(got.Body), "lockstep switchover "+apitest.ClusterAA+" site-b", "--allow-working-site")
+				wantPhrases(t, string(got.Body), `"field":"allow_working_site"`, "lockstep switchover "+apitest.ClusterAA+" site-b", "--allow-working-site")
 			}
 		})
 	}

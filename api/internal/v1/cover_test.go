@@ -208,9 +208,10 @@ func TestOnlyALeaderKnowsThatThereIsNothingToProtect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
 		c := goClient(t, apitest.NewServer(t, n))
-		for _, want := range []string{"There are no volumes to protect.", "It is unknown whether anything is protected."} {
-			if got := advice.Protection(must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))); got.Text != want {
-				t.Errorf("got %+v, want %q", got, want)
+		for _, want := range []advice.Level{advice.Good, advice.Warn} {
+			p := must(c.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
+			if got := advice.Protection(p); got.Level != want || p.VolumeCounts != (client.ProtectionCount{}) {
+				t.Errorf("got %+v with %+v, want the level %q", got, p.VolumeCounts, want)
 			}
 			n.LoseLeader()
 			c = c.Stale()

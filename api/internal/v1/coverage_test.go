@@ -96,8 +96,9 @@ func TestVolumesCreatedAfterADrillHaveNotPassedIt(t *testing.T) {
 	if got, want := cl.Coverage.Drills, []client.DrillCoverage{{Drill: drill.ID, Replicated: 3, Tested: 1, Newer: 2}}; !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := advice.GlanceAt(cl, advice.Cluster(cl), nil).Verdict; got.Level != advice.Warn || !strings.Contains(got.Text, "most volumes are newer") {
-		t.Errorf("got the verdict %+v", got)
+	glance := advice.GlanceAt(cl, advice.Cluster(cl), nil)
+	if drill := glance.Facts[3]; glance.Verdict.Level != advice.Warn || drill.Name != advice.FactDrill || drill.Level != advice.Warn {
+		t.Errorf("got the glance %+v", glance)
 	}
 	plan := must(c.PlanFailover(t.Context(), client.FailoverRequest{Cluster: apitest.ClusterAA, BackendID: "site-b"}))
 	if got := fmt.Sprint(plan.Checks); !strings.Contains(got, "1 of 3 volumes tested, 2 created since") {
@@ -186,7 +187,7 @@ func TestAPolicySaysWhatItHasDoneUntilItIsArmed(t *testing.T) {
 	if !strings.HasPrefix(said, "Policy berlin failed over to site-b on ") || !strings.HasSuffix(said, "and lost up to 600ms of writes, plus any writes after the last contact.") {
 		t.Errorf("got %q", said)
 	}
-	if steps := advice.AutoSteps(must(c.Status(t.Context())).Auto[0]); len(steps) != 1 || steps[0].Command() != "lockstep auto arm berlin" {
+	if steps := advice.AutoSteps(must(c.Status(t.Context())).Auto[0]); len(steps) != 1 || steps[0].Task != advice.TaskArm.For("berlin") {
 		t.Errorf("got the steps %+v", steps)
 	}
 	n.Do(t, fsm.ArmAuto{Name: "berlin"})

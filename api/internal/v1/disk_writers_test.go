@@ -53,8 +53,7 @@ func TestAFailoverWarnsOfAnInstanceThatHasOnlyDisks(t *testing.T) {
 	n.Finish(t, "")
 	cl := must(c.Cluster(t.Context(), apitest.ClusterAA))
 	steps := advice.Following(cl)
-	want := "mycluster@aa has 1 instance disk in use at a former primary, and no reboot changes that"
-	if len(steps) == 0 || steps[0].Problem() != want || !advice.ServersWait(cl) {
-		t.Errorf("got the advice %+v, want %q", steps, want)
+	if len(steps) == 0 || steps[0].Code != "stale_attachments" || steps[0].Task.Kind != advice.TaskServers || cl.StaleDisks != 1 || !advice.ServersWait(cl) {
+		t.Errorf("got the advice %+v for %d stale disks", steps, cl.StaleDisks)
 	}
 }

@@ -42,7 +42,8 @@ func TestADiskThatStayedBehindHasItsNameAndItsOwnAdvice(t *testing.T) {
 
 	p := must(d.api.Protection(t.Context(), client.ProtectionQuery{}, time.Minute))
 	wantServers(t, p, map[string]judged{webID: {"unprotected", []string{"disks_left_behind", "old_connection"}}})
-	if c := p.Causes[0]; strings.Contains(c.Remedy, "forget") || !strings.Contains(c.Remedy, "fail over to the primary site") || c.Example != "web" {
+	c := p.Causes[0]
+	if remedy := advice.Protect(c); remedy.Task.Kind != advice.TaskShowInstances || c.Remedy != remedy.String() || c.Site != "default" || c.Example != "web" {
 		t.Errorf("got %+v", c)
 	}
 	if err := d.api.ForgetVolume(t.Context(), webDiskID, "default"); !strings.Contains(fmt.Sprint(err), "is a disk of instance "+webID) {

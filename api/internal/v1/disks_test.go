@@ -289,7 +289,7 @@ func TestAClusterCountsTheInstancesThatAreStillUnselected(t *testing.T) {
 	})
 	d.boot(t, fromImage("selected", "shop"), fsm.DisksFlattening, "")
 	cl := must(d.api.Cluster(t.Context(), apitest.ClusterAA))
-	if fact := advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts[1]; cl.Coverage.UnselectedServers != 2 || fact.Task.Command() != "lockstep protection" {
+	if fact := advice.GlanceAt(cl, advice.Cluster(cl), nil).Facts[1]; cl.Coverage.UnselectedServers != 2 || fact.Task.Kind != advice.TaskShowAllProtection {
 		t.Errorf("got %+v and %+v", cl.Coverage, fact)
 	}
 }

@@ -51,7 +51,7 @@ func TestOldDrillsAreListedInPagesAndReported(t *testing.T) {
 	if got := find(client.DrillQuery{Since: all[5].RequestedAt, Before: all[7].RequestedAt}); len(got) != 2 || got[0].ID != all[5].ID {
 		t.Errorf("a period of two drills has %d", len(got))
 	}
-	for query, want := range map[string]string{"before=2001-01-01T00:00:00Z": `"drills":[]`, "since=May": "must be a time such as"} {
+	for query, want := range map[string]string{"before=2001-01-01T00:00:00Z": `"drills":[]`, "since=May": `"field":"since"`} {
 		if got := apitest.NewClient(t, s).Do(http.MethodGet, "/v1/drills?"+query, nil); !strings.Contains(string(got.Body), want) {
 			t.Errorf("%s: got %.200s, want %s", query, got.Body, want)
 		}

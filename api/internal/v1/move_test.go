@@ -216,15 +216,15 @@ func TestAMoveRefusesBadRequests(t *testing.T) {
 	const later = "2026-12-01T00:00:00Z"
 	before := m.node.Known().Move()
 	apitest.WantAnswers(t, []apitest.Answered{
-		{"no time", batch("today", ""), http.StatusBadRequest, "RFC 3339"},
-		{"a time that JSON cannot show", batch("9999-12-31T23:00:00-05:00", ""), http.StatusBadRequest, "RFC 3339"},
+		{"no time", batch("today", ""), http.StatusBadRequest, `"field":"source.at"`},
+		{"a time that JSON cannot show", batch("9999-12-31T23:00:00-05:00", ""), http.StatusBadRequest, `"field":"source.at"`},
 		{"an older dump", batch("1970-01-01T00:00:00.5Z", ""), http.StatusConflict, "--replace"},
-		{"no Base64", batch(later, `, "put": "?"`), http.StatusBadRequest, "put must be records"},
-		{"no records", batch(later, `, "put": "AAAA"`), http.StatusBadRequest, "put must be records"},
-		{"no digest", m.raw.Do(http.MethodPost, "/v1/move/finish", client.Tally{Digest: "ab"}), http.StatusBadRequest, "64 hexadecimal"},
+		{"no Base64", batch(later, `, "put": "?"`), http.StatusBadRequest, `"field":"put"`},
+		{"no records", batch(later, `, "put": "AAAA"`), http.StatusBadRequest, `"field":"put"`},
+		{"no digest", m.raw.Do(http.MethodPost, "/v1/move/finish", client.Tally{Digest: "ab"}), http.StatusBadRequest, `"field":"digest"`},
 		{"an orphan", m.raw.Do(http.MethodPost, "/v1/move/finish", before.Tally), http.StatusConflict, "attachment a1 does not fit"},
-		{"no kind", m.raw.Do(http.MethodGet, "/v1/move/hashes?marker=x/y", nil), http.StatusBadRequest, "page before"},
-		{"no number", m.raw.Do(http.MethodGet, "/v1/move/findings?marker=-1", nil), http.StatusBadRequest, "page before"},
+		{"no kind", m.raw.Do(http.MethodGet, "/v1/move/hashes?marker=x/y", nil), http.StatusBadRequest, `"field":"marker"`},
+		{"no number", m.raw.Do(http.MethodGet, "/v1/move/findings?marker=-1", nil), http.StatusBadRequest, `"field":"marker"`},
 	})
 	if after := m.node.Known().Move(); after != before {
 		t.Errorf("the move has changed to %+v", after)

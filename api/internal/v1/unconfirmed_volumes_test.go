@@ -21,7 +21,7 @@ func TestNovaOverrulesARecordOnlyForAnInstanceOfItsOwner(t *testing.T) {
 		c := apitest.NewClient(t, apitest.NewServer(t, n))
 		apitest.WantAnswers(t, []apitest.Answered{
 			{"the list", c.Do(http.MethodGet, path, nil), http.StatusOK, "nova_may_be_older"},
-			{"all volumes", c.Do(http.MethodPost, path+"/confirm", obj{"all": true, "from_nova": true}), http.StatusBadRequest, "only with volumes"},
+			{"all volumes", c.Do(http.MethodPost, path+"/confirm", obj{"all": true, "from_nova": true}), http.StatusBadRequest, `"field":"from_nova"`},
 			{"an instance of " + project, c.Do(http.MethodPost, path+"/confirm", obj{"volumes": []string{ledger}, "from_nova": true}), want, ""},
 		})
 	}
