@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/lockstep-storage/lockstep/fsm"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 	"github.com/lockstep-storage/lockstep/fsm/preflight"
 )
 
@@ -76,18 +75,12 @@ func TestThePlanOfACompletionCountsVolumesThatAreStillUnreadable(t *testing.T) {
 	s.create(fsm.Volume{ID: "sick", Replicated: true})
 	request := fsm.RequestFailover{Cluster: cluster, Target: "site-b", Mode: fsm.Forced}
 	s.leavesPending(request, "f1")
-	volumesCheck := func() string {
-		checks := preflight.NewPlan(s.state, preflight.Try(s.state, request), s.Evidence).Checks
-		last := checks[len(checks)-1]
-		return string(last.Result) + ": " + explain.Finding(last.Finding, fsm.Forced, explain.IDs{}).Message
-	}
+	plan := func() preflight.Plan { return preflight.NewPlan(s.state, preflight.Try(s.state, request), s.Evidence) }
 
 	s.Measured = []preflight.Measurement{{BackendID: "default", At: s.Now, Unreadable: []string{"sick"}}}
-	if got, want := volumesCheck(), "warning: 0 fail over, 1 stays pending until the target's storage is repaired"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	wantIn(t, plan(), checkWith("volumes", preflight.Warning, func(v preflight.Volumes) bool {
+		return v.Unreadable == 1 && v.Follow+v.Broken+v.Uncopied+v.Unreplicated+v.Missed == 0
+	}))
 	s.Measured[0].Unreadable = nil
-	if got, want := volumesCheck(), "ok: 1 fails over"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	wantIn(t, plan(), volumes(preflight.Passed, 1, 0, 0))
 }
