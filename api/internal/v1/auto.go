@@ -203,7 +203,7 @@ func (h *Handlers) armAuto(x *web.Exchange) error {
 // commitIfFit refuses to arm a policy that could not act, and names all causes.
 func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Command, otherCauses ...string) error {
 	if p.Terms.Mode != fsm.AutoOn {
-		return commitAuto(x, cmd)
+		return commitChange(x, x.Param("name"), cmd)
 	}
 
 	t, err := h.fresh(x)
@@ -225,7 +225,7 @@ func (h *Handlers) commitIfFit(x *web.Exchange, p *fsm.AutoPolicy, cmd fsm.Comma
 	if causes != nil {
 		return &web.Fault{Code: fsm.ErrConflict, Field: "mode", Value: string(fsm.AutoOn), Message: "policy " + p.Name + " cannot be armed: " + strings.Join(causes, "; ")}
 	}
-	return commitAuto(x, cmd)
+	return commitChange(x, x.Param("name"), cmd)
 }
 
 // pauseAuto answers POST /v1/auto/{name}/pause.
@@ -249,7 +249,7 @@ func (h *Handlers) pauseAuto(x *web.Exchange) error {
 	if p, _ := x.State.AutoPolicy(x.Param("name")); !x.Repeated && isSpent(x.State, &p) {
 		return lateForPause(x.State, &p)
 	}
-	return commitAuto(x, fsm.ArmAuto{Name: x.Param("name"), Pause: span, By: x.User})
+	return commitChange(x, x.Param("name"), fsm.ArmAuto{Name: x.Param("name"), Pause: span, By: x.User})
 }
 
 // isSpent reports whether a policy has nothing left to do that a pause could stop. A policy that has failed over may
@@ -273,13 +273,5 @@ func lateForPause(state *fsm.State, p *fsm.AutoPolicy) error {
 
 // removeAuto answers DELETE /v1/auto/{name}.
 func removeAuto(x *web.Exchange) error {
-	return commitAuto(x, fsm.SetAuto{Name: x.Param("name"), By: x.User})
-}
-
-func commitAuto(x *web.Exchange, cmd fsm.Command) error {
-	if err := x.Commit(x.Param("name"), cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, x.Param("name"), fsm.SetAuto{Name: x.Param("name"), By: x.User})
 }

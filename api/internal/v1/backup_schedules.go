@@ -3,7 +3,6 @@ package v1
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -78,11 +77,7 @@ func (h *Handlers) setBackupSchedule(x *web.Exchange) error {
 		Every: every, Offset: time.Duration(at.Hour()*60+at.Minute()) * time.Minute, Keep: asked.Keep, FullEvery: asked.FullEvery,
 	}
 	cmd := fsm.SetBackupSchedule{Schedule: schedule, ExpireOrphaned: asked.ExpireOrphaned, RequestedBy: x.Requester()}
-	if err := x.Commit(schedule.Name, cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, schedule.Name, cmd)
 }
 
 // checkScheduledProject refuses the name of a project in Keystone, which would select no volume.
@@ -99,19 +94,11 @@ func checkScheduledProject(x *web.Exchange, project string) error {
 // deleteBackupSchedule answers DELETE /v1/backup-schedules/{name}.
 func deleteBackupSchedule(x *web.Exchange) error {
 	name := x.Param("name")
-	if err := x.Commit(name, fsm.DeleteBackupSchedule{Name: name, RequestedBy: x.Requester()}); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, name, fsm.DeleteBackupSchedule{Name: name, RequestedBy: x.Requester()})
 }
 
 // unfollowVolume answers DELETE /v1/backup-schedules/{name}/followed/{id}.
 func unfollowVolume(x *web.Exchange) error {
 	cmd := fsm.UnfollowVolume{Schedule: x.Param("name"), VolumeID: x.Param("id"), RequestedBy: x.Requester()}
-	if err := x.Commit(cmd.Schedule, cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, cmd.Schedule, cmd)
 }

@@ -2,7 +2,6 @@ package v1
 
 import (
 	"fmt"
-	"net/http"
 
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
@@ -31,11 +30,7 @@ func (h *Handlers) setDefaultType(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := x.Commit("default-type", cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, "default-type", cmd)
 }
 
 func defaultTypeCommand(x *web.Exchange, asked client.DefaultTypeRequest) (fsm.Command, error) {

@@ -157,9 +157,5 @@ func hostsWithHarmfulQueues(state *fsm.State) (hosts []string) {
 }
 
 func commitOnGuard(x *web.Exchange, cmd fsm.Command) error {
-	if err := x.Commit(x.Param("host"), cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, x.Param("host"), cmd)
 }

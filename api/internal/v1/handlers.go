@@ -295,3 +295,12 @@ func (h *Handlers) withPresence(x *web.Exchange) (viewContext, error) {
 func shown(view func(*web.Exchange) (any, error)) web.Handler {
 	return func(x *web.Exchange) error { return x.Show(view) }
 }
+
+// commitChange commits the command of a request, and answers without content.
+func commitChange(x *web.Exchange, subject string, cmd fsm.Command) error {
+	if err := x.Commit(subject, cmd); err != nil {
+		return err
+	}
+	x.WriteHeader(http.StatusNoContent)
+	return nil
+}

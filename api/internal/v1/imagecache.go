@@ -1,8 +1,6 @@
 package v1
 
 import (
-	"net/http"
-
 	"github.com/lockstep-storage/lockstep/api/client"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"
@@ -27,9 +25,5 @@ func listImageCache(x *web.Exchange) (any, error) {
 
 // clearImageCache answers DELETE /v1/image-cache.
 func clearImageCache(x *web.Exchange) error {
-	if err := x.Commit("the image cache", fsm.ClearImageCache{}); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, "the image cache", fsm.ClearImageCache{})
 }

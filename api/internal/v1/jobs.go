@@ -3,7 +3,6 @@ package v1
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"slices"
 	"strconv"
 
@@ -89,9 +88,5 @@ func (h *Handlers) steerJob(x *web.Exchange) error {
 		fault := notFound("job", id, fmt.Sprintf("job %q is not a number", web.Cut(id)))
 		return web.WithCause(fault, web.Cause{Subject: client.SubjectJob})
 	}
-	if err := x.Commit(id, fsm.SteerJob{Operation: number, Cancel: asked.Cancel, Bandwidth: asked.Bandwidth}); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, id, fsm.SteerJob{Operation: number, Cancel: asked.Cancel, Bandwidth: asked.Bandwidth})
 }

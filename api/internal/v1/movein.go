@@ -65,11 +65,7 @@ func (h *Handlers) importBatch(x *web.Exchange) error {
 	for _, key := range asked.Drop {
 		batch.Drop = append(batch.Drop, fsm.RecordKey{Kind: fsm.RecordKind(key.Kind), ID: key.ID})
 	}
-	if err := x.Commit("the move", batch); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, "the move", batch)
 }
 
 // decodeRecords decodes a batch of records. Its error does not quote the input, which might contain a secret.

@@ -81,9 +81,5 @@ func (h *Handlers) startVerification(x *web.Exchange) error {
 	if err != nil {
 		return err
 	}
-	if err := x.Commit(name, fsm.RequestVerification{Cluster: name, Volumes: asked.Volumes, TrustVolumes: asked.TrustVolumes}); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, name, fsm.RequestVerification{Cluster: name, Volumes: asked.Volumes, TrustVolumes: asked.TrustVolumes})
 }
