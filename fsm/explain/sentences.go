@@ -373,7 +373,7 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.FailoverNeeded:    "run {value} cannot continue without its failover; to give up, type: lockstep history runs cancel {value}",
 	fsm.ReturnedToPolicy:  "policy {1} checks its fence again, and then retries the failover in a new run: see `lockstep auto show {1}`",
 	fsm.FenceRepeated:     "the fence may be more than {1 minute} old, so it must run again before the failover",
-	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}" + SeeRunHistory + "{3}",
+	fsm.ServersBehind:     "the step could not finish for {1 instance}, first {2}; `lockstep history runs show {3}` lists the reasons",
 
 	// The disks that Nova keeps itself.
 	fsm.CannotReplicateDisks: "a driver of cluster {value} cannot replicate Nova's own disks. Only Lockstep's Ceph driver can: " +
@@ -457,7 +457,8 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.RollbackUnderWay:  "{1} is still returning to the recovery point {value}; to see how far it is, type: lockstep points list {1}",
 	fsm.TooManyKeptPoints: "{1} has kept the writes from before {2} rollbacks; to give some up, type: lockstep points discard {1} POINT",
 
-	fsm.DisksNotSavable:    "a disk of {value} is blocked, or is being replaced or removed; try again when all its disks are in use",
+	fsm.DeletedByOperator:  "an operator has deleted volume {value}, or waits for its purge; ask an operator",
+	fsm.DisksNotSavable:    "a disk of {value} is blocked, migrates, or is being replaced or removed; try again when all its disks are in use",
 	fsm.KeptByOperator:     "an operator keeps that data of {value}, and only an operator can discard it",
 	fsm.PointNameTaken:     `{1} has a saved point named "{value}" already; choose another name, or discard that point`,
 	fsm.RecoveryUnderWay:   "a failover is under way, and comes before the restore of {value}; try again when it has ended",
@@ -496,6 +497,3 @@ var sentences = withJobs(map[fsm.Reason]string{
 	fsm.KeyReused:     "the idempotency key was used for another request: use a new one for each",
 	fsm.RefusedBefore: "the request was refused before ({code}); its reason is forgotten: use a new idempotency key to try again",
 })
-
-// SeeRunHistory and the id of a run end a sentence whose details the run has.
-const SeeRunHistory = "; for the reasons, type: lockstep history runs show "

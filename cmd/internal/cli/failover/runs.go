@@ -13,7 +13,6 @@ import (
 	"github.com/lockstep-storage/lockstep/api/operator/advice"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/health"
 	"github.com/lockstep-storage/lockstep/cmd/internal/cli/term"
-	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
 
 func runs() runKind {
@@ -77,10 +76,6 @@ func printRun(w *term.Screen, r client.Run) {
 		kind = r.Mode + " " + kind
 	}
 
-	// Remove the advice to look at this run: its details are printed below.
-	withoutHistoryHint := strings.NewReplacer(explain.SeeRunHistory+r.ID, "").Replace
-	r.Error = withoutHistoryHint(r.Error)
-
 	var t term.Table
 	for _, row := range [][]string{
 		{"run", r.ID},
@@ -109,7 +104,7 @@ func printRun(w *term.Screen, r client.Run) {
 	steps := term.Table{Header: []string{"STEP", "STAGE", "STATE", "TOOK", "DETAILS"}}
 	for _, s := range r.Steps {
 		said := advice.RunStep(s)
-		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), withoutHistoryHint(said.More))
+		steps.Add(s.Name, s.Stage, said.Text, advice.Took(s), said.More)
 	}
 	w.Table(steps)
 
