@@ -332,7 +332,7 @@ func (s *State) switchRollback(h *PointHistory, f *Failover, moves func(volume s
 			obsolete = append(obsolete, id)
 		}
 	}
-	s.releaseFromRollback(h, obsolete)
+	s.abandonRollback(h, obsolete)
 	if r.Shared && r.Tries == 0 {
 		h.forgetKeptWrites(obsolete)
 	}

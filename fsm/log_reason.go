@@ -543,6 +543,7 @@ const (
 	HistoryHeld         Reason = "history_held"
 	HistoryNotAtTarget  Reason = "history_not_at_target"
 
+	DeletedByOperator    Reason = "deleted_by_operator"
 	DisksNotSavable      Reason = "disks_not_savable"
 	KeptByOperator       Reason = "kept_by_operator"
 	PointNameTaken       Reason = "point_name_taken"

@@ -276,6 +276,9 @@ func (c DeleteVolume) apply(s *State, m Meta) error {
 
 	if s.shouldRetain(record.ID) { //mutant:retention-skipped
 		s.retainVolume(record.ID, m)
+		if c.Force && s.has(protectsPoints) {
+			s.noteForcedDeletion(record.ID, m)
+		}
 		s.limitRetained([]string{record.ID}, m)
 	} else {
 		s.oweAs(record, StatusDeleting, op, m)

@@ -63,18 +63,12 @@ func (c RetainDisk) check(s *State) error {
 
 // record returns the retained volume. Without points of its owner, it has expired already, so only its points keep it.
 func (c RetainDisk) record(s *State, cl *Cluster, old *Volume, m Meta) *Volume {
-	retention := VolumeRetention{DeletedAt: m.At, ExpiresAt: m.At}
-	if _, hasPoint := s.ownersPointOf(old.ID); hasPoint {
-		retention.ExpiresAt = m.At.add(ownersDiskRetention)
-		retention.ExpiresOnClock = s.RetentionClock() + ownersDiskRetention - maxClockStep
-	}
-
 	owner := DiskOwner{ID: old.Disk.Owner.ID, Name: old.Disk.Owner.Name, Project: old.Disk.Owner.Project, Stage: DisksCopying}
 	return &Volume{
 		ID: c.As.ID, Name: c.As.Name, Size: max(c.As.Size, old.Size), Status: StatusAvailable, Role: RoleRetained,
 		Host: old.Host, Cluster: old.Cluster, Replicated: true, Index: s.nextIn(s.volumeOrder, m), CreatedAt: m.At,
 		Disk:      &InstanceDisk{Owner: owner, SiteEpoch: cl.SiteEpoch},
-		Retention: retention,
+		Retention: s.retentionOfDisk(old, m),
 	}
 }
 

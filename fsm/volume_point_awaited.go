@@ -66,16 +66,21 @@ func (s *State) awaitedCopies(cluster, group, target string) iter.Seq2[string, s
 				continue
 			}
 			last := s.ProtectedPointOf(v.ID)
-			if last.Protection != Unprotected && !last.isRecent(policy) && !yield(last.Set, last.ID) {
+			if last.Protection != Unprotected && !s.isNewlyRetained(&v, policy) && !yield(last.Set, last.ID) {
 				return
 			}
 		}
 	}
 }
 
-// isRecent reports whether a retained disk has had its last point so lately that its replica is still on its way.
-func (p ProtectedPoint) isRecent(policy PointPolicy) bool {
-	return p.Protection != ProtectedAsKept && policy.History-p.Remaining <= inFlightFor
+// isNewlyRetained reports whether a retained disk has been in use so lately that its replica is still on its way.
+func (s *State) isNewlyRetained(v *Volume, policy PointPolicy) bool {
+	last := s.ProtectedPointOf(v.ID)
+	if last.Protection == ProtectedForOwner {
+		remaining := v.Retention.ExpiresOnClock + maxClockStep - s.RetentionClock()
+		return ownersDiskRetention-remaining <= inFlightFor
+	}
+	return last.Protection != ProtectedAsKept && policy.History-last.Remaining <= inFlightFor
 }
 
 // overduePoints returns the protected points of a history that a site lacks, and that are not just on their way.
@@ -91,7 +96,7 @@ func (s *State) overduePoints(h *PointHistory, policy PointPolicy, target string
 	answers := map[string]bool{}
 	isNewlyRetained := func(v Volume) bool {
 		if _, isKnown := answers[v.ID]; !isKnown {
-			answers[v.ID] = v.Retained() && v.Disk != nil && s.ProtectedPointOf(v.ID).isRecent(policy)
+			answers[v.ID] = v.Retained() && v.Disk != nil && s.isNewlyRetained(&v, policy)
 		}
 		return answers[v.ID]
 	}

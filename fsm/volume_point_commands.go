@@ -186,13 +186,16 @@ func (s *State) admitToHistory(h *PointHistory, p *Point) {
 		return
 	}
 
-	// A migration began with the consent to lose the history, and ends with the deletion of its source.
-	migrates := func(d PointDisk) bool {
-		mg, exists := s.migrations.Get(d.VolumeID)
-		return exists && !mg.Switched
-	}
+	// A migration began with the consent to lose the history.
+	migrates := func(d PointDisk) bool { return s.isLeavingItsStorage(d.VolumeID) }
 	p.Transient = s.RetentionClock() < h.PausedUntil || slices.ContainsFunc(p.Disks, migrates) //mutant:hold-ends-the-history
 	p.JoinedOnHold = record.Policy.Hold
+}
+
+// isLeavingItsStorage reports whether a migration will delete the present snapshots of a volume, with its source.
+func (s *State) isLeavingItsStorage(volume string) bool {
+	mg, exists := s.migrations.Get(volume)
+	return exists && !mg.Switched
 }
 
 // IsUntaken reports whether no site is known to have an ordinary point.

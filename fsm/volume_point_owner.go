@@ -18,7 +18,7 @@ const (
 	// maxOwnersRollbacks is how many restores a project may have under way.
 	maxOwnersRollbacks = 2
 
-	// ownersDiskRetention is how long a disk that Nova has deleted stays for its owner's points. No quota counts it.
+	// ownersDiskRetention is how long a disk that Nova has deleted stays for its owner's points.
 	ownersDiskRetention = 7 * 24 * time.Hour
 )
 
@@ -53,20 +53,62 @@ func (s *State) pointsOf(volume string) iter.Seq[Point] {
 	}
 }
 
-// ownersPointOf returns a point of a volume that its owner has saved, or that her restore has kept.
-func (s *State) ownersPointOf(volume string) (Point, bool) {
+// hasOwnersPoint reports whether a volume has a point that its owner has saved, or that her restore has kept.
+func (s *State) hasOwnersPoint(volume string) bool {
 	for p := range s.pointsOf(volume) {
 		if p.Maker == MadeByOwner {
-			return p, true
+			return true
 		}
 	}
-	return Point{}, false
+	return false
 }
 
-// refuseLeavingOwnersPoints keeps a volume in its project while that has points which a new owner could not remove.
+// refuseLeavingOwnersPoints keeps a volume in its project while it has points that only this owner could discard.
 func (s *State) refuseLeavingOwnersPoints(volume string) error {
-	if p, exists := s.ownersPointOf(volume); exists {
-		return refuseField(ErrConflict, VolumeHasOwnersPoint, "volume_id", volume, p.ID)
+	for p := range s.pointsOf(volume) {
+		if p.Maker != MadeByOperator {
+			return refuseField(ErrConflict, VolumeHasOwnersPoint, "volume_id", volume, p.ID)
+		}
+	}
+	return nil
+}
+
+// retentionOfDisk returns the times of a disk that Nova has just deleted. It stays for its owner's points, unless the
+// disks that stay for those would together exceed her quota of gigabytes. She is then told.
+func (s *State) retentionOfDisk(disk *Volume, m Meta) VolumeRetention {
+	expired := VolumeRetention{DeletedAt: m.At, ExpiresAt: m.At}
+	if !s.hasOwnersPoint(disk.ID) {
+		return expired
+	}
+
+	project := disk.OwningProject()
+	total := disk.Size
+	for v := range s.RetainedDisks(disk.ClusterName()) {
+		if v.OwningProject() == project && !s.hasExpired(&v, m.At) {
+			total += v.Size
+		}
+	}
+	if limit := s.Limit(project, ResourceGigabytes); limit >= 0 && total > limit { //mutant:deleted-disks-escape-the-quota
+		s.addOwnerNote(noteAbout(disk, NotePurgedEarly), m)
+		return expired
+	}
+	return VolumeRetention{DeletedAt: m.At, ExpiresAt: m.At.add(ownersDiskRetention), ExpiresOnClock: s.RetentionClock() + ownersDiskRetention - maxClockStep}
+}
+
+// releaseOwnersDisks ends the retention of the deleted disks that have stayed only for a discarded point.
+func (s *State) releaseOwnersDisks(discarded *Point, m Meta) {
+	for _, d := range discarded.Disks {
+		v, err := s.editRetained(d.VolumeID)
+		if err == nil && v.Disk != nil && discarded.Maker == MadeByOwner && !s.hasOwnersPoint(v.ID) {
+			s.setExpiry(v, m.At, m)
+		}
+	}
+}
+
+// RefuseOwnersUndelete returns why only an operator can undelete a retained volume, or nil.
+func (s *State) RefuseOwnersUndelete(v *Volume) error {
+	if v.Retention.Forced || s.IsDelayed(ChangePurgeVolume, v.ID) { //mutant:owner-undoes-an-operators-deletion
+		return refuseField(ErrConflict, DeletedByOperator, "volume_id", v.ID)
 	}
 	return nil
 }

@@ -102,6 +102,17 @@ type ClusterPoints struct {
 
 	// WantedAt is when an upgrade, the driver or the policy last made many sets wait for their first point.
 	WantedAt Time `cbor:"21,keyasint,omitempty" json:",omitempty" since:"8"`
+
+	// Requested says that it has had a saved point, or an owner's kept writes. A planned failover asks for their age.
+	Requested bool `cbor:"22,keyasint,omitempty" json:",omitempty" since:"8"`
+}
+
+// noteRequestedPoint makes a member look after the points of a cluster, and the retention clock run.
+func (s *State) noteRequestedPoint(cluster string) {
+	record := s.ClusterPoints(cluster)
+	record.Used = true
+	record.Requested = true
+	s.clusterPoints.Set(cluster, &record)
 }
 
 // ClusterPoints returns the record of a cluster, which has the defaults if nothing was set.
@@ -132,10 +143,10 @@ func (s *State) TakesPoints(cluster string) bool {
 
 func (a *Abilities) takesPoints() bool { return a.Points && a.NoPoints == "" }
 
-// keepsPointHistory reports whether the points of any cluster expire by their age.
-func (s *State) keepsPointHistory() bool {
+// hasAgeingPoints reports whether the age of the points of any cluster matters.
+func (s *State) hasAgeingPoints() bool {
 	for c := range tree.Values(s.clusterPoints) {
-		if c.Policy.History > 0 {
+		if c.Policy.History > 0 || c.Requested {
 			return true
 		}
 	}

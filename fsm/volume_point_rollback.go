@@ -49,6 +49,9 @@ type Rollback struct {
 	AsOf Time `cbor:"16,keyasint,omitempty" since:"8"` // the moment to which the volumes return
 
 	Owner string `cbor:"17,keyasint,omitempty" json:",omitempty" since:"8"` // the project that has asked for it
+
+	// Abandoned says that a requested rollback has released a volume that had not returned.
+	Abandoned bool `cbor:"18,keyasint,omitempty" json:",omitempty" since:"8"`
 }
 
 // maker returns the maker of its kept writes.
@@ -107,6 +110,9 @@ func (c RequestRollback) apply(s *State, m Meta) error {
 		}
 	}
 	s.beginRollback(&h, r, 0, m.At, m)
+	if c.Owner != "" {
+		s.noteRequestedPoint(c.Cluster)
+	}
 	return nil
 }
 
@@ -266,6 +272,15 @@ func (s *State) releaseFromRollback(h *PointHistory, volumes []string) {
 	}
 }
 
+// abandonRollback is [State.releaseFromRollback] for volumes that have not returned. The record of a failover counts
+// the ends of its own rollbacks.
+func (s *State) abandonRollback(h *PointHistory, volumes []string) {
+	s.releaseFromRollback(h, volumes)
+	if len(volumes) > 0 && h.Rollback.Shared && h.Rollback.Failover == "" {
+		h.Rollback.Abandoned = true
+	}
+}
+
 // finishRollback records that volumes have returned at a site. It returns the edited history.
 func (s *State) finishRollback(h *PointHistory, volumes []string, site string) *PointHistory {
 	next := h.outdated(func(id string) bool { return slices.Contains(volumes, id) })
@@ -284,7 +299,7 @@ func (s *State) giveUpRollback(volume string, m Meta) {
 			continue
 		}
 		next := h.outdated(func(id string) bool { return id == volume })
-		s.releaseFromRollback(next, []string{volume})
+		s.abandonRollback(next, []string{volume})
 		s.countEnd(next, rollbackAbandoned, m)
 		s.putPointHistory(next)
 	}
@@ -441,7 +456,7 @@ type DiscardKeptWrites struct {
 	Owner string `cbor:"20,keyasint,omitempty" json:",omitempty" since:"8"` // see [ownersCommand]
 }
 
-func (c DiscardKeptWrites) apply(s *State, _ Meta) error {
+func (c DiscardKeptWrites) apply(s *State, m Meta) error {
 	h := s.PointHistory(c.Cluster, c.Set)
 	p, exists := h.PointOrSave(c.Point)
 	switch {
@@ -462,6 +477,7 @@ func (c DiscardKeptWrites) apply(s *State, _ Meta) error {
 		next.Points[at].Discarded = true
 	}
 	s.putPointHistory(next)
+	s.releaseOwnersDisks(&p, m)
 	return nil
 }
 

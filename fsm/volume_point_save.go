@@ -21,6 +21,9 @@ const (
 	// savePause is the least time between two requests for a set, because each attempt delays its guests' writes.
 	savePause = 10 * time.Second
 
+	// maxSaveTries bounds the attempts of a request, for the same reason.
+	maxSaveTries = 3
+
 	// maxFailedSaves is how many failed requests of a set stay listed.
 	maxFailedSaves = 4
 )
@@ -53,6 +56,12 @@ type PointSave struct {
 // IsOpen reports whether the request may still get its point.
 func (r PointSave) IsOpen() bool { return r.Failure == "" }
 
+// IsOverdue reports whether no attempt of an open request has begun, and none can begin any more. Only a member would
+// commit that failure, and none may be at work. The margin is for a clock that is ahead of the leader's.
+func (r PointSave) IsOverdue(now Time) bool {
+	return r.IsOpen() && r.Tries == 0 && now.Sub(r.At) > 2*SaveWindow
+}
+
 // PointID returns the ID of the last attempt's snapshots. It begins with the ID of the request.
 func (r PointSave) PointID() string { return fmt.Sprintf("%s-%d", r.ID, r.Tries) }
 
@@ -70,6 +79,11 @@ func (h *PointHistory) OpenSave() (PointSave, bool) {
 		return h.Saves[at], true
 	}
 	return PointSave{}, false
+}
+
+func (h *PointHistory) isSaving(now Time) bool {
+	r, isOpen := h.OpenSave()
+	return isOpen && !r.IsOverdue(now)
 }
 
 // PointOrSave is like [PointHistory.Point], and also finds a request for a saved point. No site has that point.
@@ -127,8 +141,14 @@ func (s *State) OpenSaves(cluster string) iter.Seq2[string, PointSave] {
 func (s *State) SavableVolumes(set *PointSet) []string {
 	return slices.DeleteFunc(slices.Clone(set.Volumes), func(id string) bool {
 		v, _ := s.Volume(id)
-		return !s.canTakePoint(&v)
+		return !s.canTakePoint(&v) || s.isLeavingItsStorage(id)
 	})
+}
+
+// canSave reports whether the disks of a request are unchanged, and would keep their snapshots.
+func (s *State) canSave(cluster string, r PointSave) bool {
+	migrates := slices.ContainsFunc(r.Volumes(), s.isLeavingItsStorage) //mutant:saved-point-of-a-migrating-volume
+	return !migrates && s.hasPresentDisks(cluster, &Point{Disks: r.Disks}, r.Volumes())
 }
 
 // SavePoint requests a saved point of some volumes of a set. It replaces a failed request with the same name.
@@ -146,24 +166,24 @@ func (c SavePoint) apply(s *State, m Meta) error {
 	if err := cmp.Or(c.checkRequest(s), c.checkPace(&h, m.At)); err != nil {
 		return err
 	}
-	disks, canTake := s.disksForPoint(c.Cluster, c.Volumes)
-	if !canTake {
+	disks, _ := s.disksForPoint(c.Cluster, c.Volumes)
+	request := PointSave{ID: c.ID, Name: c.Name, At: m.At, Disks: disks, Maker: makerOf(c.Owner)}
+	if !s.canSave(c.Cluster, request) {
 		return refuseField(ErrConflict, DisksNotSavable, "set", c.Set)
 	}
 	for _, id := range c.Volumes {
-		if err := c.checkVolume(s, id); err != nil {
+		if err := c.checkVolume(s, id, m.At); err != nil {
 			return err
 		}
 	}
 
 	next := h.edit()
 	next.SavedAt = m.At
+	next.failOpenSave(SaveLate)
 	next.dropSaves(func(failed PointSave) bool { return failed.Name == c.Name })
-	next.putSave(PointSave{ID: c.ID, Name: c.Name, At: m.At, Disks: disks, Maker: makerOf(c.Owner)})
+	next.putSave(request)
 	s.putPointHistory(next)
-
-	// A member looks after the points of a cluster from its first one.
-	s.notePointSpace(c.Cluster, s.ClusterPoints(c.Cluster).ShortOfSpace)
+	s.noteRequestedPoint(c.Cluster)
 	return nil
 }
 
@@ -181,15 +201,14 @@ func (c SavePoint) checkRequest(s *State) error {
 }
 
 func (c SavePoint) checkPace(h *PointHistory, now Time) error {
-	_, isOpen := h.OpenSave()
-	if isOpen || now.Sub(h.SavedAt).Abs() < savePause {
+	if h.isSaving(now) || now.Sub(h.SavedAt).Abs() < savePause {
 		return refuseField(ErrConflict, SavedJustNow, "set", c.Set)
 	}
 	return nil
 }
 
 // checkVolume counts by volume, because a new instance would reset a count by set.
-func (c SavePoint) checkVolume(s *State, volume string) error {
+func (c SavePoint) checkVolume(s *State, volume string, now Time) error {
 	count := 0
 	for p := range s.pointsOf(volume) {
 		if p.Name == c.Name {
@@ -200,7 +219,7 @@ func (c SavePoint) checkVolume(s *State, volume string) error {
 		}
 	}
 	for _, h := range s.PointHistoriesOf(volume) {
-		if _, isOpen := h.OpenSave(); isOpen {
+		if h.isSaving(now) {
 			return refuseField(ErrConflict, SavedJustNow, "set", c.Set)
 		}
 	}
@@ -235,7 +254,7 @@ func (c BeginSave) apply(s *State, m Meta) error {
 		r.Failure = SaveLate
 	case c.ShortOfSpace:
 		r.Failure = SaveLacksSpace
-	case !s.hasPresentDisks(h.Cluster, &Point{Disks: r.Disks}, r.Volumes()):
+	case !s.canSave(h.Cluster, r):
 		r.Failure = SaveOutdated
 	default:
 		r.Tries++
@@ -268,7 +287,7 @@ type ReportSave struct {
 	Tries uint64 `cbor:"5,keyasint,omitempty"`
 	At    Time   `cbor:"6,keyasint,omitempty"` // before the driver's call, on the member's clock
 
-	// Problem is empty after a success. With MayRetry, the request stays open.
+	// Problem is empty after a success. With MayRetry, the request stays open for its further attempts.
 	Problem  string `cbor:"7,keyasint,omitempty" chars:"1024"`
 	MayRetry bool   `cbor:"8,keyasint,omitempty"`
 }
@@ -284,10 +303,10 @@ func (c ReportSave) apply(s *State, _ Meta) error {
 	r.Problem = c.Problem
 	h.putSave(r)
 	switch {
-	case c.MayRetry:
+	case c.MayRetry && r.Tries < maxSaveTries:
 	case c.Problem != "" || r.Tries == 0: //mutant:failed-save-counts
 		h.failOpenSave(SaveRefused)
-	case !s.hasPresentDisks(h.Cluster, &Point{Disks: r.Disks}, r.Volumes()):
+	case !s.canSave(h.Cluster, r):
 		h.failOpenSave(SaveOutdated)
 	default:
 		v, _ := s.Volume(r.Disks[0].VolumeID)

@@ -240,3 +240,78 @@ func TestG29_AnOwnersCopyAndUndeleteNeedQuota(t *testing.T) {
 	allow(3)
 	l.do(fsm.UndeleteVolume{ID: "log", Owner: dbOwner})
 }
+
+func TestG30_AMigratingVolumeGetsNoSavedPoint(t *testing.T) {
+	t.Parallel()
+	l := newMoving(t, n1)
+	able, _ := l.s.Abilities(dev)
+	able.Points = true
+	save := fsm.SavePoint{Cluster: dev, Set: "db", ID: "a", Name: "a", Volumes: []string{"v"}}
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: able}, save, l.beginSave("a", 0), migrationTo(otherHost), l.reportSave("a", 1))
+	equal(t, "requests", l.savesOfDB(), "a:disks_changed")
+	l.passes(time.Minute)
+	l.refusedFor(save, fsm.ErrConflict, fsm.DisksNotSavable)
+}
+
+func TestARequestThatNoMemberBeginsYieldsToTheNext(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(saveDB("a"))
+	l.passes(2 * time.Minute)
+	l.do(saveDB("b"))
+	for try := range uint64(3) {
+		busy := l.reportSave("b", try+1)
+		busy.Problem = "busy"
+		busy.MayRetry = true
+		l.do(l.beginSave("b", try), busy)
+	}
+	equal(t, "requests", l.savesOfDB(), "a:late b:storage")
+}
+
+func TestG30_APlannedFailoverWaitsForAnOldSavedPointAlsoWithoutAHistory(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.savesPoint("a")
+	equal(t, "the clock runs", l.s.RetentionClockRuns(), true)
+	equal(t, "awaited at first", l.s.AwaitedAt(dev, "", "site-b").Count, 0)
+	l.passes(time.Hour)
+	equal(t, "awaited later", l.s.AwaitedAt(dev, "", "site-b").Point, "a-1")
+}
+
+func TestARestoreIsAbandonedIfAnOperatorAcceptsADisk(t *testing.T) {
+	t.Parallel()
+	l := withPoint(t)
+	l.do(ownersRollback("p1", "kept-1"), fsm.AcceptVolume{ID: "log", Causes: fsm.CauseRollback.Names(), ProjectID: dbOwner})
+	equal(t, "abandoned", l.s.PointHistory(dev, "db").Rollback.Abandoned, true)
+}
+
+func TestG29_AnOwnerDoesNotUndoAForcedDeletion(t *testing.T) {
+	t.Parallel()
+	l := withHistory(t)
+	l.do(detachFromDB("log"), fsm.DeleteVolume{ID: "log", Force: true})
+	l.refusedFor(fsm.UndeleteVolume{ID: "log", Owner: dbOwner}, fsm.ErrConflict, fsm.DeletedByOperator)
+	l.do(fsm.UndeleteVolume{ID: "log"})
+}
+
+func TestG29_DeletedDisksStayForTheirOwnersPointsWithinHerQuota(t *testing.T) {
+	t.Parallel()
+	l := settled(t)
+	l.do(fsm.ReportAbilities{Host: n1, Abilities: fsm.Abilities{Points: true, Disks: true}})
+	shelve := func(instance string) time.Duration {
+		id := instance + "-disk"
+		l.do(disksOf(l.s, instance, "disk"))
+		disk := l.vol(id)
+		l.do(fsm.SetQuota{ProjectID: disk.OwningProject(), Limits: []fsm.Limit{{Resource: fsm.ResourceGigabytes, Max: disk.Size}}},
+			fsm.SavePoint{Cluster: dev, Set: instance, ID: "s", Name: "s", Volumes: []string{id}, Owner: disk.OwningProject()},
+			fsm.BeginSave{Host: n1, Epoch: 1, Set: instance, ID: "s"},
+			fsm.ReportSave{Host: n1, Epoch: 1, Set: instance, ID: "s", Tries: 1},
+			fsm.RetainDisk{Host: n1, Epoch: 1, ID: id, As: fsm.FoundDisk{ID: "former-" + instance, Name: "former_" + instance}})
+		times := l.vol("former-" + instance).Retention
+		return times.ExpiresAt.Sub(times.DeletedAt)
+	}
+	equal(t, "retention of the first", shelve("first"), 7*oneDay)
+	equal(t, "retention beyond the quota", shelve("second"), 0)
+
+	l.do(fsm.DiscardKeptWrites{Cluster: dev, Set: "first", Point: "s-1"})
+	equal(t, "retention after the discard", shelve("third"), 7*oneDay)
+}

@@ -142,7 +142,11 @@ func (s *State) markForHistory(h *PointHistory, stays []bool) {
 	}
 
 	// The newest point tells when the next one is due, even if it does not join the history.
-	if newest := len(h.Points) - 1; newest >= 0 && policy.History > 0 && s.currentDisks(&h.Points[newest]) > 0 {
+	newest := len(h.Points) - 1
+	for newest >= 0 && h.Points[newest].Name != "" {
+		newest--
+	}
+	if newest >= 0 && policy.History > 0 && s.currentDisks(&h.Points[newest]) > 0 {
 		stays[newest] = true
 	}
 }

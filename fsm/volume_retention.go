@@ -26,6 +26,8 @@ type VolumeRetention struct {
 
 	// UsedKiB is one more than the space that its data take, or zero until a member has measured that.
 	UsedKiB int64 `cbor:"4,keyasint,omitempty" json:",omitempty" since:"8"`
+
+	Forced bool `cbor:"5,keyasint,omitempty" json:",omitempty" since:"8"` // an operator has deleted it by force
 }
 
 // Retained reports whether a user has deleted the volume, and an operator can still recover it.
@@ -183,6 +185,14 @@ func (s *State) retainGroup(g *Group, m Meta) {
 	s.limitRetained(s.GroupVolumes(g.ID), m)
 }
 
+func (s *State) noteForcedDeletion(id string, m Meta) {
+	if v, err := s.editRetained(id); err == nil {
+		times := v.Retention
+		times.Forced = true
+		s.putRetention(v, RoleRetained, times, m)
+	}
+}
+
 // UndeleteVolume gives a retained volume back to its owner, with its snapshots. A volume in a group
 // brings back the whole group. An operator may exceed the quota, because a replacement may have used it up.
 type UndeleteVolume struct {
@@ -212,7 +222,7 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 		return err
 	}
 
-	if err := c.checkQuota(s, v.GroupID, volumes); err != nil { //mutant:owners-undelete-ignores-the-quota
+	if err := c.checkOwnersLimits(s, v.GroupID, volumes); err != nil { //mutant:owners-undelete-ignores-the-quota
 		return err
 	}
 
@@ -226,13 +236,17 @@ func (c UndeleteVolume) apply(s *State, m Meta) error {
 	return nil
 }
 
-func (c UndeleteVolume) checkQuota(s *State, group string, ids []string) error {
+func (c UndeleteVolume) checkOwnersLimits(s *State, group string, ids []string) error {
 	if c.Owner == "" {
 		return nil
 	}
 	var returning []Volume
 	for _, id := range ids {
-		if v, _ := s.Volume(id); v.Retained() {
+		v, _ := s.Volume(id)
+		if err := s.RefuseOwnersUndelete(&v); err != nil {
+			return err
+		}
+		if v.Retained() {
 			returning = append(returning, v)
 		}
 	}

@@ -31,7 +31,7 @@ func (s *State) RetentionClockRuns() bool {
 		return false
 	}
 	waiting := s.retained.Len() + s.backupSchedules.Len() + s.delayedChanges.Len()
-	return waiting > 0 || s.hasRetainedTypes() || s.keepsPointHistory()
+	return waiting > 0 || s.hasRetainedTypes() || s.hasAgeingPoints()
 }
 
 // AdvanceRetentionClock moves the clock towards a later reading, and makes the delayed changes that are then due.

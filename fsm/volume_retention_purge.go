@@ -149,7 +149,7 @@ func (s *State) planPurge(cl *Cluster, now Time) Command {
 }
 
 func (s *State) setExpiry(v *Volume, at Time, m Meta) {
-	s.putRetention(v, RoleRetained, VolumeRetention{DeletedAt: v.Retention.DeletedAt, ExpiresAt: at}, m)
+	s.putRetention(v, RoleRetained, VolumeRetention{DeletedAt: v.Retention.DeletedAt, ExpiresAt: at, Forced: v.Retention.Forced}, m)
 }
 
 // suspendExpiry leaves all retained volumes to an operator. The state has missed a part of their

@@ -191,7 +191,7 @@ func (c MeasureRetained) apply(s *State, _ Meta) error {
 func (s *State) yieldsToFullPool(v *Volume, now Time) bool {
 	kept := v.Retention
 	policy := s.RetentionPolicy()
-	hasLongerPeriod := policy.ZoneChangedPeriod > policy.Period && kept.ExpiresAt.Sub(kept.DeletedAt) > policy.Period
+	hasLongerPeriod := v.Disk == nil && policy.ZoneChangedPeriod > policy.Period && kept.ExpiresAt.Sub(kept.DeletedAt) > policy.Period
 	mayYield := kept.ExpiresAt != 0 && !hasLongerPeriod && now.Sub(kept.DeletedAt) >= leastRetention
 	return mayYield && !s.HasProtectedPoints(v.ID)
 }

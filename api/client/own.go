@@ -91,7 +91,7 @@ type OwnTasks struct {
 //
 //openapi:request own_save
 type OwnSave struct {
-	Name         string `json:"name" request:"required,minLength=1"` // must not be a time or a duration
+	Name         string `json:"name" request:"required,minLength=1"` // must not look like an ID, a time or a duration
 	AllowPartial bool   `json:"allow_partial,omitempty"`             // leave out the disks that can have no point
 }
 

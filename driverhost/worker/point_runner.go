@@ -145,7 +145,7 @@ func (r *pointRunner) runSession(ctx context.Context, driver driverhost.PointKee
 	loops.Go(func() { session.drive(ctx, newPointChecker(session)) })
 	loops.Go(func() { session.drive(ctx, newPointPruner(session)) })
 	loops.Go(func() { newPointReturner(session, 0).run(ctx) })
-	loops.Go(func() { (&pointSaver{pointSession: session, servedAt: map[string]time.Time{}}).run(ctx) })
+	loops.Go(func() { (&pointSaver{pointSession: session, dueAt: map[string]time.Time{}}).run(ctx) })
 	loops.Wait()
 }
 

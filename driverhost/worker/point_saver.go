@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,14 +14,18 @@ import (
 )
 
 const (
-	// saveShare says that saved points get one in so many of the snapshots that the cluster's rate allows.
+	// saveShare says that a project's saved points get one in so many of the snapshots that the cluster's rate allows.
 	saveShare = 4
 
-	// savePoll is how soon the saver looks again at requests whose volumes are claimed.
+	// savePoll is how soon the saver looks again at requests that have to wait.
 	savePoll = 50 * time.Millisecond
 
-	// saveRetryPause is the time between two attempts, each of which delays the guest's writes.
-	saveRetryPause = time.Second
+	// longestSharedPause bounds how long one project's request delays those of the others.
+	longestSharedPause = 500 * time.Millisecond
+
+	// The pause after a failed attempt, which has delayed the guest's writes, is the driver's within these bounds.
+	shortestSavePause = time.Second
+	longestSavePause  = 10 * time.Second
 )
 
 // pointSaver takes the saved points of a cluster. It is no [pointLoop], because an owner may have frozen her guest,
@@ -28,7 +33,7 @@ const (
 type pointSaver struct {
 	*pointSession
 
-	servedAt map[string]time.Time // by project, while any request is open
+	dueAt map[string]time.Time // by project: when it has paid for the snapshots of its last request
 }
 
 // dueSave is an open request of a set.
@@ -40,16 +45,13 @@ type dueSave struct {
 
 func (r dueSave) project() string { return r.Disks[0].ProjectID }
 
+func (r dueSave) isLate() bool { return time.Since(r.At.Time()) > fsm.SaveWindow }
+
 // run works until ctx ends. The session waits for its calls.
 func (v *pointSaver) run(ctx context.Context) {
 	hasWork := func(s *fsm.State) bool { return s.HasOpenSaves(v.cluster) }
-	for ctx.Err() == nil {
-		if !hasWork(v.cfg.State.Applied()) {
-			clear(v.servedAt)
-			v.state.waitUntil(ctx, hasWork)
-		}
+	for ctx.Err() == nil && v.state.waitUntil(ctx, hasWork) {
 		v.gate.await(ctx, fsm.CallLook, v.isCurrent)
-
 		s := v.cfg.State.Applied()
 		next, isClaimed := v.claimNext(s)
 		if !isClaimed {
@@ -58,29 +60,33 @@ func (v *pointSaver) run(ctx context.Context) {
 		}
 		stats, _ := v.measurements.lastStats()
 		v.goroutines.Go(func() { v.save(ctx, next, isShortOfSpace(&stats)) })
-
-		// A request that is too late takes no snapshots, and so must not make the others late.
-		if time.Since(next.At.Time()) <= fsm.SaveWindow {
-			snapshots := len(next.Disks) * int(max(stats.PointSnapshots, 1))
-			rate := s.ClusterPoints(v.cluster).Policy.SnapshotRate()
-			_ = sleep.For(ctx, time.Duration(snapshots*saveShare)*time.Second/time.Duration(rate))
+		if next.isLate() {
+			continue // it takes no snapshots
 		}
+
+		// The project waits for as long as its snapshots take at the rate.
+		snapshots := len(next.Disks) * int(max(stats.PointSnapshots, 1))
+		rate := s.ClusterPoints(v.cluster).Policy.SnapshotRate()
+		cost := time.Duration(snapshots*saveShare) * time.Second / time.Duration(rate)
+		v.dueAt[next.project()] = time.Now().Add(cost)
+		_ = sleep.For(ctx, min(cost, longestSharedPause))
 	}
 }
 
 // claimNext claims the volumes of a request. Projects take turns, and the oldest request of each comes first.
 func (v *pointSaver) claimNext(s *fsm.State) (dueSave, bool) {
+	maps.DeleteFunc(v.dueAt, func(_ string, at time.Time) bool { return time.Since(at) > fsm.SaveWindow })
 	var open []dueSave
 	for set, request := range s.OpenSaves(v.cluster) {
 		open = append(open, dueSave{PointSave: request, set: set})
 	}
 	slices.SortStableFunc(open, func(a, b dueSave) int {
-		return cmp.Or(v.servedAt[a.project()].Compare(v.servedAt[b.project()]), cmp.Compare(a.At, b.At))
+		return cmp.Or(v.dueAt[a.project()].Compare(v.dueAt[b.project()]), cmp.Compare(a.At, b.At))
 	})
 
 	for _, request := range open {
-		if v.claims.claim(request.Volumes()) {
-			v.servedAt[request.project()] = time.Now()
+		isDue := request.isLate() || !time.Now().Before(v.dueAt[request.project()])
+		if isDue && v.claims.claim(request.Volumes()) {
 			return request, true
 		}
 	}
@@ -103,7 +109,8 @@ func (v *pointSaver) save(ctx context.Context, r dueSave, isShort bool) {
 	if err != nil && ctx.Err() == nil {
 		v.logger.Warn("point not saved", "set", r.set, "error", err)
 	}
-	_ = sleep.For(ctx, saveRetryPause)
+	delay, _ := driverhost.RetryDelay(err)
+	_ = sleep.For(ctx, min(max(delay, shortestSavePause), longestSavePause))
 }
 
 // take calls the driver if the log has the attempt, and reports the outcome.

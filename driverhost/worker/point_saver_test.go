@@ -90,3 +90,23 @@ func TestG29_AnOwnersRestoreChangesNothingWhileTheStorageIsNearlyFull(t *testing
 		}
 	})
 }
+
+func TestG29_ALargeSaveDelaysNoOtherProject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db := runningDatabase(t)
+		defer func() { db.stop() }()
+		db.must(fsm.CreateVolume{Volume: fsm.Volume{ID: "theirs", ProjectID: "another", Size: 1, Host: hostName, Replicated: true}})
+		db.must(fsm.SetPointPolicy{Cluster: clusterName, Policy: fsm.PointPolicy{Rate: 1}})
+		db.storage.locked(func() { db.storage.snapshotsEach = 5 })
+		db.writes(time.Minute)
+
+		db.asksToSave("large")
+		synctest.Wait()
+		db.must(fsm.SavePoint{Cluster: clusterName, Set: "web", ID: "small", Name: "small", Volumes: []string{"theirs"}, Owner: "another"})
+		time.Sleep(time.Second)
+		if h := db.Applied().PointHistory(clusterName, "web"); len(h.Points) != 1 {
+			t.Errorf("the other project still has %+v", h.Saves)
+		}
+	})
+}

@@ -171,6 +171,9 @@ func (t *pointTaker) adjustPace(s *fsm.State, sets []fsm.PointSet) {
 
 		// A set whose point was renewed is likely to stay unchanged.
 		points := s.PointHistory(t.cluster, set.ID).Points
+		for len(points) > 0 && !points[len(points)-1].IsScheduled() {
+			points = points[:len(points)-1]
+		}
 		if len(points) == 0 || points[len(points)-1].RenewedAt == 0 {
 			cost.snapshots += t.snapshotsFor(set.Volumes)
 			cost.taking += progress.taking

@@ -35,6 +35,9 @@ func RollbackProblem(set string, r *fsm.Rollback) string {
 			"if the instance has not run since the return began, type 'lockstep points restore %s %s'; "+
 			"otherwise type 'lockstep volume accept VOLUME' for %s", set, r.Point, strings.Join(r.Interrupted, ", "))
 	}
+	if r.Abandoned && !r.IsOpen() {
+		return "a disk was accepted, deleted or failed over before it had returned, so the disks may not match"
+	}
 	if r.IsOpen() && r.IsStuck() && r.Problem == "" {
 		return "the driver or its node has stopped during each try: see the logs of the cluster's nodes"
 	}

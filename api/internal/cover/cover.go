@@ -26,6 +26,7 @@ type Census struct {
 	Sees   func(project string) bool // whether the caller may list a project's volumes
 	Led    bool                      // whether the node hears from a leader
 
+	IsForOwner     bool                                   // it prefers what the node knows to a question for Nova
 	Unpaged        bool                                   // the lists have no limit
 	ServerCauses   func(*instances.Server) []client.Cause // adds what the state cannot tell; may be nil
 	WithoutDrivers bool                                   // no driver has told the state whether it takes recovery points

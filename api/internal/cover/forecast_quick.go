@@ -26,6 +26,9 @@ type Cloud struct {
 // compete for capacity, so a large cloud gets the plans of the periodic check. Without Nova's answer, the forecast
 // has the servers as the inventory remembers them.
 func (c *Census) quickForecast(ctx context.Context, cloud Cloud, only string) forecast {
+	if c.IsForOwner && c.KnowsServers(cloud) {
+		return c.knownForecast(ctx, cloud, only)
+	}
 	isSmall := c.State.VolumeCount()+c.State.DiskCount() <= maxPlannedInRequest && instances.IsSmall(cloud.Nova)
 	var f forecast
 	if isSmall || cloud.Nova == nil {
@@ -48,7 +51,11 @@ func (c *Census) orKnown(ctx context.Context, cloud Cloud, only string, asked fo
 	if ctx.Err() == nil || !c.KnowsServers(cloud) {
 		return asked
 	}
-	return c.joinPlans(ctx, cloud, instances.RememberedHosts(cloud.Nova), rememberedServers(cloud.Nova, only))
+	return c.knownForecast(ctx, cloud, only)
+}
+
+func (c *Census) knownForecast(ctx context.Context, cloud Cloud, only string) forecast {
+	return c.joinPlans(ctx, cloud, instances.RememberedHosts(cloud.Nova), rememberedServers(cloud.Nova, only), only)
 }
 
 // KnowsServers reports whether a report could do without Nova.
@@ -86,7 +93,7 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 		return forecast{missing: novaSilent(ctx, err)}
 	}
 
-	f := c.joinPlans(ctx, cloud, hosts, listed)
+	f := c.joinPlans(ctx, cloud, hosts, listed, only)
 	if only != "" && len(listed) == 0 {
 		maps.DeleteFunc(f.verdicts, func(move serverMove, _ *instances.Verdict) bool { return move.server == only })
 		f.isDenied[only] = true
@@ -94,8 +101,8 @@ func (c *Census) periodicForecast(ctx context.Context, cloud Cloud, only string)
 	return f
 }
 
-// joinPlans makes a forecast from servers, hosts and the plans of the periodic check.
-func (c *Census) joinPlans(ctx context.Context, cloud Cloud, hosts []instances.Host, listed []instances.Server) forecast {
+// joinPlans makes a forecast from servers, hosts and the plans of the periodic check, for one server or with "" for all.
+func (c *Census) joinPlans(ctx context.Context, cloud Cloud, hosts []instances.Host, listed []instances.Server, only string) forecast {
 	f := newForecast()
 	f.isPeriodic = true
 	f.incomplete = instances.CheckCells(hosts)
@@ -116,6 +123,9 @@ func (c *Census) joinPlans(ctx context.Context, cloud Cloud, hosts []instances.H
 		cl, _ := c.State.Cluster(name)
 		for _, target := range c.targets(name) {
 			plan := cloud.LastPlan(&cl, target)
+			if only != "" {
+				plan.Servers = verdictsOn(plan.Servers, only)
+			}
 			f.add(name, target, plan.Updated(c.State))
 			if !plan.AsOf.IsZero() {
 				f.age = max(f.age, time.Since(plan.AsOf).Round(time.Second), time.Second)
@@ -160,4 +170,14 @@ func (f *forecast) unread() []client.UnreadPart {
 		why += ": " + f.missing.Detail
 	}
 	return []client.UnreadPart{{Part: client.PartNova, Why: why}}
+}
+
+// verdictsOn returns the part of a plan's verdicts that is about one server. It copies none, because a plan is large.
+func verdictsOn(all []instances.Verdict, server string) []instances.Verdict {
+	for i := range all {
+		if all[i].ID == server {
+			return all[i : i+1]
+		}
+	}
+	return nil
 }

@@ -2,7 +2,6 @@ package v1
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
 	"time"
 
@@ -94,9 +93,5 @@ func purgeDeletedVolume(x *web.Exchange) error {
 
 // commitOnRecord commits a command about the record that the path names, and answers without a body.
 func commitOnRecord(x *web.Exchange, cmd fsm.Command) error {
-	if err := x.Commit(x.Param("id"), cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, x.Param("id"), cmd)
 }

@@ -65,12 +65,13 @@ func noOwnSubject(x *web.Exchange) error {
 		"to check the ID, type: openstack server list", web.Cut(x.Param("id"))))
 }
 
-// ownerFor returns the field Owner of a command. An administrator is an owner too, in her own project.
-func ownerFor(x *web.Exchange, project string) string {
-	if project == x.Project {
-		return project
+// ownerFor returns the field Owner of a command. Unlike [askingOwner], it lets a member change nothing before the log
+// format has her limits.
+func ownerFor(x *web.Exchange) string {
+	if x.Operates() {
+		return ""
 	}
-	return askingOwner(x)
+	return x.Project
 }
 
 // showOwnInstance answers GET /v1/own/instances/{id}.
@@ -80,6 +81,7 @@ func (h *Handlers) showOwnInstance(x *web.Exchange, subject copySubject) error {
 	if err != nil {
 		return err
 	}
+	census.IsForOwner = true
 	ctx, cancel := context.WithTimeout(x.Context(), novaGlance)
 	defer cancel()
 	report, volumes := census.Instance(ctx, h.cloud(), subject.id)
@@ -129,14 +131,7 @@ func (h *Handlers) listOwnCopies(x *web.Exchange, subject copySubject) error {
 }
 
 func ownCopy(x *web.Exchange, subject copySubject, c client.Copy) client.OwnCopy {
-	history := x.State.PointHistory(c.Cluster, c.Set)
-	point, _ := history.PointOrSave(c.ID)
-	isRefused := func(action client.CopyAction) bool {
-		isOwner := ownerFor(x, subject.project) != ""
-		return x.Allowed("lockstep:own:recover") != nil ||
-			(action == client.ActionDiscardKept && isOwner && x.State.RefuseOwnersDiscard(&history, &point) != nil)
-	}
-	c.Actions = slices.DeleteFunc(append([]client.CopyAction{}, c.Actions...), isRefused)
+	c.Actions = slices.DeleteFunc(append([]client.CopyAction{}, c.Actions...), func(action client.CopyAction) bool { return !mayTake(x, action, &c) })
 	c.Naming = web.NamingOf(x.State, c.Cluster)
 	c.Store = ""
 
@@ -144,6 +139,24 @@ func ownCopy(x *web.Exchange, subject copySubject, c client.Copy) client.OwnCopy
 		Kind: c.Kind, ID: copies.ID(c), Name: c.Name, At: c.At, Disks: copies.Disks(c), Sites: copies.Place(c), State: c.State,
 		End: copies.End(c), Note: c.Note, Command: ownersCommand(subject.id, c), Actions: c.Actions,
 	}
+}
+
+// mayTake reports whether the caller may take an action that a copy allows.
+func mayTake(x *web.Exchange, action client.CopyAction, c *client.Copy) bool {
+	switch {
+	case x.Allowed("lockstep:own:recover") != nil:
+		return false
+	case x.Operates():
+		return true
+	case action == client.ActionDiscardKept:
+		history := x.State.PointHistory(c.Cluster, c.Set)
+		point, _ := history.PointOrSave(c.ID)
+		return x.State.RefuseOwnersDiscard(&history, &point) == nil
+	case action == client.ActionUndeleteVolume:
+		v, _ := x.State.Volume(c.ID)
+		return x.State.RefuseOwnersUndelete(&v) == nil
+	}
+	return true
 }
 
 // listOwnDeleted answers GET /v1/own/deleted-volumes.
@@ -169,10 +182,6 @@ func listOwnDeleted(x *web.Exchange) (any, error) {
 
 // undeleteOwnVolume answers POST /v1/own/deleted-volumes/{id}/restore.
 func undeleteOwnVolume(x *web.Exchange) error {
-	if err := x.EnsureFresh(); err != nil {
-		return err
-	}
-	v, _ := x.State.Volume(x.Param("id"))
-	err := commitOnRecord(x, fsm.UndeleteVolume{ID: x.Param("id"), Owner: ownerFor(x, v.OwningProject())})
-	return forOwner(x, err, v.ID)
+	id := x.Param("id")
+	return forOwner(x, commitChange(x, id, fsm.UndeleteVolume{ID: id, Owner: ownerFor(x)}), id)
 }

@@ -3,6 +3,7 @@ package v1
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,9 @@ import (
 	"github.com/lockstep-storage/lockstep/fsm"
 	"github.com/lockstep-storage/lockstep/fsm/explain"
 )
+
+// likePointID matches the names that a command could take for the ID of a point.
+var likePointID = regexp.MustCompile(`^(` + fsm.KeptPrefix + `)?[0-9a-f]{8}(-[0-9a-f-]*)?$`)
 
 // keepOwnPoints removes from the view of a history what a member may not see: the points that have, or had, a disk of
 // another project, and the words of the driver.
@@ -33,10 +37,23 @@ func keepOwnPoints(x *web.Exchange, view *client.PointHistory) {
 	view.Problem = ""
 }
 
-// ownPoints returns the caller's points of a subject. The views lack the disks that only Nova knows.
+// ownPoints returns the caller's points that have a disk of a subject, also those that a volume has from another instance.
 func ownPoints(x *web.Exchange, subject copySubject) client.PointHistories {
+	histories := historiesOf(x.State, subject)
+	for _, id := range subject.volumes {
+		for _, history := range x.State.PointHistoriesOf(id) {
+			if !hasHistory(histories, history) {
+				histories = append(histories, history)
+			}
+		}
+	}
+	return ownViews(x, subject, histories)
+}
+
+// ownViews returns the caller's part of some histories. The views lack the disks that only Nova knows.
+func ownViews(x *web.Exchange, subject copySubject, histories []fsm.PointHistory) client.PointHistories {
 	found := client.PointHistories{Subject: subject.id}
-	for _, history := range historiesOf(x.State, subject) {
+	for _, history := range histories {
 		set := setOfHistory(x.State, &history)
 		view := historyView(x.State, history, set, presentDisks(x.State, set))
 		keepOwnPoints(x, &view)
@@ -47,12 +64,12 @@ func ownPoints(x *web.Exchange, subject copySubject) client.PointHistories {
 
 // chooseOwnPoint returns the point that a name, an ID or a time means.
 func chooseOwnPoint(x *web.Exchange, subject copySubject, typed string, allowGap bool) (copies.Choice, error) {
-	found := ownPoints(x, subject)
-	matches := copies.WithID(found, typed)
+	matches := copies.WithID(ownPoints(x, subject), typed)
 	if at, err := client.ParseMoment(typed, time.Now()); len(matches) == 0 && err == nil {
 		if time.Until(at) > client.PointClockSkew {
 			return copies.Choice{}, web.FieldFault("point", typed, explain.Clock(at)+" is in the future: give an earlier time, in UTC.")
 		}
+		found := ownViews(x, subject, historiesOf(x.State, subject))
 		selectPoints(x.State, &found, fsm.TimeOf(at))
 		matches = copies.Selected(found, at)
 	}
@@ -99,9 +116,10 @@ func (h *Handlers) saveOwnPoint(x *web.Exchange, subject copySubject) error {
 }
 
 func (h *Handlers) saveCommand(x *web.Exchange, subject copySubject, asked client.OwnSave) (fsm.SavePoint, error) {
-	cmd := fsm.SavePoint{Name: strings.TrimSpace(asked.Name), Owner: ownerFor(x, subject.project)}
-	if _, err := client.ParseMoment(cmd.Name, time.Now()); err == nil || cmd.Name == "" {
-		return cmd, web.FieldFault("name", asked.Name, "name must not be blank, a time or a duration: choose one such as before-upgrade.")
+	cmd := fsm.SavePoint{Name: strings.TrimSpace(asked.Name), Owner: ownerFor(x)}
+	if _, err := client.ParseMoment(cmd.Name, time.Now()); err == nil || cmd.Name == "" || likePointID.MatchString(cmd.Name) {
+		return cmd, web.FieldFault("name", asked.Name, "name must not be blank, or look like an ID, a time or a duration: "+
+			"begin it with a word, as in before-upgrade.")
 	}
 
 	// Of the sets in several clusters, the largest is saved. The disks of the others are left out.
@@ -123,7 +141,7 @@ func (h *Handlers) saveCommand(x *web.Exchange, subject copySubject, asked clien
 	disks, err := h.allDisksOf(x, set)
 	left := slices.DeleteFunc(disks, func(d client.PointDisk) bool { return slices.Contains(cmd.Volumes, d.VolumeID) })
 	if len(left) > 0 && len(cmd.Volumes) > 0 && !asked.AllowPartial { //mutant:save-overlooks-a-disk
-		return cmd, needsConsent("allow_partial", "these disks are unreplicated, blocked or on other storage, and cannot be saved: %s; "+
+		return cmd, needsConsent("allow_partial", "these disks are unreplicated, blocked, migrating or on other storage, and cannot be saved: %s; "+
 			"to save the others, pass --allow-partial", copies.Disks(client.Copy{Disks: left}))
 	}
 	return cmd, err
@@ -149,7 +167,7 @@ func (h *Handlers) restoreOwnPoint(x *web.Exchange, subject copySubject) error {
 		}
 
 		restore := client.PointRestore{Point: p.ID, Volumes: p.Restores}
-		keepAs, err := h.requestRollback(x, &history, restore, ownerFor(x, subject.project))
+		keepAs, err := h.requestRollback(x, &history, restore, ownerFor(x))
 		if err != nil {
 			return err
 		}
@@ -211,7 +229,7 @@ func copyCommands(x *web.Exchange, subject copySubject, p copies.Choice, only []
 		return nil, web.FieldFault("disks", strings.Join(only, ", "), err.Error())
 	}
 
-	owner := ownerFor(x, subject.project)
+	owner := ownerFor(x)
 	history := x.State.PointHistory(p.History.Cluster, p.History.Set)
 	var pending []fsm.Volume
 	for _, d := range disks {
@@ -242,9 +260,9 @@ func (h *Handlers) discardOwnPoint(x *web.Exchange, subject copySubject) error {
 		if err != nil {
 			return err
 		}
-		cmd = fsm.DiscardKeptWrites{Cluster: p.History.Cluster, Set: p.History.Set, Point: p.ID, Owner: ownerFor(x, subject.project)}
+		cmd = fsm.DiscardKeptWrites{Cluster: p.History.Cluster, Set: p.History.Set, Point: p.ID, Owner: ownerFor(x)}
 	}
-	return commitOnRecord(x, cmd)
+	return commitChange(x, subject.id, cmd)
 }
 
 func onlyMatch(matches []copies.Choice, subject copySubject, typed string) (copies.Choice, error) {

@@ -94,6 +94,8 @@ func (h *Handlers) restoreProgress(x *web.Exchange, subject copySubject, history
 		return client.TaskRunning, fmt.Sprintf("Returning %s to %s.", explain.Count(len(r.Volumes), "disk"), explain.Clock(r.AsOf.Time()))
 	case h.isLockedFor(x, history):
 		return client.TaskRunning, "Waiting until the instance is unlocked."
+	case r.Abandoned:
+		return client.TaskFailed, "The restore was given up, so the disks may not match. Restore again, or ask an operator."
 	case r.Problem != "":
 		return client.TaskFailed, "The storage has refused the restore, and no disk has changed. Try again, or ask an operator."
 	}

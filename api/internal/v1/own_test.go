@@ -130,7 +130,7 @@ func TestAnOwnerSavesRestoresAndDiscardsByDefault(t *testing.T) {
 func TestAFailedSaveStaysListedWithoutTheDriversWords(t *testing.T) {
 	t.Parallel()
 	c := newOwnersCloud(t)
-	for _, name := range []string{"2h", "2027-01-10 12:00", " "} {
+	for _, name := range []string{"0ed222ea", "kept-0ed222ea-1", "2h", "2027-01-10 12:00", " "} {
 		c.wantRefusal(http.StatusBadRequest, "/points", `{"name": "`+name+`"}`, "name")
 	}
 	save := c.begin("/points", `{"name": "a"}`)

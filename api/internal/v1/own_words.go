@@ -47,6 +47,7 @@ func ownersRefusal(r *fsm.Refusal) string {
 	)
 	byReason := map[fsm.Reason]string{
 		fsm.CannotTakePoints:   "the storage of these disks takes no recovery points; create snapshots or backups instead",
+		fsm.DeletedByOperator:  "an operator has deleted that volume; ask an operator",
 		fsm.DiskNotUndeleted:   "Nova has deleted that disk; to create a volume from one of its points, type: " + list,
 		fsm.HistoryHeld:        "an operator has put all recovery points on hold; try again later, or ask an operator",
 		fsm.KeptByOperator:     "an operator keeps that point; ask an operator to discard it",
@@ -89,7 +90,8 @@ func ownersRemedy(cause client.Cause) string {
 		return "give all volumes of the instance the same type"
 	case client.CausePointsTooManyDisks:
 		return "use fewer disks"
-	case string(preflight.Syncing), client.CausePointsWaiting, client.CauseDisksFlattening, client.CauseDisksCopying, client.CauseNotChecked:
+	case string(preflight.Unsynced), string(preflight.Syncing),
+		client.CausePointsWaiting, client.CauseDisksFlattening, client.CauseDisksCopying, client.CauseNotChecked:
 		return "wait"
 	}
 	return "ask an operator"

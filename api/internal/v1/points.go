@@ -219,19 +219,11 @@ func volumeFromPoint(x *web.Exchange, history *fsm.PointHistory, from fsm.PointS
 // discardKeptWrites answers DELETE /v1/clusters/{name}/points/{set}/kept/{point}.
 func discardKeptWrites(x *web.Exchange) error {
 	cmd := fsm.DiscardKeptWrites{Cluster: x.Param("name"), Set: x.Param("set"), Point: x.Param("point"), Owner: askingOwner(x)}
-	if err := x.Commit(cmd.Point, cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, cmd.Point, cmd)
 }
 
 // discardHistory answers DELETE /v1/clusters/{name}/points/{set}/history.
 func discardHistory(x *web.Exchange) error {
 	cmd := fsm.DiscardHistory{Cluster: x.Param("name"), Set: x.Param("set"), Owner: askingOwner(x)}
-	if err := x.Commit(cmd.Set, cmd); err != nil {
-		return err
-	}
-	x.WriteHeader(http.StatusNoContent)
-	return nil
+	return commitChange(x, cmd.Set, cmd)
 }

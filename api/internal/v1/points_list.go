@@ -252,6 +252,9 @@ func historyView(state *fsm.State, h fsm.PointHistory, set *fsm.PointSet, disks 
 		}
 	}
 	for _, r := range h.Saves {
+		if r.IsOverdue(fsm.TimeOf(time.Now())) {
+			r.Failure = fsm.SaveLate
+		}
 		view.Unsaved = append(view.Unsaved, client.PointSave{
 			ID: r.ID, Name: r.Name, Project: r.Disks[0].ProjectID, At: r.At.Time(), Failure: string(r.Failure), Problem: r.Problem,
 		})

@@ -22,7 +22,7 @@ type Choice struct {
 	GapAt   time.Time // the time that the user has asked for, if that is in a gap of the history
 }
 
-// WithID returns the saved points with a name, or else the points with an ID, which may be shortened as by [ShortPointID].
+// WithID returns the points with an ID, which may be shortened as by [ShortPointID], or else the saved points with a name.
 func WithID(found client.PointHistories, typed string) []Choice {
 	matching := func(matches func(client.Point) bool) (all []Choice) {
 		for _, h := range found.Histories {
@@ -34,10 +34,10 @@ func WithID(found client.PointHistories, typed string) []Choice {
 		}
 		return all
 	}
-	if named := matching(func(p client.Point) bool { return p.Name != "" && p.Name == typed }); len(named) > 0 {
-		return named
+	if identified := matching(func(p client.Point) bool { return isPointID(p.ID, typed) }); len(identified) > 0 {
+		return identified
 	}
-	return matching(func(p client.Point) bool { return isPointID(p.ID, typed) })
+	return matching(func(p client.Point) bool { return p.Name != "" && p.Name == typed })
 }
 
 // Discardable is like [WithID], and also finds the requests for saved points that have none.

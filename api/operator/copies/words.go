@@ -113,10 +113,10 @@ func PointNote(h client.PointHistory, p client.Point) string {
 func SaveNote(r client.PointSave) string {
 	notes := map[fsm.SaveFailure]string{
 		"":                  "being saved",
-		fsm.SaveLate:        "not saved, because the storage was busy for 30 seconds; try again",
+		fsm.SaveLate:        "not saved, because the storage was busy or out of reach for 30 seconds; try again",
 		fsm.SaveRefused:     "not saved, because the storage has failed; try again, or ask an operator",
 		fsm.SaveLacksSpace:  "not saved, because the storage is nearly full; ask an operator",
-		fsm.SaveOutdated:    "not saved, because a disk was detached, overwritten or blocked meanwhile; try again",
+		fsm.SaveOutdated:    "not saved, because a disk was detached, overwritten, blocked or migrated meanwhile; try again",
 		fsm.SaveInterrupted: "not saved, because a failover came first; try again",
 		fsm.SaveLost:        "lost with its site, before it had reached the other one",
 	}

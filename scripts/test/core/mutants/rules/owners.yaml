@@ -97,7 +97,7 @@
 - name: owners-undelete-ignores-the-quota
   guarantee: G29
   rule: an owner's undelete needs quota
-  new: 'if err := c.checkQuota(s, v.GroupID, nil); err != nil {'
+  new: 'if err := c.checkOwnersLimits(s, v.GroupID, nil); err != nil {'
   tests: [./fsm TestG29]
 
 - name: owners-restore-delays-a-failover
@@ -111,3 +111,21 @@
   rule: an owner's restore does not begin in nearly full storage
   new: 'if stats, _ := r.measurements.lastStats(); !t.mayYield && isShortOfSpace(&stats) {'
   tests: [./driverhost/worker TestG29]
+
+- name: saved-point-of-a-migrating-volume
+  guarantee: G30
+  rule: no point is saved on storage that a migration will delete
+  new: 'migrates := r.ID == ""'
+  tests: [./fsm TestG30]
+
+- name: deleted-disks-escape-the-quota
+  guarantee: G29
+  rule: the deleted disks that stay for an owner's points are bounded by her quota
+  new: 'if limit := s.Limit(project, ResourceGigabytes); limit >= 0 && total > 100*limit {'
+  tests: [./fsm TestG29]
+
+- name: owner-undoes-an-operators-deletion
+  guarantee: G29
+  rule: only an operator undeletes what was deleted by force
+  new: 'if s.IsDelayed(ChangePurgeVolume, v.ID) {'
+  tests: [./fsm TestG29]
