@@ -21,8 +21,8 @@ drivers: build ## Check the file driver and the example in Python against the dr
 
 #step 110 python; ci: python-test
 .PHONY: python-test
-python-test: ## The unit tests of the Python driver library, and of the host of Cinder's drivers
-	$(INSTALL) $(CINDER)
+python-test: ## The unit tests of the Python driver library, the host of Cinder's drivers, and the plugin for openstack
+	$(INSTALL) $(CINDER) $(PYTHON_LIBRARIES)/osc_lib=python3-osc-lib
 	scripts/test/drivers/python-test
 
 # A mount namespace that another program opens meanwhile would keep a file system that has lost its
