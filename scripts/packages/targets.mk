@@ -8,9 +8,10 @@ driver-rbd: ## Build bin/lockstep-driver-rbd, which needs librbd-dev and a C com
 	CGO_ENABLED=1 $(GOBUILD) -tags=ceph,pacific -o $(BIN)/ ./cmd/lockstep-driver-rbd
 
 .PHONY: packages
-packages: ## Packages for Debian and RPM of this machine's kind, in bin/packages
-	rm -f bin/packages/lockstep[_-][0-9]*
+packages: ## Packages for Debian and RPM of this machine's kind, and the plugin for openstack, in bin/packages; needs python3-setuptools and python3-wheel
+	rm -f bin/packages/lockstep[_-][0-9]* bin/packages/*lockstep[_-]openstack*
 	scripts/packages/build '$(VERSION)' "$$(go env GOARCH)" bin/packages deb rpm
+	scripts/packages/build-plugin '$(VERSION)' bin/packages deb
 
 .PHONY: packages-rbd
 packages-rbd: ## Packages of the Ceph driver for this machine's distribution, in bin/packages; needs librbd-dev
@@ -30,6 +31,7 @@ container-test: ## Three containers fail over on Ceph, and Cinder's driver works
 #step 580 release; all: release release-test VERSION=v0.0.0
 .PHONY: release
 release: ## Programs and packages of VERSION for amd64 and arm64, with checksums, in bin/release
+	$(INSTALL) $(WHEEL)
 	scripts/packages/release '$(VERSION)'
 
 .PHONY: release-test

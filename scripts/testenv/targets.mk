@@ -15,6 +15,7 @@ CLOUD             := qemu-img=qemu-utils \
                      /usr/sbin/nginx=nginx-light /usr/sbin/mariadbd=mariadb-server-core /usr/lib/rabbitmq/bin=rabbitmq-server
 BARBICAN          := $(PYTHON_LIBRARIES)/barbican=python3-barbican openstack=python3-openstackclient \
                      /usr/share/doc/qemu-block-extra=qemu-block-extra openssl=openssl
+WHEEL             := $(foreach name,setuptools wheel,$(PYTHON_LIBRARIES)/$(name)=python3-$(name))
 OPENSTACK_CLIENTS := cinder=python3-cinderclient openstack=python3-openstackclient /usr/sbin/nginx=nginx-light
 KEYSTONE_USERS    := $(OPENSTACK_CLIENTS) keystone-manage=python3-keystone curl=curl openssl=openssl /usr/sbin/haproxy=haproxy \
                      ansible=ansible-core jq=jq $(foreach name,cinder nova,$(PYTHON_LIBRARIES)/$(name)=python3-$(name))
@@ -29,7 +30,7 @@ FENCED_HOSTS      := $(CLOUD) /usr/sbin/fence_ipmilan=fence-agents ipmitool=ipmi
 CONTAINERS        := $(CEPH_CLUSTER) buildah=buildah mmdebstrap=mmdebstrap jq=jq socat=socat $(PYTHON_LIBRARIES)/pip=python3-pip
 SYSTEMD_HOST      := $(CINDER) sudo=sudo systemd-nspawn=systemd-container dbus-daemon=dbus /usr/share/doc/systemd-sysv=systemd-sysv
 DEPLOYED_HOSTS    := $(SYSTEMD_HOST) $(CONTAINERS) ansible-playbook=ansible-core $(PYTHON_LIBRARIES)/apt=python3-apt ip=iproute2 \
-                     jq=jq openssl=openssl pgrep=procps
+                     jq=jq openssl=openssl pgrep=procps $(WHEEL)
 
 #: Commit that disaster upgrades to this source and back; empty: the newest release
 PREVIOUS ?=
