@@ -89,7 +89,7 @@ class StretchedZone:
         say("ok   one worker is rebuilt, and takes the volume that the other has released")
 
         messages = type_from_manual(self.lab, "tenants.md", "openstack --os-volume-api-version", AS_TENANT)
-        protection = type_from_manual(self.lab, "tenants.md", "curl", AS_TENANT)
+        protection = t.user.ask("lockstep", "GET", "/v1/protection/volumes?all=true").text
         expect("FAILOVER_FORCED" in messages and kept in protection, f"the tenant reads {messages} and {protection}")
         self.console.repair(*HOSTS[HOME])
 

@@ -23,7 +23,7 @@ def type_from_manual(lab: Lab, page: str, beginning: str, login: str = AS_ADMIN,
     commands = [f"{line} {flags}" for line in manual_commands(page, beginning, cluster)]
     printed = ""
     for command in commands:
-        script = f'PATH="$0:$PATH" && {login} && {command}'.replace("https://volumes.example.org:9776", lab.url("cinder"))
+        script = f'PATH="$0:$PATH" && {login} && {command}'
         printed += lab.output("manual", "sh", "-c", script, lab.programs).decode()
     with open(lab.logs / "manual.log", "a") as log:
         print(*commands, printed, sep="\n", file=log)
