@@ -8,8 +8,8 @@ DEBIAN ?= trixie
 
 #step 390 clients; all: clients
 .PHONY: clients
-clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes
-	$(INSTALL) $(OPENSTACK_CLIENTS)
+clients: build ## OpenStack's own cinder and openstack, installed from Debian's packages, against three nodes; also with Lockstep's plugin
+	$(INSTALL) $(OPENSTACK_CLIENTS) $(WHEEL) $(PYTHON_LIBRARIES)/pip=python3-pip
 	go test -count=1 -run=OpenstackSends ./cmd/internal/cli/openrc -openstack="$$(command -v openstack)"
 	$(TESTCLIENTS) $(ARGS)
 
