@@ -148,7 +148,7 @@ type coverTarget struct {
 // NewCover takes the arguments of [Survey].
 func NewCover(state, private *fsm.State, cl *fsm.Cluster, e Evidence) *Cover {
 	c := &Cover{state: state, cluster: *cl, strays: map[string]bool{}, faults: e.SetupFaults(), optOuts: OptOutsOf(state)}
-	for _, o := range Survey(state, private, cl, e) {
+	for _, o := range surveyIn(state, private, cl, e, fsm.Forced) {
 		c.sites = append(c.sites, newCoverTarget(o, cl))
 	}
 	strays, _ := e.Strays(state)

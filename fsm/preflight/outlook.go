@@ -20,6 +20,11 @@ type Outlook struct {
 // last measurements take the place of their answers. Private is a copy of the state for [Try], and
 // matters only while there is a leader.
 func Survey(state, private *fsm.State, cl *fsm.Cluster, e Evidence) []Outlook {
+	return surveyIn(state, private, cl, e, fsm.Forced, fsm.Planned)
+}
+
+// surveyIn is [Survey] for some modes. The trial of a planned failover reads the recovery points of all sets.
+func surveyIn(state, private *fsm.State, cl *fsm.Cluster, e Evidence, modes ...fsm.Mode) []Outlook {
 	// Members measure only targets, so a measurement of the active site predates the last switch.
 	if _, outdated := e.measurement(cl.ActiveBackendID); outdated {
 		e.Measured = nil
@@ -32,26 +37,28 @@ func Survey(state, private *fsm.State, cl *fsm.Cluster, e Evidence) []Outlook {
 		if id != active.ID {
 			site = e.otherSite(state, cl.Name, id, active)
 		}
-		failoverIn := func(mode fsm.Mode) subject {
+		outlook := Outlook{Site: site, problems: map[fsm.Mode]Problems{}}
+		for _, mode := range modes {
 			// Attached clients need only the operator's consent.
 			request := Try(private, fsm.RequestFailover{Cluster: cl.Name, Target: id, Mode: mode, Attached: true})
 			s := subject{state: state, Request: request, Evidence: e}
 			s.Unreached = presumeReach(request, active, site)
-			return s
+			outlook = outlook.with(mode, s)
 		}
-		all = append(all, newOutlook(site, failoverIn(fsm.Forced), failoverIn(fsm.Planned)))
+		all = append(all, outlook)
 	}
 	return all
 }
 
-func newOutlook(site Site, forced, planned subject) Outlook {
-	o := Outlook{
-		Site:     site,
-		forced:   forced,
-		problems: map[fsm.Mode]Problems{fsm.Forced: forced.problems(), fsm.Planned: planned.problems()},
+// with returns the outlook with the trial of a failover in one mode.
+func (o Outlook) with(mode fsm.Mode, trial subject) Outlook {
+	o.problems[mode] = trial.problems()
+	if mode == fsm.Planned {
+		o.Planned = o.whyImpossible(trial)
+	} else {
+		o.forced = trial
+		o.Forced = o.whyImpossible(trial)
 	}
-	o.Forced = o.whyImpossible(forced)
-	o.Planned = o.whyImpossible(planned)
 	return o
 }
 
