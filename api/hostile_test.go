@@ -71,7 +71,7 @@ func TestEveryRouteWithABodyMeetsHostileOnes(t *testing.T) {
 		"/v1/backup-stores/:name/adopt", "/v1/backup-stores/:name/reset", "/v1/backup-stores/:name/catalog/:id/import",
 		"/v1/failovers/:id/abort", "/v1/runs/:id/retry", "/v1/runs/:id/skip", "/v1/runs/:id/cancel", "/v1/drills/:id/abandon",
 		"/v1/move/pause", "/v1/move/connections", "/v1/move/records", "/v1/move/cancel", "/v1/auto/:name/arm",
-		"/v1/deleted-volumes/:id/restore", "/v1/deleted-backups/:id/restore",
+		"/v1/deleted-volumes/:id/restore", "/v1/deleted-backups/:id/restore", "/v1/own/deleted-volumes/:id/restore",
 		"/v1/guards/:host/enforce", "/v1/guards/:host/release", "/v1/guards/:host/readmit", "/v1/guards/:host/forget",
 		"/v1/guards/:host/start-compute", "/v1/clusters/:name/points/:set/unlock",
 	}

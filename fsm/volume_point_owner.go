@@ -40,7 +40,7 @@ func makerOf(owner string) PointMaker {
 	return MadeByOwner
 }
 
-// pointsOf yields the points that have a volume, and that nobody has discarded.
+// pointsOf yields the points that have a volume, and that are not discarded.
 func (s *State) pointsOf(volume string) iter.Seq[Point] {
 	return func(yield func(Point) bool) {
 		for _, h := range s.PointHistoriesOf(volume) {

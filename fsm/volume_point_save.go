@@ -229,7 +229,7 @@ func (c SavePoint) checkVolume(s *State, volume string, now Time) error {
 	return nil
 }
 
-// BeginSave records a further attempt before the driver makes it, or fails a request that can have none. No member
+// BeginSave records a further attempt before the driver makes it, or else fails its request. No member
 // knows whether the snapshots of an unreported attempt belong together, so each attempt has its own ID.
 // It is [ErrStale] once a failover has begun.
 type BeginSave struct {

@@ -115,7 +115,7 @@ type PointGap struct {
 // KeptWrites are the points that hold the data from before rollbacks.
 type KeptWrites struct {
 	Count  int         `json:"count" see:"all"`
-	Owners int         `json:"of_owners,omitempty" see:"all"` // further ones, from the restores of owners, who can discard them
+	Owners int         `json:"of_owners,omitempty" see:"all"` // further ones, which the restores of owners have kept
 	Points []KeptPoint `json:"points" see:"all"`              // a cluster's coverage has only the first 50
 }
 

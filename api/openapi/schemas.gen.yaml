@@ -1041,7 +1041,7 @@ components:
       description: "The points that hold the data from before rollbacks."
       record:
         count: {"is":"number"}
-        of_owners?: {"description":"Further ones, from the restores of owners, who can discard them.","is":"number"}
+        of_owners?: {"description":"Further ones, which the restores of owners have kept.","is":"number"}
         points: {"description":"A cluster's coverage has only the first 50.","items":{"is":"kept_point"},"type":"array"}
     lag_event:
       description: "A failover that has switched the cluster, or a drill that has passed or failed."

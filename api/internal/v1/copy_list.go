@@ -168,7 +168,7 @@ func (r *reporter) pointCopies(subject copySubject, h client.PointHistory) (all 
 	return all
 }
 
-// unsavedCopy returns the row of a request for a saved point that has none.
+// unsavedCopy returns the row of an open or failed request for a saved point.
 func unsavedCopy(h *client.PointHistory, r client.PointSave) client.Copy {
 	c := client.Copy{
 		Kind: client.CopySavedPoint, ID: r.ID, Name: r.Name, Disks: []client.PointDisk{}, At: r.At, Cluster: h.Cluster, Set: h.Set,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-storage/lockstep/api/auth"
 	"github.com/lockstep-storage/lockstep/api/client"
@@ -84,7 +85,7 @@ func (h *Handlers) showOwnInstance(x *web.Exchange, subject copySubject) error {
 	census.IsForOwner = true
 	ctx, cancel := context.WithTimeout(x.Context(), novaGlance)
 	defer cancel()
-	report, volumes := census.Instance(ctx, h.cloud(), subject.id)
+	report, volumes := judgeSubject(ctx, census, h.cloud(), subject)
 	if report.ID == "" || !x.Sees(report.Project) {
 		return noOwnSubject(x)
 	}
@@ -93,14 +94,19 @@ func (h *Handlers) showOwnInstance(x *web.Exchange, subject copySubject) error {
 		ID: report.ID, Name: cmp.Or(report.Name, subject.name), Project: report.Project, Verdict: report.Verdict,
 		Causes: []client.OwnCause{}, Disks: []client.OwnDisk{},
 	}
-	for _, cause := range report.Causes {
-		own.Causes = append(own.Causes, client.OwnCause{Code: cause.Code, Message: cause.Message, Remedy: ownersRemedy(cause)})
-	}
+	withCause := map[string][]string{} // the names of disks, by the code
 	for _, id := range volumes {
 		v, _ := x.State.Volume(id)
 		if disk, isCovered := census.Disk(&v); isCovered && x.Sees(v.OwningProject()) {
-			addOwnDisk(&own, &disk)
+			name := addOwnDisk(&own, &disk)
+			withCause[disk.Cause.Code] = append(withCause[disk.Cause.Code], name)
 		}
+	}
+	for _, cause := range report.Causes {
+		if names := withCause[cause.Code]; len(names) > 0 {
+			cause.Message = strings.Join(names, ", ") + ": " + cause.Message
+		}
+		own.Causes = append(own.Causes, client.OwnCause{Code: cause.Code, Message: cause.Message, Remedy: ownersRemedy(cause)})
 	}
 
 	// The instance is as old as its oldest disk. A disk without a replica has the zero time, which is the oldest.
@@ -110,7 +116,23 @@ func (h *Handlers) showOwnInstance(x *web.Exchange, subject copySubject) error {
 	return x.JSON(http.StatusOK, own)
 }
 
-func addOwnDisk(own *client.OwnInstance, disk *client.DiskReport) {
+// judgeSubject is [cover.Census.Instance], and treats a volume like an instance with that one disk.
+func judgeSubject(ctx context.Context, census *cover.Census, cloud cover.Cloud, subject copySubject) (client.ServerProtection, []string) {
+	if !subject.isVolume {
+		report, volumes := census.Instance(ctx, cloud, subject.id)
+		return report.ServerProtection, volumes
+	}
+	v, _ := census.State.Volume(subject.id)
+	disk, _ := census.Disk(&v)
+	judged := client.ServerProtection{ID: disk.ID, Project: disk.Project, Verdict: disk.Verdict}
+	if disk.Cause.Code != "" {
+		judged.Causes = []client.Cause{disk.Cause}
+	}
+	return judged, subject.volumes
+}
+
+// addOwnDisk adds a disk with its conditions, and returns its name.
+func addOwnDisk(own *client.OwnInstance, disk *client.DiskReport) string {
 	name := copies.DiskName(client.PointDisk{VolumeID: disk.ID, Name: disk.Name})
 	own.Disks = append(own.Disks, client.OwnDisk{
 		ID: disk.ID, Name: name, Size: disk.Size, Verdict: disk.Verdict, DataAt: disk.RecoveryPoint, DrilledAt: disk.DrilledAt,
@@ -119,6 +141,7 @@ func addOwnDisk(own *client.OwnInstance, disk *client.DiskReport) {
 	for _, c := range disk.Conditions {
 		own.Causes = append(own.Causes, client.OwnCause{Code: c.Code, Message: name + ": " + c.Cause, Remedy: c.Remedy})
 	}
+	return name
 }
 
 // listOwnCopies answers GET /v1/own/instances/{id}/copies.

@@ -69,9 +69,7 @@ func chooseOwnPoint(x *web.Exchange, subject copySubject, typed string, allowGap
 		if time.Until(at) > client.PointClockSkew {
 			return copies.Choice{}, web.FieldFault("point", typed, explain.Clock(at)+" is in the future: give an earlier time, in UTC.")
 		}
-		found := ownViews(x, subject, historiesOf(x.State, subject))
-		selectPoints(x.State, &found, fsm.TimeOf(at))
-		matches = copies.Selected(found, at)
+		matches = ownPointsAt(x, subject, at)
 	}
 
 	p, err := onlyMatch(matches, subject, typed)
@@ -79,6 +77,20 @@ func chooseOwnPoint(x *web.Exchange, subject copySubject, typed string, allowGap
 		err = needsConsent("allow_gap", "the last point before that time is much older, from %s; to use it, pass --allow-gap", explain.Clock(p.At))
 	}
 	return p, err
+}
+
+// ownPointsAt returns the saved point that the list shows with a time, or else the points of the history for that time.
+func ownPointsAt(x *web.Exchange, subject copySubject, at time.Time) []copies.Choice {
+	found := ownViews(x, subject, historiesOf(x.State, subject))
+	for _, history := range found.Histories {
+		for _, p := range history.Points {
+			if p.Name != "" && p.At.Unix() == at.Unix() {
+				return copies.WithID(found, p.ID)
+			}
+		}
+	}
+	selectPoints(x.State, &found, fsm.TimeOf(at))
+	return copies.Selected(found, at)
 }
 
 // allDisksOf returns the disks that the instances of a set write to. It refuses a set that is not the caller's alone.
@@ -131,7 +143,7 @@ func (h *Handlers) saveCommand(x *web.Exchange, subject copySubject, asked clien
 		}
 	}
 	if set == nil {
-		return cmd, web.NewFault(http.StatusConflict, "only replicated disks of an instance can be saved, and %[1]s has none; "+
+		return cmd, web.NewFault(http.StatusConflict, "%[1]s is no instance with replicated disks, so it cannot be saved; "+
 			"to see what it lacks, type: openstack server protection show %[1]s", subject.id)
 	}
 	cmd.Cluster = set.Cluster

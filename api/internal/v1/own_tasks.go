@@ -89,7 +89,7 @@ func (h *Handlers) restoreProgress(x *web.Exchange, subject copySubject, history
 	r := history.Rollback
 	switch {
 	case len(r.Interrupted) > 0 || (r.IsOpen() && r.IsStuck()):
-		return client.TaskFailed, "The restore cannot go on, and keeps the instance locked. Ask an operator."
+		return client.TaskFailed, "The restore cannot continue, and keeps the instance locked. Ask an operator."
 	case r.IsOpen():
 		return client.TaskRunning, fmt.Sprintf("Returning %s to %s.", explain.Count(len(r.Volumes), "disk"), explain.Clock(r.AsOf.Time()))
 	case h.isLockedFor(x, history):

@@ -103,14 +103,19 @@ func TestAnOwnerSavesRestoresAndDiscardsByDefault(t *testing.T) {
 		t.Errorf("the instance is %+v", own)
 	}
 
+	if own := answerTo[client.OwnInstance](c, http.StatusOK, "GET /v1/own/instances/data", ""); len(own.Disks) != 1 || own.Name != "db-data" {
+		t.Errorf("the volume is %+v", own)
+	}
+
 	save := c.begin("/points", `{"name": "before upgrade"}`)
 	c.wantTask(save, client.TaskRunning)
 	c.wantCopies("saved_point:before upgrade:busy point::usable")
 	c.node.TrySave(t, "")
 	c.wantTask(save, client.TaskDone)
 
-	// The restore ends for her only when she can start the instance.
-	restore := c.begin("/restore", `{"point": "before upgrade"}`)
+	// The listed time selects the point too. The restore ends for her only when she can start the instance.
+	saved := answerTo[client.OwnCopies](c, http.StatusOK, "GET "+ownInstance+"/copies", "").Copies[0]
+	restore := c.begin("/restore", `{"point": "`+saved.At.UTC().Format(time.DateTime)+`"}`)
 	c.node.TryRollback(t, "the driver's words")
 	c.wantTask(restore, client.TaskRunning)
 	c.node.TryRollback(t, "")

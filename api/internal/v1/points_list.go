@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-storage/lockstep/api/instances"
-
 	"github.com/lockstep-storage/lockstep/api/client"
+	"github.com/lockstep-storage/lockstep/api/instances"
 	"github.com/lockstep-storage/lockstep/api/internal/cover"
 	"github.com/lockstep-storage/lockstep/api/internal/web"
 	"github.com/lockstep-storage/lockstep/fsm"

@@ -82,27 +82,33 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		"no leader has answered": {is: client.Cluster{Members: []client.ClusterMember{{State: client.StateUnknown}}}},
 		"lost, and the second target has the better copy": {
 			client.Cluster{Members: failing, Disabled: true, Outlook: outlook(client.SiteLost, client.SiteBehind, client.SiteStandby)},
-			"site_lost: failover c site-c --wait", "site-c forced", []string{"bring the primary site back"},
+			"site_lost: failover c site-c --wait", "site-c forced",
+			[]string{"bring the primary site back"},
 		},
 		"lost with its target": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteLost, client.SiteAway)},
-			"site_lost: no command" + targetAway, "", []string{"bring the primary site back"},
+			"site_lost: no command" + targetAway, "",
+			[]string{"bring the primary site back"},
 		},
 		"importing": {
 			client.Cluster{Members: failing, Disabled: true, Move: client.MoveImporting},
-			"migration: import finish FILE", "", []string{"waits for the import"},
+			"migration: import finish FILE", "",
+			[]string{"waits for the import"},
 		},
 		"checking": {
 			client.Cluster{Members: failing, Move: client.MoveChecking},
-			"migration: import finish FILE", "", []string{"passed their check"},
+			"migration: import finish FILE", "",
+			[]string{"passed their check"},
 		},
 		"paused": {
 			client.Cluster{Members: failing, Move: client.MovePaused},
-			"migration: export cancel", "", []string{"paused"},
+			"migration: export cancel", "",
+			[]string{"paused"},
 		},
 		"full": {
 			client.Cluster{Members: failing, Outlook: outlook(client.SiteFailing, client.SiteFollowing)},
-			"cluster_down: switchover c site-b", "site-b planned", []string{"2 members"},
+			"cluster_down: switchover c site-b", "site-b planned",
+			[]string{"2 members"},
 		},
 		"down, without an outlook": {client.Cluster{Members: failing}, maybeLost, "site-b forced", nil},
 		"down, without an outlook, without a way out": {
@@ -127,19 +133,23 @@ func TestWhatAClusterNeedsNext(t *testing.T) {
 		},
 		"held by a group": {
 			client.Cluster{Members: working, Held: true, HeldGroup: client.GroupSite{ID: "g", Site: "site-b"}},
-			"cluster_held: failover c SITE --group g --wait", "site-b forced", []string{"of a group"},
+			"cluster_held: failover c SITE --group g --wait", "site-b forced",
+			[]string{"of a group"},
 		},
 		"stuck": {
 			client.Cluster{Members: members(client.StateStuck, client.StateCurrent)},
-			"member_stuck: node remove n1", "", []string{"n1@f"},
+			"member_stuck: node remove n1", "",
+			[]string{"n1@f"},
 		},
 		"volumes elsewhere": {
 			client.Cluster{Members: working, OutOfReach: 1, LastFailover: "f7"},
-			"left_behind: history failovers show f7", "", []string{"1 volume"},
+			"left_behind: history failovers show f7", "",
+			[]string{"1 volume"},
 		},
 		"volumes elsewhere, without an outlook": {
 			client.Cluster{Members: working, OutOfReach: 2},
-			"left_behind: history failovers list --cluster c", "", []string{"2 volumes"},
+			"left_behind: history failovers list --cluster c", "",
+			[]string{"2 volumes"},
 		},
 	} {
 		tc.is.Name, tc.is.ActiveBackendID = "c", "default"

@@ -40,7 +40,7 @@ func WithID(found client.PointHistories, typed string) []Choice {
 	return matching(func(p client.Point) bool { return p.Name != "" && p.Name == typed })
 }
 
-// Discardable is like [WithID], and also finds the requests for saved points that have none.
+// Discardable is like [WithID], and also finds the open and failed requests for saved points.
 func Discardable(found client.PointHistories, typed string) []Choice {
 	found.Histories = slices.Clone(found.Histories)
 	for i := range found.Histories {

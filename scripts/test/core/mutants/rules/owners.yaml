@@ -79,7 +79,7 @@
 - name: owner-discards-the-history
   guarantee: G29
   rule: only an operator discards a history
-  new: 'if c.Owner == "nobody" {'
+  new: 'if c.Owner == "another" {'
   tests: [./fsm TestG29]
 
 - name: owners-point-outlasts-the-retention
@@ -103,7 +103,7 @@
 - name: owners-restore-delays-a-failover
   guarantee: G29
   rule: owners' restores come after all other rollbacks
-  new: 'if h.Rollback.Owner == "nobody" {'
+  new: 'if h.Rollback.Owner == "another" {'
   tests: [./fsm TestG29]
 
 - name: owners-restore-fills-the-storage
