@@ -24,8 +24,8 @@ type oracle struct {
 
 	formerRoots map[string]string // by the ID of a retained disk: that of its instance's root disk
 
-	keptByOwners      map[string]bool // by the ID of the kept writes
-	operatorsRestores []string        // what the command has printed
+	keptByOwners    map[string]bool // by the ID of the kept writes
+	operatorsOutput []string        // of the commands that have restored or saved a point
 
 	promisesNothingUntil time.Time // points from before may be missing from the history, as the operator was told
 }

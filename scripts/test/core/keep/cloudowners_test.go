@@ -3,6 +3,7 @@ package keep_test
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -65,7 +66,15 @@ func (h *cloudHistory) savePoint() bool {
 	h.mustCall(g.project, "GET "+g.path(), nil)
 	h.pass(10 * time.Second)
 	name := fmt.Sprint(secretOf(g.project), len(h.story))
-	if h.askAsOwner(g, "/points", fmt.Sprintf(`{"name":%q}`, name)) == nil {
+	var isSaved bool
+	if h.chance(15) {
+		result := h.lockstep("points save %s %s", g.id, name)
+		h.operatorsOutput = append(h.operatorsOutput, result.out)
+		isSaved = result.code == 0
+	} else {
+		isSaved = h.askAsOwner(g, "/points", fmt.Sprintf(`{"name":%q}`, name)) != nil
+	}
+	if !isSaved {
 		return false
 	}
 
@@ -151,8 +160,12 @@ func (h *cloudHistory) discardOwnPoint() bool {
 	if g == nil || !h.call(g.project, fmt.Sprintf(`POST %s/discard {"point":%q}`, g.path(), p.nameOrID()), nil) {
 		return false
 	}
-	isOperators := slices.ContainsFunc(h.operatorsRestores, func(output string) bool { return strings.Contains(output, p.ID[:13]) })
-	if !p.isScheduled() && !p.isPinned && !(p.Kept && isOperators) {
+	printed := strconv.Quote(p.Name)
+	if p.Kept {
+		printed = "discard " + p.set + " " + p.ID[:len("kept-12345678")]
+	}
+	isOperators := slices.ContainsFunc(h.operatorsOutput, func(output string) bool { return strings.Contains(output, printed) })
+	if !p.isScheduled() && !p.isPinned && !isOperators {
 		p.promised = nil
 	}
 	return true

@@ -298,7 +298,7 @@ func (h *cloudHistory) restorePoint() bool {
 		v.expectChange()
 	}
 	result := h.lockstep("points restore %s %s --yes %s", g.id, at.Format(time.RFC3339), consent)
-	h.operatorsRestores = append(h.operatorsRestores, result.out)
+	h.operatorsOutput = append(h.operatorsOutput, result.out)
 	h.lookAtVolumes()
 	if result.code != 0 {
 		h.seen.note("a restore is refused")
