@@ -63,7 +63,8 @@ func ownViews(x *web.Exchange, subject copySubject, histories []fsm.PointHistory
 }
 
 // chooseOwnPoint returns the point that a name, an ID or a time means.
-func chooseOwnPoint(x *web.Exchange, subject copySubject, typed string, allowGap bool) (copies.Choice, error) {
+func chooseOwnPoint(x *web.Exchange, subject copySubject, asked client.OwnRestore) (copies.Choice, error) {
+	typed := asked.Point
 	matches := copies.WithID(ownPoints(x, subject), typed)
 	if at, err := client.ParseMoment(typed, time.Now()); len(matches) == 0 && err == nil {
 		if time.Until(at) > client.PointClockSkew {
@@ -73,7 +74,7 @@ func chooseOwnPoint(x *web.Exchange, subject copySubject, typed string, allowGap
 	}
 
 	p, err := onlyMatch(matches, subject, typed)
-	if err == nil && !p.GapAt.IsZero() && !allowGap { //mutant:owner-restores-into-a-gap
+	if err == nil && !p.GapAt.IsZero() && !asked.AllowGap { //mutant:owner-restores-into-a-gap
 		err = needsConsent("allow_gap", "the last point before that time is much older, from %s; to use it, pass --allow-gap", explain.Clock(p.At))
 	}
 	return p, err
@@ -169,12 +170,12 @@ func (h *Handlers) restoreOwnPoint(x *web.Exchange, subject copySubject) error {
 		if x.Repeated {
 			return h.answerTasks(x, subject, fsm.KeptPrefix+x.NewID("kept"))
 		}
-		p, err := chooseOwnPoint(x, subject, asked.Point, asked.AllowGap)
+		p, err := chooseOwnPoint(x, subject, asked)
 		if err != nil {
 			return err
 		}
 		history := x.State.PointHistory(p.History.Cluster, p.History.Set)
-		if err := h.checkOwnRestore(x, subject, p, &history, asked.AllowPartial); err != nil {
+		if err := h.checkOwnRestore(x, subject, p, &history, asked); err != nil {
 			return err
 		}
 
@@ -188,7 +189,7 @@ func (h *Handlers) restoreOwnPoint(x *web.Exchange, subject copySubject) error {
 }
 
 // checkOwnRestore refuses a restore that would not change what the caller has named, or would leave out a disk.
-func (h *Handlers) checkOwnRestore(x *web.Exchange, subject copySubject, p copies.Choice, history *fsm.PointHistory, allowPartial bool) error {
+func (h *Handlers) checkOwnRestore(x *web.Exchange, subject copySubject, p copies.Choice, history *fsm.PointHistory, asked client.OwnRestore) error {
 	set := setOfHistory(x.State, history)
 	if len(p.Restores) == 0 || !subject.isIn(set) || p.CheckVolume() != nil {
 		return web.NewFault(http.StatusConflict, "the disks of that point have been deleted, replaced or detached since; "+
@@ -197,7 +198,7 @@ func (h *Handlers) checkOwnRestore(x *web.Exchange, subject copySubject, p copie
 
 	disks, err := h.allDisksOf(x, set)
 	left := slices.DeleteFunc(disks, func(d client.PointDisk) bool { return slices.Contains(p.Restores, d.VolumeID) })
-	if len(left) > 0 && !allowPartial { //mutant:owners-restore-overlooks-a-disk
+	if len(left) > 0 && !asked.AllowPartial { //mutant:owners-restore-overlooks-a-disk
 		return needsConsent("allow_partial", "the point lacks these disks, which would not match the others: %s; "+
 			"to restore the others, pass --allow-partial", copies.Disks(client.Copy{Disks: left}))
 	}
@@ -211,7 +212,7 @@ func (h *Handlers) copyOwnPoint(x *web.Exchange, subject copySubject) error {
 	if err := x.Decode(h.schemas, "own_copy", &asked); err != nil {
 		return err
 	}
-	p, err := chooseOwnPoint(x, subject, asked.Point, asked.AllowGap)
+	p, err := chooseOwnPoint(x, subject, client.OwnRestore{Point: asked.Point, AllowGap: asked.AllowGap})
 	if err != nil {
 		return err
 	}

@@ -43,13 +43,13 @@
 - name: owners-restore-overlooks-a-disk
   guarantee: G27
   rule: an owner's restore leaves out a disk only with consent
-  new: 'if len(left) > 100 && !allowPartial {'
+  new: 'if len(left) > 100 && !asked.AllowPartial {'
   tests: [./api/internal/v1 TestAnOwnerMustConsent]
 
 - name: owner-restores-into-a-gap
   guarantee: G28
   rule: an owner's time in a gap needs her consent
-  new: 'if err == nil && !p.GapAt.IsZero() && !allowGap && typed == "" {'
+  new: 'if err == nil && !p.GapAt.IsZero() && !asked.AllowGap && typed == "" {'
   tests: [./api/internal/v1 TestAnOwnerMustConsent]
 
 - name: owner-lists-foreign-points
