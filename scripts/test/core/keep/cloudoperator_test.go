@@ -126,12 +126,12 @@ func (h *cloudHistory) switchOverAndBack() bool {
 		h.restorePoint() // the writes that it keeps are on their way
 	}
 	h.listPoints()
-	kept := slices.DeleteFunc(h.listedPoints(), func(p *toldPoint) bool { return !p.Kept || p.cluster != b.cluster() })
+	kept := slices.DeleteFunc(h.listedPoints(), func(p *toldPoint) bool { return !p.Kept || h.keptByOwners[p.ID] || p.cluster != b.cluster() })
 	if !h.switchOver(b) {
 		return false
 	}
 
-	// The move has waited for the kept writes, so they need no check afterwards.
+	// The move has waited for the kept writes, so they need no check afterwards. An owner's travel with the last writes.
 	h.lookAtClusters()
 	h.listPoints()
 	if at := slices.IndexFunc(kept, func(p *toldPoint) bool { return !h.isAtActiveSite(p) }); at >= 0 {

@@ -107,7 +107,10 @@ func (h *cloudHistory) writeAll() {
 		} else if !isDecided {
 			numbers[writer] = 0
 		}
-		if numbers[writer] != 0 {
+
+		// A real write needs a connection, which the log would hold against a replica from before a transfer.
+		lacksConnection := len(v.Attachments) == 0 && time.Since(v.givenAt) < 3*interval
+		if numbers[writer] != 0 && !lacksConnection {
 			h.write(v, numbers[writer])
 		}
 	}
@@ -246,6 +249,7 @@ func (h *cloudHistory) transferVolume(v *cloudVolume) bool {
 		h.mustCall(giver, "DELETE "+route, nil)
 		return true
 	}
+	v.givenAt = time.Now()
 	h.mustCall(taker, fmt.Sprintf(rename, v.ID, secretOf(taker)), nil)
 	return true
 }
