@@ -69,6 +69,12 @@ func (h *pointHistory) changesThirdDisk() {
 	h.attached = h.attached[:2]
 	if c := h.volume("c"); c.Blocked == 0 && h.rng.IntN(2) == 0 {
 		h.storage.locked(func() { h.storage.disks["c"].change(func(disk *image) { disk.record = 0 }) })
+		for _, p := range h.history().Points {
+			if _, covered := p.Disk("c"); covered && p.Maker == fsm.MadeByFailover { // it would refuse the transfer
+				h.must(fsm.DiscardKeptWrites{Cluster: clusterName, Set: "db", Point: p.ID})
+				time.Sleep(time.Minute) // a failover would bring the snapshots back until their removal has replicated
+			}
+		}
 		id := fmt.Sprint("t", h.last)
 		h.must(fsm.CreateTransfer{Transfer: fsm.Transfer{ID: id, VolumeID: "c", ProjectID: c.ProjectID}}, fsm.AcceptTransfer{ID: id, ProjectID: id})
 		h.transferredAt = h.last
