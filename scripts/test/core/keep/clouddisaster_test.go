@@ -314,6 +314,13 @@ func (h *cloudHistory) failBack(b backend) {
 			h.copySomePoint()
 			return
 		}
+
+		// The drill after the switch fails if it begins before the first round of replication, which is a minute here.
+		h.lookAtClusters()
+		if h.centreInUse(b) == b.primary {
+			h.followSwitch()
+			h.awaitChecks()
+		}
 		h.acceptBlocked()
 		h.look()
 	}
