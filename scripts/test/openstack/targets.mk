@@ -2,7 +2,7 @@
 #: Values of Nova's images_type with which stack runs
 IMAGES_TYPES ?= rbd qcow2
 #: The stories of stack-stories
-STORIES ?= repairs tenants controllers history
+STORIES ?= repairs tenants controllers history owners
 #: The Debian in whose root stack and the stack-* targets run: trixie or sid
 DEBIAN ?= trixie
 
@@ -96,7 +96,9 @@ stack-disks: stack-programs ## In the cloud of make stack, instances that boot f
 	for mode in $(MODES); do $(REALCLOUD) disks -mirroring=$$mode; done
 
 .PHONY: stack-stories
-stack-stories: stack-programs ## In the cloud of make stack, each of STORIES: moves fail, tenants work through a site loss, the controllers are lost, and a site is replaced; needs root
+stack-stories: stack-programs ## In the cloud of make stack, each of STORIES: moves fail, tenants work through a site loss, the controllers are lost, a site is replaced, and an owner restores her instance; needs root
+	$(INSTALL) $(PYTHON_LIBRARIES)/setuptools=python3-setuptools $(PYTHON_LIBRARIES)/wheel=python3-wheel
+	scripts/packages/build-plugin 0 bin/plugin
 	for story in $(STORIES); do $(REALCLOUD) $$story; done
 
 .PHONY: stack-guards
