@@ -2,6 +2,7 @@ package keep_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -321,8 +322,20 @@ func (h *cloudHistory) failBack(b backend) {
 			h.followSwitch()
 			h.awaitChecks()
 		}
+		h.deleteUnfilled(b)
 		h.acceptBlocked()
 		h.look()
 	}
 	h.fail("stuck: %s does not fail back", b.cluster())
+}
+
+// deleteUnfilled follows the advice for unreplicated volumes that never got their data, as from a backup in a lost store.
+func (h *cloudHistory) deleteUnfilled(b backend) {
+	for _, id := range slices.Sorted(maps.Keys(h.volumes)) {
+		v := h.volumes[id]
+		if len(v.contents) == 0 && v.Status != "deleted" && v.cluster() == b.cluster() && !v.isMirrored() {
+			h.tell("volume %s is %s", id, v.Status)
+			h.call(operator, "DELETE /v3/volumes/"+id, nil)
+		}
+	}
 }
