@@ -65,8 +65,7 @@ type cloudVolume struct {
 	contents []version // oldest first
 	askedAt  time.Time // when its owner or the operator has asked for other data; zero once the oracle has seen those
 
-	givenAt time.Time // its last transfer
-
+	wasGiven           bool // to another project
 	hasOffSiteBackup   bool // of a schedule, for its present owner
 	isIntactAtLostSite bool // and blocked at the other
 }

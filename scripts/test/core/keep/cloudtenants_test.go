@@ -109,7 +109,7 @@ func (h *cloudHistory) writeAll() {
 		}
 
 		// A real write needs a connection, which the log would hold against a replica from before a transfer.
-		lacksConnection := len(v.Attachments) == 0 && time.Since(v.givenAt) < 3*interval
+		lacksConnection := len(v.Attachments) == 0 && v.wasGiven
 		if numbers[writer] != 0 && !lacksConnection {
 			h.write(v, numbers[writer])
 		}
@@ -249,7 +249,7 @@ func (h *cloudHistory) transferVolume(v *cloudVolume) bool {
 		h.mustCall(giver, "DELETE "+route, nil)
 		return true
 	}
-	v.givenAt = time.Now()
+	v.wasGiven = true
 	h.mustCall(taker, fmt.Sprintf(rename, v.ID, secretOf(taker)), nil)
 	return true
 }
